@@ -49,6 +49,10 @@ COLUMNS = {
         "indexed": "float64", "committed": "float64", "term": "int64", "index": "int64", "latency": "float64",
         "outcome": "category", "why": "str", "reason": "str", "waited": "float64", "client": "category",
     },
+    "downtime": {
+        "outage": "int64", "phase": "category", "start": "float64", "end": "float64", "duration": "float64",
+        "reason": "str", "why": "str", "faults": "object",
+    },
     "queries": {
         "ident": "int64", "origin": "category", "query": "str", "consistency": "category", "submitted": "float64",
         "answered": "float64", "latency": "float64", "outcome": "category", "why": "str", "reason": "str",

@@ -36,7 +36,7 @@ DETAILS: dict[str, Any] = {**RECORDED, **schema.PICTURE_ROWS}
 ALSO_ACTIONS = {"query", "leave", "request"}  # a storm's action, (time, verb, ...), has these verbs in second place
 FRAMES = (
     "events", "committed", "log", "leadership", "roles", "elections", "votes", "timers", "messages", "bonds", "faults",
-    "commands", "voters", "states", "status", "outages", "entries", "queries",
+    "commands", "voters", "states", "status", "outages", "entries", "queries", "downtime",
 )  # fmt: skip
 
 

@@ -59,12 +59,12 @@ def _second_leader(evidence: Evidence, rival: LeaderSpan) -> str:
 
 
 def _pattern(evidence: Evidence, outage: Outage) -> Iterator[str]:
-    """Says if the same faults led to several outages, as a slow disk does."""
+    """Says if there were several outages under the same faults, as is common with a slow disk."""
     faults = evidence.faults.during(outage.start, outage.end)
     if not faults:
         return
     nearby = outages_since(evidence.run, max(fault.start for fault in faults), min(fault.end for fault in faults))
-    alike = [other for other in nearby if (other.reason, other.faults) == (outage.reason, outage.faults)]
+    alike = [other for other in nearby if other.faults == outage.faults]
     if len(alike) > 1:
         total = duration_text(sum(map(duration_of, alike)))
         yield f"{len(alike)} outages under the same faults lasted {total} in total"
@@ -143,12 +143,7 @@ def card_without_outage(run: Recording, at: float | None) -> Card:
 
 def _leadership(evidence: Evidence, time: float) -> str:
     if leader := evidence.leader_at(time):
-        first = "first " if leader is evidence.leaderships[0] and evidence.run.start == 0 else ""
-        return (
-            f"the {first}leader, {code(leader.leader)}, had a majority"
-            if evidence.is_raft
-            else f"the leader was {code(leader.leader)}"
-        )
+        return f"the leader was {code(leader.leader)}"
     if not needs_leader(evidence.run):
         return "these nodes show no leader, so only a stuck client would reveal an outage"
     if any(span.start < time for span in evidence.leaderships):

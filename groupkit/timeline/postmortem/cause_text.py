@@ -12,7 +12,6 @@ from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text, with_names_marked
-from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import CUTTING, DISABLING
 
 if TYPE_CHECKING:
@@ -43,6 +42,8 @@ def cause(analysis: Analysis) -> Iterator[str]:
         yield from _lost_contact(analysis, old.leader)
     else:
         yield recorded
+        if quorum.is_majority and outage.reason in DISABLING | CUTTING:
+            yield f"this cost the leader {code(old.leader)} its majority, since other voters had already given up on it"
 
 
 def voter_change(analysis: Analysis, peer: str, time: float) -> str:
@@ -142,12 +143,13 @@ def _deposed(analysis: Analysis, old: LeaderSpan) -> Iterator[str]:
     first = own[0].stood
     timer = evidence.timer(last.peer, before=first)
     since = timer.start if timer else first - evidence.timeout
-    yield f"{peer} had made {counted(len(own), 'attempt')} to become the leader since {time_text(first)}"
+    if len(own) > 1:
+        yield f"{peer} had made {len(own)} attempts to become the leader since {time_text(first)}"
     for span in evidence.faults.during(since, first):
         if span.kind in CUTTING and span.lies_between(last.peer, [old.leader], since):
-            yield f"{fault_text.cut_name(span, evidence.peers)} had separated it from the leader"
+            yield f"{fault_text.cut_name(span, evidence.peers)} had separated {peer} from the leader"
         elif span.kind == "freeze" and span.peer in (last.peer, old.leader):
             yield f"{code(span.peer)} had been frozen"
     yield from mechanism_text.describe(evidence, mechanisms.of_contact(evidence, last.peer, [old.leader], since, first))
     yield from mechanism_text.describe(evidence, mechanisms.Mechanisms(mechanisms.drift_of(evidence, timer)))
-    yield mechanism_text.rule_off(evidence, "pre_vote", "each attempt raised the term")
+    yield mechanism_text.rule_off(evidence, "pre_vote", "even an attempt that failed raised the term")

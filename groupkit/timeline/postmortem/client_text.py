@@ -56,6 +56,8 @@ def during_outage(evidence: Evidence, outage: Outage) -> Iterator[str]:
     waits = [wait for wait in client_outages_since(evidence.run, outage.start, outage.end) if wait.end > outage.start]
     if waits:
         yield from _longest_wait(evidence, outage, max(waits, key=duration_of), len(waits))
+    if outage.has_served:
+        yield "at least one request still succeeded during the outage"
     yield from failed_requests(evidence, attempts_of(evidence.run).failures_of(outage.start, outage.end))
 
 
@@ -94,14 +96,16 @@ def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
         yield f"{clause}, which was {_state(evidence, obstacle, stay)}"
         return
     yield clause
+    if since > wait.start:  # The card of the group outage has already described any slow disks or links.
+        return
     leader = evidence.leader_at(stay.start)
     found = mechanisms.of_contact(
         evidence, leader.leader if leader else stay.peer, evidence.peers, stay.start, stay.end
     )
     yield from mechanism_text.describe(evidence, found)
-    if since == wait.start and wait.reason != "unknown":
+    if wait.reason != "unknown":
         yield with_names_marked(wait.brief, evidence.peers)
-    elif since == wait.start and not found.faults:
+    elif not found.faults:
         yield "the recording does not show a definite cause"
 
 

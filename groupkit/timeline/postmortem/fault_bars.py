@@ -60,5 +60,5 @@ def _when(fault: FaultSpan, run_start: float) -> str:
     if fault.start == fault.end:
         return f"at {time_text(fault.start)}"
     if fault.start == run_start > 0:  # An excerpt does not record when its first faults began.
-        return "throughout" if fault.end == math.inf else f"until {time_text(fault.end)}"
+        return f"from {time_text(run_start)} or earlier" if fault.end == math.inf else f"until {time_text(fault.end)}"
     return f"from {time_text(fault.start)}" if fault.end == math.inf else interval_text(fault.start, fault.end)

@@ -30,7 +30,7 @@ def as_text(card: Card) -> str:
     """Returns the card as plain text, for a terminal."""
     head = [f"{card.title} ({card.when})", _wrapped("", "".join(card.cause))]
     steps = [_wrapped(f"{step.duration:>8}  ", f"{step.title}. {''.join(step.text)}") for step in card.steps]
-    facts = []
+    facts: list[str] = []
     for fault in card.faults:
         heading = "" if facts else "Faults:"
         facts.append(_wrapped(f"{heading:<10}", f"{''.join(fault.label)}: {fault.when}"))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.timeline.analysis.downtime.votes import LOSING_FAULTS
 from groupkit.timeline.postmortem import fault_text
-from groupkit.timeline.postmortem.words import code, names, size_text
+from groupkit.timeline.postmortem.words import code, names, size_text, time_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence
@@ -27,6 +27,14 @@ def describe(evidence: Evidence, found: Mechanisms, *, is_voting: bool = False) 
         elif alike[0].kind in LOSING_FAULTS:
             label = fault_text.label(alike, evidence.peers)
             yield f"there was {label}" if alike[0].kind == "loss" else f"the {label} was active"
+
+
+def backlog(latency: FaultSpan | None) -> str:
+    """Says that a high latency still had an effect after its end, or returns "" for None."""
+    if latency is None:
+        return ""
+    ended = f"the latency of {size_text(*latency.size)} had ended at {time_text(latency.end)}"
+    return f"{ended}, but links deliver in order, so new messages queued behind the slow ones"
 
 
 def rule_off(evidence: Evidence, rule: str, consequence: str) -> str:

@@ -15,14 +15,15 @@ from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
 from groupkit.timeline.analysis.downtime.rounds import Round
 from groupkit.timeline.analysis.links import link_names
-from groupkit.timeline.analysis.outage_causes import listed
+from groupkit.timeline.analysis.outage_causes import MAX_NAMES, listed
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import cause_text, fault_text, mechanism_text, timer_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, time_text, were
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import CUTTING, DISABLING
 
-MAX_EXAMPLES: Final = 3  # The most failed rounds that a phase describes in full, each with a different reason.
+MAX_EXAMPLES: Final = 2  # The most failed rounds that a phase describes in full, each with a different reason.
+MANY_FAILURES: Final = 8  # With this many failed rounds, it describes only the most typical one.
 
 
 def describe(analysis: Analysis, phase: Phase) -> Iterator[str]:
@@ -32,6 +33,11 @@ def describe(analysis: Analysis, phase: Phase) -> Iterator[str]:
     yield from vote_text.brief_leaders(analysis.brief_leaders(phase))
     is_voting = phase.round is not None and not phase.round.election.pre and phase.reason != "leadership_lost"
     yield from mechanism_text.describe(analysis.evidence, found, is_voting=is_voting)
+    if phase.round and phase.reason in ("voting", "late_votes") and not found.round_trip:
+        yield mechanism_text.backlog(mechanisms.backlog(analysis.evidence, phase.round))
+    if phase.kind == "failed_election" and analysis.evidence.is_raft:
+        yield _retry(analysis, phase)
+        yield from timer_text.delays(analysis, phase)
     yield from _events(analysis, phase, found)
     if phase.end == analysis.outage.end:
         yield from _ending(analysis)
@@ -42,8 +48,10 @@ def describe(analysis: Analysis, phase: Phase) -> Iterator[str]:
 
 def _no_majority(analysis: Analysis, phase: Phase) -> Iterator[str]:
     views = analysis.views.between(phase.start, phase.end)
+    _, voters = views[0].quorum(views[0].best_linked)
+    views = [view for view in views if view.quorum(view.best_linked).voters == voters]  # The membership can change.
     best = max(views, key=lambda view: view.quorum(view.best_linked).share)
-    count, voters = best.quorum(best.best_linked)
+    count, _ = best.quorum(best.best_linked)
     electorate = best.electorates[best.best_linked]
     joint = " in one half of the joint configuration" if len(electorate.sets) > 1 else ""
     available = {0: "none was running", 1: "no two could communicate"}.get(count, f"at most {count} could communicate")
@@ -53,6 +61,8 @@ def _no_majority(analysis: Analysis, phase: Phase) -> Iterator[str]:
         vote_text.missing_voters(analysis.evidence, view, view.best_linked) for view in (views[0], views[-1])
     )
     yield from [first] if first == last else [f"at first, {first}", f"by the end, {last}"]
+    if analysis.evidence.is_bonded:
+        yield "under bonded quorum, an absent peer counts as a voter until its connection is closed"
     if observers := [peer for peer, role in best.roles.items() if role == "observer"]:
         yield f"{names(observers)} had no vote"
 
@@ -88,16 +98,32 @@ def _timeout(analysis: Analysis, phase: Phase) -> Iterator[str]:
     yield from timer_text.wait(analysis, phase)
     yield from timer_text.delays(analysis, phase)
 
-    latest = phase.end - 2 * analysis.evidence.usual_round_trip  # A later round is a rival in the next election.
+    latest = phase.end
+    if timeouts.next_round(analysis, phase):  # A round that began just before that one is its rival.
+        latest -= 2 * analysis.evidence.usual_round_trip
     early = [one for one in analysis.rounds_in(phase) if one.has_failed and one.start < latest]
     connected = [one for one in early if one.candidate in analysis.views.at(one.start).connected]
     if len(connected) > 1:
         yield f"meanwhile, {vote_text.failure_count(connected)}"
-    elif connected:
-        yield "one attempt failed in the meantime"
-    yield from _examples(analysis, connected)
-    if cut_off := [one.candidate for one in early if one not in connected]:
-        yield f"{names(cut_off)} tried earlier, but could not reach a majority"
+        yield from _examples(analysis, connected)
+    elif connected and connected[0].result != "leadership_lost":
+        yield f"meanwhile, {vote_text.failure(analysis.evidence, connected[0])}"
+    yield from _cut_off(analysis, early)
+
+
+def _cut_off(analysis: Analysis, rounds: Sequence[Round]) -> Iterator[str]:
+    """Names the candidates that had no connection to a majority, and the faults that separated them from it."""
+    evidence, candidates = analysis.evidence, defaultdict(set)
+    for one in rounds:
+        view = analysis.views.at(one.start)
+        if one.candidate not in view.connected:
+            others = [peer for peer, why in view.absences(one.candidate).items() if why == "unreachable"]
+            cuts = [evidence.faults.cutting(one.candidate, peer, one.start) for peer in others]
+            causes = dict.fromkeys(fault_text.cut_name(cut, evidence.peers) for cut in cuts if cut)
+            candidates[tuple(causes)].add(one.candidate)
+    for faults, peers in candidates.items():
+        why = f" because of {listed(faults)}" if 0 < len(faults) <= MAX_NAMES else ""
+        yield f"{names(peers)} asked for votes, but could not reach a majority{why}"
 
 
 def _failed_election(analysis: Analysis, phase: Phase) -> Iterator[str]:
@@ -110,12 +136,9 @@ def _failed_election(analysis: Analysis, phase: Phase) -> Iterator[str]:
 
     if len(failed) > 1:
         yield vote_text.failure_count(failed)
-    costly = [one for one in failed if one.is_costly]
-    others = [one for one in costly if abs(one.start - typical.start) > 2 * analysis.evidence.usual_round_trip]
-    yield from _examples(analysis, [typical, *others])
-    if analysis.evidence.is_raft:
-        yield _retry(analysis, phase, [typical, *costly])
-        yield from timer_text.delays(analysis, phase)
+    others = [one for one in failed if one.is_costly and not one.overlaps(typical)]
+    yield from _examples(analysis, [typical, *others] if len(failed) < MANY_FAILURES else [typical])
+    yield from _cut_off(analysis, [one for one in failed if not one.is_costly])
 
 
 def _examples(analysis: Analysis, rounds: Sequence[Round]) -> Iterator[str]:
@@ -130,10 +153,17 @@ def _examples(analysis: Analysis, rounds: Sequence[Round]) -> Iterator[str]:
             yield from vote_text.split_causes(analysis, one)
 
 
-def _retry(analysis: Analysis, phase: Phase, rounds: Sequence[Round]) -> str:
+def _retry(analysis: Analysis, phase: Phase) -> str:
+    """Says why a failure, which may take only milliseconds, costs so much time."""
+    rounds = [one for one in analysis.rounds_in(phase) if one.is_costly]
+    if not rounds or phase.reason == "leadership_lost":
+        return ""
     timeout = f"another election timeout{timer_text.setting(analysis.evidence)}"
     voting = max(vote.time for one in rounds for vote in one.tally.votes.values()) - phase.start
-    if 0.001 <= voting < min(phase.duration, analysis.evidence.timeout) / 4:
+    if (
+        all(rounds[0].overlaps(one) for one in rounds)
+        and 0.001 <= voting < min(phase.duration, analysis.evidence.timeout) / 4
+    ):
         return f"the voting took only {duration_text(voting)}, and the rest of this time was spent on {timeout}"
     return f"a candidate tries again only after {timeout}"
 
@@ -174,10 +204,7 @@ DESCRIBERS: Final[dict[str, Callable[[Analysis, Phase], Iterator[str]]]] = {
 def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str]:
     """Describes what happened at the end of a phase, and any earlier repair of a fault that the phase mentions."""
     evidence = analysis.evidence
-    mentioned = {
-        *found.faults,
-        *(held.fault for held in timeouts.held_timers(analysis, phase) if phase.kind == "timeout"),
-    }
+    mentioned = {*found.faults, *(held.fault for held in timeouts.held_timers(analysis, phase))}
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):
         is_relevant = fault in mentioned or fault.end >= phase.end - SAME
@@ -186,8 +213,12 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
 
     events = defaultdict(list, {time: fault_text.repairs(faults, evidence.peers) for time, faults in repaired.items()})
     events[phase.end] += _changes_at_end(analysis, phase)
-    if phase.kind in ("old_leader", "timeout"):
-        for leader in analysis.step_downs(phase):
+    following = timeouts.next_round(analysis, phase)
+    for leader in analysis.step_downs(phase):
+        has_awaited_timer = (
+            following is not None and following.candidate == leader.leader
+        )  # ``timer_text`` covers this.
+        if phase.kind == "old_leader" or (phase.kind == "timeout" and not has_awaited_timer):
             events[leader.end].append(f"{code(leader.leader)} stepped down")
     for time, clauses in sorted(events.items()):
         if clauses:
@@ -201,7 +232,7 @@ def _changes_at_end(analysis: Analysis, phase: Phase) -> Iterator[str]:
     healed = {pair for fault in faults for pair, healed_at in fault.healed_at.items() if healed_at == time}
     healed -= {pair for fault in faults if fault.end == time for pair in fault.pairs}  # reported as a whole repair
     if healed:
-        yield f"{fault_text.link_list(healed)} {were(link_names(healed))} healed"
+        yield f"{fault_text.named_links(healed)} {were(link_names(healed))} healed"
 
     if time < analysis.outage.end:
         new = [one for one in faults if one.start >= time - SAME and one.kind in DISABLING | CUTTING]

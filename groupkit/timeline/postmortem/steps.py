@@ -33,14 +33,14 @@ TITLES: Final = {
 }
 FAILURES: Final = {
     "split_vote": "split vote",
-    "leader_alive": "voters still followed a leader",
+    "leader_alive": "refused votes",
     "stale_term": "outdated term",
-    "catching_up": "voters were catching up",
+    "catching_up": "abstentions",
     "voters_unavailable": "too few voters",
     "lost_votes": "lost messages",
     "late_votes": "late votes",
-    "candidate_stopped": "candidate stopped",
-    "superseded": "candidate gave up",
+    "candidate_stopped": "stopped candidate",
+    "superseded": "uncounted votes",
     "leadership_lost": "short-lived leader",
 }
 INTERLUDES: Final = {  # the phases that a series of failures may include
@@ -93,7 +93,7 @@ def _title(analysis: Analysis, phase: Phase) -> str:
         return TITLES[phase.kind]
     reasons = {one.result for one in analysis.rounds_in(phase) if one.is_costly and one.has_failed}
     if len(reasons) > 1 and phase.duration > 2 * analysis.evidence.timeout:
-        return f"Failed elections: {FAILURES[phase.reason]} and other causes"
+        return f"Failed elections: mainly {FAILURES[phase.reason]}"
     return f"Failed election: {FAILURES[phase.reason]}"
 
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 NOTABLE_OFFSET_IN_TIMEOUTS: Final = 0.25  # A timer's start is mentioned if it is this far from the start of the phase.
 RESETS: Final[dict[timeouts.Reset | None, str]] = {
     "restart": "{peer} restarted at {time}",
+    "thaw": "{peer} thawed at {time} and handled its queued messages",
     "step_down": "{peer} stepped down at {time}",
     "attempt": "{peer}'s failed attempt at {time}",
     "vote": "{peer} voted at {time}",
@@ -52,9 +53,11 @@ def wait(analysis: Analysis, phase: Phase) -> Iterator[str]:
 
 
 def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
-    if abs(timer.start - phase.start) <= NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout:
+    cause = timeouts.reset_cause(analysis, timer)
+    is_offset = abs(timer.start - phase.start) > NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout
+    if not is_offset and cause != "step_down":
         return ""
-    event = RESETS[timeouts.reset_cause(analysis, timer)].format(peer=code(timer.peer), time=time_text(timer.start))
+    event = RESETS[cause].format(peer=code(timer.peer), time=time_text(timer.start))
     return f", which had been running since {event}"
 
 
@@ -71,7 +74,7 @@ def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
             yield f"{code(timer.peer)}'s timer had been set to {time_text(length)}"
 
     all_held = timeouts.held_timers(analysis, phase)
-    for kind, state in ("freeze", "frozen"), ("slow_disk", "blocked by a slow disk"):
+    for kind, state in ("kill", "down"), ("freeze", "frozen"), ("slow_disk", "blocked by a slow disk"):
         held = [one for one in all_held if one.fault.kind == kind]
         if len(held) == 1:
             peer = code(held[0].timer.peer)

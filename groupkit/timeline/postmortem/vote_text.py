@@ -28,7 +28,7 @@ MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the spe
     "candidate": "{who} had voted for {themselves}",
     "stale_log": "{who} refused because {peer}'s log was behind",
     "stale_term": "{who} had already reached that term or a later one",
-    "leader_alive": "{who} refused, having recently heard from the leader {detail}",
+    "leader_alive": "{who} refused, having heard from the leader {detail} within the election timeout",
     "leader": "{who} still considered {themselves} the leader",
     "catching_up": "{who} abstained while catching up",
     "down": "{who} {were} down",
@@ -63,7 +63,7 @@ def missing_votes(evidence: Evidence, peer: str, votes: Mapping[str, Vote]) -> s
 def _case_of(evidence: Evidence, peer: str, voter: str, vote: Vote, rivals: Sequence[str]) -> tuple[str, str]:
     """Returns a key of ``MISSING_VOTES``, and the detail that its clause needs."""
     match vote.outcome:
-        case "split_vote" if len(set(rivals)) > MAX_LISTED:
+        case "split_vote" if len(set(rivals)) > MAX_LISTED and (vote.rival != voter or rivals.count(voter) > 1):
             return "other_candidates", ""
         case "split_vote" if vote.rival == voter and rivals.count(voter) == 1:
             return "candidate", ""
@@ -104,10 +104,12 @@ def failure(evidence: Evidence, one: Round) -> str:
 def failure_count(rounds: Sequence[Round]) -> str:
     """Counts failed rounds. Each candidate's attempt counts once, even if several competed for the same term."""
     pre_votes = sum(one.election.pre for one in rounds)
-    clause = f"{len(rounds):,} attempts by {names([one.candidate for one in rounds])} failed"
+    clause = f"{names([one.candidate for one in rounds])} made {counted(len(rounds), 'unsuccessful attempt', ',')}"
+    if len(rounds) == 1 or not pre_votes:
+        return clause
     if pre_votes == len(rounds):
-        return f"{clause} in the pre-vote"
-    return f"{clause}, {pre_votes:,} of them in the pre-vote" if pre_votes else clause
+        return f"{clause}, without getting past the pre-vote"
+    return f"{clause}, of which {pre_votes:,} ended in the pre-vote"
 
 
 def split_causes(analysis: Analysis, one: Round) -> Iterator[str]:

@@ -7,9 +7,12 @@ an explanation compares with the election timeout.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
+from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
 from groupkit.timeline.analysis.downtime.votes import ABSENT, LOSING_FAULTS
 
 if TYPE_CHECKING:
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.rounds import Round
 
 MIN_DELAY_IN_TIMEOUTS: Final = 0.05  # A shorter disk write or round trip explains nothing.
+MAX_BACKLOG_IN_TIMEOUTS: Final = 20  # How far to look back for a latency whose messages are still on their way.
 
 
 class Mechanisms(NamedTuple):
@@ -29,12 +33,16 @@ class Mechanisms(NamedTuple):
 
 
 def of_phase(analysis: Analysis, phase: Phase) -> Mechanisms:
-    """Returns what prolonged a phase, apart from its timers; see ``timeouts.py`` for those."""
+    """Returns what prolonged a phase. ``drift_of`` provides the drift of the timer that ended it."""
     evidence, view, typical = analysis.evidence, analysis.views.at(phase.start), phase.round
     if phase.kind == "reconnecting":
         peer = view.best_linked if phase.reason == "no_bonds" else analysis.outage.next_leader
         found = of_contact(evidence, peer, view.electorates[peer].reachable, phase.start, phase.end)
         return found._replace(faults=[fault for fault in found.faults if fault.kind != "slow_disk"])
+    if phase.kind == "timeout" and (timer := awaited_timer(analysis, phase)):
+        # A peer resets its timer only when a write has finished, and cannot act on it during the next one.
+        is_delayed = timer.start > phase.start + evidence.usual_round_trip or timer.due < phase.end - SAME
+        return Mechanisms(_disks(evidence, [timer.peer], phase.start, phase.end) if is_delayed else ())
     if typical is None:
         return Mechanisms()
     if phase.reason in ("leadership_lost", "taking_office"):
@@ -60,6 +68,8 @@ def _of_rounds(evidence: Evidence, rounds: Iterable[Round], typical: Round) -> M
         slow = set() if one.result == "won" else tally.voters("late", "pending", "unknown")
         if not election.pre:  # Unlike a pre-vote, a vote is written to disk.
             slow |= tally.voters("granted", "split_vote")
+        elif tally.has_majority_of("granted"):  # The candidate has won the pre-vote, and is storing its own vote.
+            slow.add(one.candidate)
         faults += _disks(evidence, slow, one.start, election.end)
         faults += _losses(evidence, one.candidate, tally.voters("lost", "unknown"), one.start, election.end)
         # A slow clock makes a voter trust a silent leader for longer, and a fast one makes a candidate give up sooner.
@@ -69,7 +79,22 @@ def _of_rounds(evidence: Evidence, rounds: Iterable[Round], typical: Round) -> M
         if one.result == "late_votes":
             faults += drift_of(evidence, evidence.timer(one.candidate, before=election.end))
     voters = typical.tally.votes.keys() - typical.tally.voters(*ABSENT) - {typical.candidate}
-    return _with_latency(evidence, faults, typical.candidate, voters, typical.election.start)
+    # The latency can change between the pre-vote and the election.
+    slowest = max(typical.start, typical.election.start, key=partial(round_trips, evidence, typical.candidate, voters))
+    return _with_latency(evidence, faults, typical.candidate, voters, slowest)
+
+
+def backlog(evidence: Evidence, one: Round) -> FaultSpan | None:
+    """Returns a high latency that had ended before a round, but still delayed it, because links keep their order."""
+    if not one.tally.voters("late") and one.election.end - one.start <= 2 * evidence.usual_round_trip:
+        return None
+    earlier = [
+        span
+        for span in evidence.faults.touching(one.start - MAX_BACKLOG_IN_TIMEOUTS * evidence.timeout, one.start)
+        if span.kind == "latency"
+    ]
+    ended = [span for span in earlier if span.end <= one.start < span.end + max(span.size)]
+    return next((span for span in ended if span.lies_between(one.candidate, one.tally.votes, span.start)), None)
 
 
 def drift_of(evidence: Evidence, timer: Timer | None) -> list[FaultSpan]:

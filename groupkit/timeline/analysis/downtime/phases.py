@@ -140,7 +140,7 @@ class _Classifier:
         costly = [one for one in analysis.rounds if one.is_costly]
         self._failures = [one for one in costly if one.has_failed]
         # An undecided retry continues a series of failures, so that the card of an ongoing outage does not flicker.
-        self._hopeful = analysis.winner or (costly[0] if costly and not self._failures else None)
+        self._hopeful = analysis.winner or (costly[0] if costly and not costly[0].has_failed else None)
         # Once a later term has begun, its peers ignore the old leader's heartbeats.
         new_terms = [one.start for one in costly if not one.election.pre]
         self._heard_until = min([analysis.heartbeats.end, *new_terms])
@@ -211,7 +211,7 @@ class _Classifier:
 
     def _waiting(self, view: View) -> _Verdict:
         outage, leader = self._outage, self._outage.next_leader
-        if leader in view.connected and view.roles[leader] == "leader" and outage.ending == "regained":
+        if leader in view.linked and view.roles[leader] == "leader" and outage.ending == "regained":
             earlier = self._analysis.views.between(outage.start, view.time)
             if any(leader not in one.connected for one in earlier):
                 return _Verdict("reconnecting", "no_heartbeat")

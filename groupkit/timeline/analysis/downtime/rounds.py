@@ -39,7 +39,7 @@ class Stages(NamedTuple):
 class Round(NamedTuple):
     """An analysed round. ``result`` is "won", "open", or the reason for its failure, as in ``Timeline.downtime``."""
 
-    start: float  # no earlier than the start of the outage
+    start: float  # when it began to affect the outage, which is normally when the candidate's timer expired
     tally: Tally  # of its last stage
     pre_vote: Tally | None
     result: str
@@ -59,6 +59,11 @@ class Round(NamedTuple):
     def has_failed(self) -> bool:
         """Whether the round has neither ended the outage, nor can still do so."""
         return self.result not in ("won", "open")
+
+    def overlaps(self, other: Round) -> bool:
+        """Whether two rounds competed for the same term at the same time."""
+        is_concurrent = self.start < other.election.end and other.start < self.election.end
+        return is_concurrent and self.election.term == other.election.term
 
 
 # Finding the rounds
@@ -129,6 +134,8 @@ def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[
         start = max(stages.start, outage.start)
         if stages is found[0] and reason_code(stages.last.reason) == "handed_over":  # No timer had to expire first.
             start = outage.start
+        elif stages is not winner and _was_interrupted(views, stages):
+            start = max(start, stages.last.start)
         tally = tally_of(evidence, views, stages.last)
         pre_vote = tally_of(evidence, views, stages.pre_vote) if stages.pre_vote else None
         result = "won" if stages is winner else _result(evidence, views, tally)
@@ -139,6 +146,11 @@ def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[
         tries_again = last_attempts[one.candidate] is not stages
         rounds.append(one._replace(is_costly=not is_rival and _is_costly(evidence, views, one, tries_again)))
     return rounds
+
+
+def _was_interrupted(views: Views, stages: Stages) -> bool:
+    """Whether a pre-vote outlasted a time without a majority, as happens when a frozen voter answers after its thaw."""
+    return bool(stages.pre_vote) and not all(view.connected for view in views.between(stages.start, stages.last.start))
 
 
 def _ends(election: Election, outage: Outage) -> bool:
@@ -187,7 +199,7 @@ def _obstacle(tally: Tally) -> str | None:
     if not tally.has_majority_without(*ABSENT, *REFUSALS.values()):
         refusals = Counter(vote.outcome for vote in tally.votes.values() if vote.outcome in REFUSALS.values())
         del refusals["stale_log"]
-        return max(refusals, key=refusals.__getitem__)
+        return max(refusals, key=lambda outcome: (refusals[outcome], outcome != "stale_term"))
     if tally.election.outcome == "lost" and tally.voters("stale_term"):  # One such refusal ends a candidacy.
         return "stale_term"
     return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from operator import attrgetter
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from groupkit.sim.world import SAME
 
@@ -13,11 +13,13 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
     from groupkit.timeline.analysis.downtime.rounds import Round
 
-Reset = Literal["restart", "step_down", "attempt", "vote", "leader"]  # "leader" is a message from the leader.
+HELD_ROLES: Final = {"kill": ("down",), "freeze": ("frozen",), "slow_disk": ("follower", "candidate")}
+
+Reset = Literal["restart", "thaw", "step_down", "attempt", "vote", "leader"]  # "leader" is a message from the leader.
 
 
 class HeldTimer(NamedTuple):
-    """A ``timer`` that was due, but could not start an election because of ``fault``: a freeze or a slow disk."""
+    """A ``timer`` that was due, but could not start an election because of a kill, a freeze or a slow disk."""
 
     timer: Timer
     fault: FaultSpan
@@ -26,6 +28,7 @@ class HeldTimer(NamedTuple):
 def next_round(analysis: Analysis, phase: Phase) -> Round | None:
     """Returns the round whose start ended ``phase``, or None if something else ended it."""
     begun = (one for one in analysis.rounds if abs(one.start - phase.end) <= SAME)
+    begun = (one for one in begun if not one.pre_vote or one.pre_vote.election.start == one.start)
     return next((one for one in begun if one.is_costly or one is analysis.winner), None)
 
 
@@ -44,17 +47,21 @@ def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
     peer, time = timer.peer, timer.start
     if time < analysis.outage.start - SAME:
         return None
-    match analysis.views.before(time).roles[peer]:
-        case "down":
-            return "restart"
-        case "leader":
-            return "step_down"
+    repaired = {
+        span.kind for span in analysis.evidence.faults.touching(time, time) if (span.peer, span.end) == (peer, time)
+    }
+    if "kill" in repaired:
+        return "restart"
+    if any((span.leader, span.end) == (peer, time) for span in analysis.evidence.leaderships):
+        return "step_down"
     for one in analysis.rounds:
         if one.candidate == peer and one.election.start == time:
             return "attempt"
         decisions = () if one.election.pre else analysis.evidence.decisions(one.election, peer)
         if any(decision.is_granted and decision.time == time for decision in decisions):
             return "vote"
+    if "freeze" in repaired:
+        return "thaw"
     if analysis.old_leader:
         messages = analysis.evidence.messages(analysis.old_leader.leader, analysis.outage.start, time)
         if any((message.destination, message.arrival) == (peer, time) for message in messages):
@@ -63,17 +70,20 @@ def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
 
 
 def held_timers(analysis: Analysis, phase: Phase) -> list[HeldTimer]:
-    """Returns the timers that were overdue at the end of ``phase``, or when their peer thawed during it."""
+    """Returns the timers that were overdue at the end of ``phase``, or when their peer recovered during it."""
     evidence, held = analysis.evidence, {}
+    # During a failed election, a slow disk delays every timer, which the votes already show.
+    kinds = {"timeout": ("kill", "freeze", "slow_disk"), "failed_election": ("kill", "freeze")}.get(phase.kind, ())
     for fault in evidence.faults.during(phase.start, phase.end):
-        if fault.kind not in ("freeze", "slow_disk"):
+        if fault.kind not in kinds:
             continue
         until = min(fault.end, phase.end)
         timer = evidence.timer(fault.peer, before=until)
         if timer is None or not max(fault.start, analysis.outage.start) <= timer.due < until - SAME:
             continue
-        role = analysis.views.before(until).roles[fault.peer]
-        is_held = role == "frozen" if fault.kind == "freeze" else role in ("follower", "candidate")
+        is_held = analysis.views.before(until).roles.get(fault.peer) in HELD_ROLES[fault.kind]
+        if fault.kind == "kill":  # Unlike a frozen peer's timer, this one is gone, so it matters in only one phase.
+            is_held = is_held and fault.start > analysis.outage.start and timer.due >= phase.start
         # The recording keeps the last timer of a peer that has since become the leader.
         has_led = any(span.leader == fault.peer and timer.start <= span.start < until for span in evidence.leaderships)
         has_begun = any(one.candidate == fault.peer and abs(one.start - timer.due) <= SAME for one in analysis.rounds)

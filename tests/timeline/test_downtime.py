@@ -1,0 +1,196 @@
+"""Checks ``downtime()`` and ``explain()`` on random runs against the live simulator, other DataFrames and forks."""
+
+import re
+from itertools import pairwise
+
+import pytest
+
+from groupkit import Cluster, Timeline, fork, run
+from groupkit.timeline.analysis.downtime import evidence
+from groupkit.timeline.analysis.downtime.phases import analyse
+from groupkit.timeline.analysis.outages import outages_of
+from groupkit.timeline.postmortem import card_of
+from tests.seeds import seeds
+from tests.timeline.watched_outages import KINDS, watched_run
+
+EPSILON = 1e-6
+ROUNDING = 0.00501
+ELECTION_SECONDS = 0.061  # two round trips at the default latency
+NAMES = r"\b([a-e](?:(?:, | and )[a-e]\b)*)"
+
+
+def on_random_runs(test):
+    return pytest.mark.sampled(2)(pytest.mark.in_ci(pytest.mark.parametrize("seed", seeds(2 * len(KINDS)))(test)))
+
+
+def peers_in(text):
+    return re.findall(r"\b[a-e]\b", text)
+
+
+@on_random_runs
+def test_phases_and_steps_cover_their_outage_exactly(seed):
+    timeline = watched_run(seed).timeline
+    rows = timeline.downtime()
+    assert set(rows.outage) == set(timeline.outages().index)
+    assert all(f'"{code}"' in Timeline.downtime.__doc__ for code in {*rows.phase, *rows.reason})
+    for label, outage in enumerate(outages_of(timeline)):
+        steps = card_of(timeline, outage).steps
+        for parts in steps, list(rows[rows.outage == label].itertuples()):
+            assert (parts[0].start, parts[-1].end) == (outage.start, outage.end)
+            assert all(one.start < one.end == following.start for one, following in pairwise(parts))
+        displayed = sum(float(step.duration.removesuffix(" s")) for step in steps)
+        assert displayed == pytest.approx(outage.end - outage.start, abs=ROUNDING * len(steps))
+        assert all(any(step.text) and step.start <= step.instant for step in steps)
+        assert all(step.instant < step.end for step in steps[:-1])
+
+
+@on_random_runs
+def test_each_phase_agrees_with_the_live_state_of_the_simulator(seed):
+    watched = watched_run(seed)
+    outages = watched.timeline.outages()
+    for row in watched.timeline.downtime().itertuples():
+        for sample in (one for one in watched.samples if row.start < one.time < row.end):
+            assert (row.phase == "no_majority") == (not sample.linked), (row, sample)
+            match row.phase:
+                case "no_majority":
+                    continue
+                case "reconnecting":
+                    assert not sample.connected or "leader" in sample.roles.values(), (row, sample)
+                    continue
+                case "old_leader":
+                    assert sample.hearing, (row, sample)
+                case "timeout":
+                    assert not sample.connected & sample.overdue, (row, sample)
+                case "election" if row.reason != "transfer":
+                    assert {"candidate", "leader"} & {sample.roles[peer] for peer in sample.connected}, (row, sample)
+                case _:
+                    assert row.phase == "failed_election"
+                    since = outages.start[row.outage] - 5  # A slow disk can delay an election by this much.
+                    assert any(since <= time <= sample.time for time, _, _ in watched.attempts), (row, sample)
+            assert sample.connected, (row, sample)
+
+
+@on_random_runs
+def test_a_timeout_ends_when_the_named_timer_fires_and_hides_no_attempt(seed):
+    watched = watched_run(seed)
+    for row in watched.timeline.downtime().query("phase == 'timeout'").itertuples():
+        for named in re.findall(r"waited for (\w)'s election timer", row.why):
+            assert any(peer == named and abs(time - row.end) < EPSILON for time, peer, _ in watched.attempts), row
+        for time, peer, was_connected in watched.attempts:
+            if was_connected and row.start + EPSILON < time < row.end - ELECTION_SECONDS:
+                assert re.search("Meanwhile|disk|frozen", row.why), (row, time, peer)
+
+
+@on_random_runs
+def test_the_granted_votes_are_those_that_the_candidate_counted(seed):
+    watched = watched_run(seed)
+    timeline, faults = watched.timeline, watched.timeline.faults()
+    for outage in outages_of(timeline):
+        for one in analyse(evidence.Evidence(timeline, outage.start), outage).rounds:
+            peer, term, pre, start, end, *_ = one.election
+            counts = [voters for time, voters in watched.counts[peer, term, pre] if start < time < end]
+            counted, granted = {peer}.union(*counts), one.tally.voters("granted")
+            assert counted <= granted, one
+            # A candidate also misses votes that arrive after it has given up, or while it is blocked.
+            own = faults[(faults.peer == peer) & (faults.start <= end) & (faults.end >= start)]
+            if one.election.outcome == "timed out" and not own.verb.isin(["freeze", "slow_disk"]).any():
+                assert counted == granted, one
+
+
+@on_random_runs
+def test_the_sentences_agree_with_the_other_dataframes(seed):
+    timeline = watched_run(seed).timeline
+    faults, elections = list(timeline.faults().itertuples()), list(timeline.elections().itertuples())
+    refusals = {(vote.voter, vote.candidate, vote.reason) for vote in timeline.votes().itertuples()}
+    verbs = {"down": "kill", "killed": "kill", "frozen": "freeze", "isolated": "isolate"}
+    for row in timeline.downtime().itertuples():
+        since = row.start - (
+            3 if row.phase in ("election", "failed_election") else EPSILON
+        )  # A round can begin earlier.
+        nearby = {(one.peer, one.verb) for one in faults if one.start <= row.end + 3 and one.end >= since}
+        for names, state in re.findall(rf"{NAMES} (?:was|were) (down|killed|frozen|isolated)", row.why):
+            assert all((peer, verbs[state]) in nearby for peer in peers_in(names)), row
+        for time, names, verb in re.findall(rf"At ([\d.]+) s, {NAMES} (restart|thaw)ed", row.why):
+            repaired = {one.peer for one in faults if one.verb == verb and abs(one.time - float(time)) < ROUNDING}
+            assert repaired.issuperset(peers_in(names)), row
+        for peer, term, votes in re.findall(r"(\w) won term (\d+)(?: with (\d+) of)?", row.why):
+            (election,) = [one for one in elections if (one.peer, one.term, one.pre) == (peer, int(term), False)]
+            assert election.outcome == "won" and int(votes or 0) <= election.votes_for, row
+        for names, candidate in re.findall(rf"{NAMES} refused because (\w)'s log was behind", row.why):
+            assert all((voter, candidate, "log_behind") in refusals for voter in peers_in(names)), row
+        for one in faults:
+            if one.verb in verbs.values():
+                assert (one.Index in row.faults) == (one.start < row.end and one.end > row.start), (row, one)
+
+
+@on_random_runs
+def test_an_unusually_long_election_or_timeout_has_a_reason(seed):
+    for row in watched_run(seed).timeline.downtime().itertuples():
+        if row.phase == "election" and row.duration > 0.2:
+            assert re.search("disk|round trip|queued|frozen|packet loss|steady contact", row.why), row
+        if row.phase == "timeout" and row.duration > 2.6:
+            assert re.search("running since|disk|clock|frozen|Meanwhile|stepped down", row.why), row
+
+
+@on_random_runs
+def test_the_number_of_writes_that_may_have_been_applied_agrees_with_commands(seed):
+    timeline = watched_run(seed).timeline
+    unknown = timeline.commands().query("outcome == 'unknown' and reason != 'closed'")
+    for outage in timeline.outages().itertuples():
+        overlap = (unknown.submitted <= outage.end) & (unknown.submitted + unknown.waited >= outage.start - EPSILON)
+        stated = re.findall(r"(\d+) writes? [^.]*may have been applied", timeline.explain(outage).to_markdown())
+        assert sum(map(int, stated)) == overlap.sum()
+
+
+@on_random_runs
+def test_checkpoints_do_not_change_the_result(seed, monkeypatch):
+    timeline, results = watched_run(seed).timeline, []
+    for rows in 3, 10**9:
+        monkeypatch.setattr(evidence, "ROWS_PER_CHECKPOINT", rows)
+        results.append(timeline.until(timeline.end).downtime())
+    assert results[0].equals(results[1])
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(2))
+def test_a_running_cluster_has_the_same_cards_as_a_fresh_copy_of_its_recording(seed):
+    async def main():
+        async with Cluster(5, seed=seed) as cluster:
+            cluster.client(every=0.7)
+            cluster.random_faults(seed)
+            for _ in range(25):
+                await cluster.clock.advance(1.3)
+                live, now = cluster.timeline, cluster.clock.now
+                assert str(live.explain(at=now)) == str(live.until(now).explain(at=now))
+
+    run(main)
+
+
+@pytest.mark.slow
+def test_a_step_names_each_fault_without_which_a_fork_recovers_much_sooner():
+    words = {"freeze": "frozen|thaw", "kill": "down|killed|restart", "isolate": "isolat", "cut": "cut"}
+
+    async def decisive_faults(seed):
+        async with Cluster(5, seed=seed) as cluster:
+            cluster.random_faults(seed)
+            await cluster.clock.advance(40)
+        timeline, found = cluster.timeline, []
+        faults = timeline.faults()
+        for outage in timeline.outages().query("not open and start > 0").itertuples():
+            is_inside = faults.time.between(outage.start, outage.end, inclusive="neither")
+            for _, fault in faults[is_inside & faults.verb.isin([*words, "partition"])].iterrows():
+                async with fork(timeline, without=fault) as other:
+                    await other.clock.advance(outage.end - other.clock.now)
+                (end,) = [one.end for one in other.timeline.outages().itertuples() if one.start == outage.start]
+                if end < outage.end - 0.5:  # A smaller difference can come from the jitter of the timers.
+                    found.append((fault, " ".join(timeline.explain(outage).phases.why)))
+        return found
+
+    found = [one for seed in seeds(40) for one in run(lambda seed=seed: decisive_faults(seed))]
+    assert len(found) >= 5
+    unnamed = []
+    for fault, text in found:
+        patterns = [words[fault.verb], rf"\b{fault.peer}\b"] if fault.verb in words else ["partition"]
+        if not any(all(re.search(one, clause) for one in patterns) for clause in re.split(r"[.;] ", text)):
+            unnamed.append((fault.verb, fault.peer, fault.time, text))
+    assert not unnamed, f"{len(unnamed)} of {len(found)}: {unnamed}"
