@@ -175,5 +175,6 @@ def _notes(evidence: Evidence, clauses: Mapping[str, Iterable[str]], start: floa
     notes += [Note(heading, sentences(own)) for heading, own in clauses.items()]
     if note_on_rows(run):
         notes.append(Note("Note", sentences([f"the recorder has dropped the events before {time_text(run.start)}"])))
-    notes.append(Note("Fork", (run.caveat,)))
+    if run.caveat:
+        notes.append(Note("Fork", sentences(["requests keep their original times, so waits and counts can be wrong"])))
     return tuple(note for note in notes if any(note.text))

@@ -92,17 +92,18 @@ def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
     if stay.start - since > evidence.timeout / 2:
         clause = f"from {time_text(stay.start)}{' ' if stay.end < wait.end else ', '}{clause}"
 
-    if obstacle := impact.obstacle_during(evidence, stay):
-        yield f"{clause}, which was {_state(evidence, obstacle, stay)}"
-        return
-    yield clause
-    if since > wait.start:  # The card of the group outage has already described any slow disks or links.
+    obstacle = impact.obstacle_during(evidence, stay)
+    yield f"{clause}, which was {_state(evidence, obstacle, stay)}" if obstacle else clause
+    is_explained = obstacle is not None and obstacle.end - obstacle.start > (stay.end - stay.start) / 2
+    if is_explained or since > wait.start:  # In the second case, a group outage has described any slow disks or links.
         return
     leader = evidence.leader_at(stay.start)
     found = mechanisms.of_contact(
         evidence, leader.leader if leader else stay.peer, evidence.peers, stay.start, stay.end
     )
     yield from mechanism_text.describe(evidence, found)
+    if obstacle:
+        return
     if wait.reason != "unknown":
         yield with_names_marked(wait.brief, evidence.peers)
     elif not found.faults:

@@ -39,7 +39,14 @@ def as_text(card: Card) -> str:
 
 
 def _wrapped(head: str, body: str) -> str:
-    return fill(body, LINE_LENGTH, initial_indent=head, subsequent_indent=" " * len(head), break_on_hyphens=False)
+    indent = " " * len(head)
+    lines = fill(_unbroken(body), LINE_LENGTH, initial_indent=head, subsequent_indent=indent, break_on_hyphens=False)
+    return lines.replace("\N{NO-BREAK SPACE}", " ")
+
+
+def _unbroken(text: str) -> str:
+    """Keeps each number on the same line as its unit."""
+    return re.sub(r"(?<=\d) (?=m?s\b)", "\N{NO-BREAK SPACE}", text)
 
 
 # Markdown
@@ -103,7 +110,9 @@ def _div(content: str, style: str) -> str:
 def _html(text: Text) -> str:
     # A <code> element would get the notebook's own colours, which are not legible on the red of an alarm.
     code = f'<span style="font-family:monospace;padding:0 2px;border-radius:3px;{TINT}">{{}}</span>'
-    return "".join(code.format(escape(part)) if position % 2 else escape(part) for position, part in enumerate(text))
+    return "".join(
+        code.format(escape(part)) if position % 2 else escape(_unbroken(part)) for position, part in enumerate(text)
+    )
 
 
 def _extent(card: Card, start: float, end: float) -> tuple[float, float]:
@@ -126,7 +135,7 @@ def _phase_bar(card: Card) -> str:
         left, width = _extent(card, step.start, step.end)
         label = str(number) if width >= MIN_NUMBERED_PERCENT else ""
         bars.append(_bar(left, width, label, f"height:22px;line-height:22px;border-radius:3px;{_fill(step)}"))
-    return _div("".join(bars), "height:22px;margin-bottom:4px")
+    return _div("".join(bars), "height:22px")
 
 
 def _fill(step: Step) -> str:
@@ -138,7 +147,7 @@ def _fault_row(card: Card, fault: FaultBar) -> str:
     bars = "".join(_bar(*_extent(card, start, end), "", style) for start, end in fault.spans)
     when = _div(escape(fault.when), f"float:right;margin-left:8px;{QUIET}")
     track = _div(bars, f"clear:both;height:5px;border-radius:2px;{TINT}")
-    return _div(when + _html(fault.label) + track, "font-size:11px;line-height:17px;margin-top:3px")
+    return _div(when + _html(fault.label) + track, "font-size:11px;line-height:16px;margin-top:6px")
 
 
 def _step_row(number: int, step: Step) -> str:

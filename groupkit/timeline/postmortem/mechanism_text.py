@@ -26,7 +26,7 @@ def describe(evidence: Evidence, found: Mechanisms, *, is_voting: bool = False) 
             yield _drift(evidence, alike)
         elif alike[0].kind in LOSING_FAULTS:
             label = fault_text.label(alike, evidence.peers)
-            yield f"there was {label}" if alike[0].kind == "loss" else f"the {label} was active"
+            yield f"there was {label}" if alike[0].kind == "loss" else f"{label} was active"
 
 
 def backlog(latency: FaultSpan | None) -> str:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.rounds import Round
     from groupkit.timeline.analysis.leaderships import LeaderSpan
 
-MAX_LISTED: Final = 3  # With more rivals or short-lived leaders than this, they are only counted.
+MAX_RIVALS: Final = 3  # With more rival candidates than this, they are not named.
 MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the special cases in ``_case_of``.
     "split_vote": "{who} had voted for {detail}",
     "other_candidates": "{who} had voted for other candidates",
@@ -63,7 +63,7 @@ def missing_votes(evidence: Evidence, peer: str, votes: Mapping[str, Vote]) -> s
 def _case_of(evidence: Evidence, peer: str, voter: str, vote: Vote, rivals: Sequence[str]) -> tuple[str, str]:
     """Returns a key of ``MISSING_VOTES``, and the detail that its clause needs."""
     match vote.outcome:
-        case "split_vote" if len(set(rivals)) > MAX_LISTED and (vote.rival != voter or rivals.count(voter) > 1):
+        case "split_vote" if len(set(rivals)) > MAX_RIVALS and (vote.rival != voter or rivals.count(voter) > 1):
             return "other_candidates", ""
         case "split_vote" if vote.rival == voter and rivals.count(voter) == 1:
             return "candidate", ""
@@ -158,12 +158,12 @@ def victory(one: Round) -> str:
 
 def brief_leaders(spans: Sequence[LeaderSpan]) -> Iterator[str]:
     """Describes the leaders that were elected during an outage without ending it."""
-    if len(spans) > MAX_LISTED:
+    if len(spans) > 1:
         longest = duration_text(max(span.end - span.start for span in spans))
         who = names([span.leader for span in spans])
         yield f"{who} won {len(spans)} terms and led for up to {longest}, but did not keep in contact with a majority"
-        return
-    for span in spans:
+    elif spans:
+        (span,) = spans
         won = f"won term {span.term}" if span.term else "became the leader"
         led = "" if span.open else f" and led for {duration_text(span.end - span.start)}"
         yield f"{code(span.leader)} {won} at {time_text(span.start)}{led}, but did not keep in contact with a majority"

@@ -76,6 +76,8 @@ def stages_in(evidence: Evidence, outage: Outage) -> list[Stages]:
         last = stages.last
         decided_at = last.end if last.outcome == "won" else min(last.end, last.start + evidence.usual_round_trip)
         lost_to_old_leader = leader is not None and last.term <= leader.term
+        if last.outcome == "won" and last.end <= outage.start:  # This is how the old leader was elected.
+            continue
         if last.start >= outage.start - SAME or (decided_at > outage.start + SAME and not lost_to_old_leader):
             found.append(stages)
     return sorted(found, key=attrgetter("start"))
