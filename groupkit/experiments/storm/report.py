@@ -89,8 +89,11 @@ def remarks(texts: Iterable[str]) -> list[str]:
 
 def settings_text(plan: Plan | NodePlan) -> str:
     """Describes the cluster and the faults that were drawn from the seed."""
-    parts = [without_secrets(f"Cluster({plan.cluster})") if isinstance(plan, NodePlan) else counted(plan.peers, "peer")]
-    parts.append(f"latency {latency_text(plan.latency)}")
+    if isinstance(plan, NodePlan) and not isinstance(plan.peers, int):
+        peers = without_secrets(f"Cluster({plan.cluster})")
+    else:
+        peers = counted(plan.peers, "peer")
+    parts = [peers, f"latency {latency_text(plan.latency)}"]
     if isinstance(plan, Plan):
         config = plan.config
         parts.append(f"heartbeat {config.heartbeat_interval:g} s")

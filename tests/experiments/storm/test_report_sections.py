@@ -219,7 +219,7 @@ class UnequalVault(Vault):
     numbers = count()
 
     def apply(self, login, ctx):
-        self.passwords = {"ann": f"{SECRET} {next(self.numbers)}"}
+        self.passwords = {"ann": "x" * 400, "bob": f"{SECRET} {next(self.numbers)}"}
 
 
 @pytest.mark.parametrize(
