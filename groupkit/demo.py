@@ -49,9 +49,9 @@ class Demo:
         since, term = self.now, self.cluster[leader].group.term()
         await self.cluster.when().converged()
         self.say(
-            "Every peer has an election timer with a random timeout. If it hears nothing from a leader until then, it "
-            f"becomes a candidate. [b]{leader}[/b] got the votes of a majority, and has been the leader of term {term} "
-            f"since {since}. The timeouts are random so that two candidates seldom split the votes. "
+            "Every peer has an election timer with a random timeout. If the timer expires before the peer hears from "
+            f"a leader, the peer becomes a candidate. [b]{leader}[/b] received a majority of the votes, and has led "
+            f"term {term} since {since}. The timeouts are random so that two candidates seldom split the votes. "
             f"{self.failures(0.0)}"
         )
         self.show("elect")
@@ -63,10 +63,10 @@ class Demo:
         follower = self.other_than(leader)
         where = await self.submit(follower, 5)
         self.say(
-            f"{follower.peer_id()} got five commands and forwarded each to the leader. The leader appended it to its "
-            "log and replicated it to all followers. A command is committed when three of five peers have it on disk: "
-            "every majority that elects a later leader contains one of these three. So no crash of two peers can "
-            f"remove {_indexes(where)}."
+            f"{follower.peer_id()} received five commands and forwarded them to the leader, which appended them to "
+            "its log and replicated them to the followers. A command is committed once three of the five peers have it "
+            "on disk. Any majority that elects a later leader includes one of these three, so the entries at "
+            f"{_indexes(where)} survive even if two peers crash."
         )
         self.show("commit")
 
@@ -97,7 +97,7 @@ class Demo:
         await self.cluster.when().converged()
         self.say(
             f"{peer} reads its term, its vote and its log from its disk, receives a heartbeat of a later term, and "
-            "follows this leader, which sends the missing entries. There is no election, as there is a leader."
+            "follows this leader, which sends the missing entries. No election is needed."
         )
         self.show("restart")
 
@@ -116,14 +116,14 @@ class Demo:
         where = await self.submit(self.cluster[after].group, 4)
         await stepped_down
         self.say(
-            f"{leader} got one more command and appended it to its log, but it can reach only {friend}. Two of five "
-            f"are no majority, so the command was [b]not[/b] committed. On the other side {after} won term "
+            f"{leader} appended one more command to its log, but it can reach only {friend}. Two of five peers "
+            f"are not a majority, so the command was [b]not[/b] committed. On the other side, {after} won term "
             f"{majority.term()} and committed four commands, at {_indexes(where)}. {self.failures(before)}"
         )
         self.say(
-            f"After an election timeout without a majority, {leader} stepped down. Now both peers of the minority ask "
-            "for votes and cannot get enough. These are pre-votes, which do not increase the term, so the two will not "
-            "disturb the new leader later."
+            f"After an election timeout without a majority, {leader} stepped down. Whenever an election timer expires "
+            "on the minority side, that peer will hold a pre-vote and fail to get a majority. A pre-vote does not "
+            "increase the term, so these two peers will not disturb the new leader later."
         )
         self.show("split")
         return stranded
@@ -200,9 +200,9 @@ class Demo:
         groups = [peer.group for peer in self.cluster]
         table.add_row("role", *map(self.role, groups))
         table.add_row("term", *(_term(int(group.term()), group.role() == "down") for group in groups))
-        table.add_row("log ends at", *(str(int(group.log_position().index)) for group in groups))
+        table.add_row("last index", *(str(int(group.log_position().index)) for group in groups))
         table.add_row(
-            "committed", *("-" if group.role() == "down" else str(int(group.committed())) for group in groups)
+            "commit index", *("-" if group.role() == "down" else str(int(group.committed())) for group in groups)
         )
         self.console.print(Padding(table, (0, 0, 1, 2), expand=False))
         down = {str(peer.id) for peer in self.cluster if not peer.alive}
@@ -229,7 +229,7 @@ def leadership_table(frame: pd.DataFrame) -> Table:
     """Converts the result of ``timeline.leadership()`` to a table for the terminal."""
     table = _table("timeline.leadership()", "leader", "term", "from (s)", "to (s)", "for (s)", "followed by")
     for leader, term, start, end, duration, still, most in frame.itertuples(index=False, name=None):
-        until = "still" if still else f"{end:.3f}"
+        until = "now" if still else f"{end:.3f}"
         table.add_row(leader, _term(term, False), f"{start:.3f}", until, f"{duration:.3f}", f"{most} peers")
     return table
 

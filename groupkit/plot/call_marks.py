@@ -15,7 +15,7 @@ from groupkit.timeline.schema import TIME
 from groupkit.timeline.short_texts import command_text
 
 # The kinds of mark. These strings are also the legend labels.
-CALL, ANSWER, FAILURE = "call of a client", "answer to it", "refused or not answered"
+CALL, ANSWER, FAILURE = "client request", "response", "error or no response"
 MARK_OFFSET: Final = 0.13  # the distance between a mark and its peer's line, as a fraction of a lane's height
 FONT_SIZE: Final = 8
 MAX_LABEL_CHARS: Final = 24
@@ -53,7 +53,7 @@ def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
             case (time, "query", peer, _, _, query):
                 yield CallMark(time, peer, CALL, _call_text(query))
             case (time, "unanswered", peer, _, _):
-                yield CallMark(time, peer, FAILURE, "no answer")
+                yield CallMark(time, peer, FAILURE, "no response")
             case (time, "answer", peer, _, result):
                 yield CallMark(time, peer, ANSWER, short_repr(result))
 

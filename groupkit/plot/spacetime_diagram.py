@@ -357,17 +357,17 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
     ink, dots, dashes = scene.theme.ink, (0, (1, 1.6)), (0, (3, 1.6))
     beats = literal(", ".join(sorted({arrow.kind for arrow in arrows if arrow.family in ("beat", "lost beat")})))
     styles: dict[str, tuple[float, float, Any, str, str]] = {  # underlay width, width, dashes, colour, label
-        "pre-request": (0.0, 0.9, dots, scene.theme.faint, "request for a pre-vote"),
+        "pre-request": (0.0, 0.9, dots, scene.theme.faint, "pre-vote request"),
         "pre-vote": (0.0, 0.9, dashes, scene.theme.faint, "pre-vote"),
-        "request": (0.0, 1.1, dots, ink, "request for a vote"),
+        "request": (0.0, 1.1, dots, ink, "vote request"),
         "vote": (3.2, 0.9, dashes, ink, "vote"),
         "entries": (3.6, 1.2, "solid", ink, "entries"),
         "refusal": (0.0, 0.9, "solid", ink, "refusal"),
-        "other": (0.0, 0.5, "solid", scene.theme.faint, "heartbeat, answer, other"),
+        "other": (0.0, 0.5, "solid", scene.theme.faint, "heartbeat, reply, other"),
         "beat": (0.0, 0.5, "solid", scene.theme.faint, beats),
         "lost beat": (0.0, 0.5, "solid", scene.theme.faint, f"{beats}, never arrived"),
         "named": (0.0, 0.9, "solid", ink, "message"),
-        "stub": (0.0, 1.0, "solid", scene.theme.faint, "still on its way"),
+        "stub": (0.0, 1.0, "solid", scene.theme.faint, "still in flight"),
         "lost": (0.0, 1.1, "solid", scene.theme.amber, "never arrived"),
     }
     legend: list[LegendEntry] = []

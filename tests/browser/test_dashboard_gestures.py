@@ -186,7 +186,7 @@ def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(not
         nb.locator(f"[data-do=latency-{name}]").fill(typed)
         nb.locator(f"[data-do=latency-{name}]").press("Enter")
     nb.wait_text(".gk-stable", "slowest round trip 1.8 s, .*: a heartbeat can come too late")
-    wait_in_feed(nb, "the latency of all links is .0.6, 0.9. now")
+    wait_in_feed(nb, "latency on all links became 600–900 ms")
     nb.run_cell(1)
     assert nb.outputs()[1].count("(0.6, 0.9)") == 2
     assert nb.locator("[data-odd=true]").count() == 0, "all alike: none is dashed"

@@ -235,7 +235,7 @@ def test_a_very_long_run_is_shortened_and_says_so(minute: Timeline, monkeypatch:
     monkeypatch.setattr(json_data, "ROWS", 500)
     monkeypatch.setattr(json_data, "MESSAGES", 100)
     reported = json_data.whole_run(minute)
-    assert "this picture begins at" in reported["note"] and "heartbeats" in reported["note"]
+    assert "this replay begins at" in reported["note"] and "heartbeats" in reported["note"]
     assert len(reported["msgs"]) <= 100
     assert 0 < reported["since"] <= reported["rows"][0][0] and reported["rows"][-1][0] <= reported["t"]
     state = RunState.after(minute.recorder.rows[:-500], minute.peers)

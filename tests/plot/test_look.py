@@ -154,7 +154,7 @@ async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
         await cluster.clock.advance(5)
     shapes, waits = figure_shapes(cluster.timeline, width=300), cluster.timeline.outages(clients=True)
     (text,) = (text for text in labels(shapes) if " times" in text)
-    assert text.startswith(f"held up {len(waits)} times, for ") and "up to" not in text
+    assert text.startswith(f"delayed {len(waits)} times, for ") and "up to" not in text
     assert len(spans(shapes, "slate")) == 1
 
 

@@ -411,7 +411,7 @@ def test_spacetime_names_a_snapshot_and_the_calls_of_clients(tmp_path: Any) -> N
     for timeline in (play(main, seed=1), Timeline.load(tmp_path / "run.jsonl.gz")):
         ax = spacetime(timeline, start=2.0, end=timeline.end)
         assert {"snapshot up to 4", "+3 and 3 more", "12"} <= {text.get_text() for text in ax.texts}
-        assert {"request for a vote", "vote"} <= {text.get_text() for text in ax.get_legend().get_texts()}
+        assert {"vote request", "vote"} <= {text.get_text() for text in ax.get_legend().get_texts()}
 
 
 def test_a_message_whose_name_begins_with_lost_arrives() -> None:

@@ -41,7 +41,7 @@ def test_no_two_kinds_of_arrows_look_alike(repair):
     timeline, _ = repair
     legend = plot.spacetime(timeline, start=2.1, end=2.2).get_legend()
     styles = {line.get_label(): (line.get_color(), line.get_linewidth()) for line in legend.get_lines()}
-    assert styles["request for a pre-vote"] != styles["request for a vote"]
+    assert styles["pre-vote request"] != styles["vote request"]
     assert styles["pre-vote"][0] != styles["vote"][0]
 
 

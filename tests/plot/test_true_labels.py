@@ -283,7 +283,7 @@ CLAIMS = {
     r"(?:stuck|failing) .*": "stuck",
     r"(\w(?:,? \w)*) down ([\d.]+ m?s)": "down",
     r"(\w(?:,? \w)*) frozen ([\d.]+ m?s)": "frozen",
-    r"(\w) frozen in office": "frozen_leader",
+    r"leader (\w) frozen": "frozen_leader",
     r"(\w(?:, \w)*) frozen(?:, at \d+| since .*)?": "is_frozen",
     r"(\w(?:, \w)*) down(?:, at \d+| since .*)?": "is_down",
     r"(?:network )?(split).*|.*(cut).*": "links",

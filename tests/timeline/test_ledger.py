@@ -200,7 +200,7 @@ async def test_a_copy_that_is_on_its_way_is_not_drawn_as_arrived():
     await cluster.clock.advance(0.35)
     assert "duplicate" in set(cluster.timeline.messages()["fate"])
     ax = plot.spacetime(cluster.timeline, ax=Figure().subplots(), start=0.29, end=0.5)
-    assert [text.get_text() for text in ax.get_legend().get_texts()] == ["still on its way"]
+    assert [text.get_text() for text in ax.get_legend().get_texts()] == ["still in flight"]
 
 
 @virtual

@@ -95,7 +95,7 @@ class Layout:
             overlap = min(bar.end, fault.end) - max(bar.start, fault.start)
             if fault.subject == FROZEN and bar.leader in fault.members and overlap > 0.9 * (bar.end - bar.start):
                 name = short_name(bar.leader)
-                return bar._replace(labels=[f"{name} frozen in office", f"{name} frozen"])
+                return bar._replace(labels=[f"leader {name} frozen", f"{name} frozen"])
         return bar
 
     def _lower_rows(self) -> list[Row]:

@@ -251,12 +251,12 @@ def _is_hiccup(wait: Bar, time: Scale) -> bool:
 def _counted_waits(waits: Sequence[Bar], longest: Bar) -> Bar:
     count = f"{len(waits):,} times"
     length = length_text(longest.duration)
-    labels = [f"held up {count}, for up to {length}", f"{count}, up to {length}", count]
+    labels = [f"delayed {count}, for up to {length}", f"{count}, up to {length}", count]
 
     # A live chart omits brief waits, so its count can be lower. Stating the shortest wait shows what is counted here.
     least = length_text(min(wait.duration for wait in waits))
     if least != length and all(wait.has_length for wait in waits):
-        labels.insert(0, f"held up {count}, for {least} to {length}")
+        labels.insert(0, f"delayed {count}, for {least} to {length}")
     return Bar(
         subject=WAITS,
         start=waits[0].start,

@@ -17,17 +17,17 @@ WITHOUT_RULE: Final = {  # For each field of ``Rules``: what happens when that r
     "conflicts_removed": "followers keep conflicting entries",
     "matched_before_ack": "followers acknowledge unchecked entries",
     "commit_bounded": "followers commit unchecked entries",
-    "higher_term_steps_down": "a higher term unseats no leader",
+    "higher_term_steps_down": "a leader ignores a higher term",
     "stale_ignored": "messages of old terms count",
     "pre_vote": "every election timeout starts a new term",
-    "check_quorum": "so a leader without a majority stays in office",
+    "check_quorum": "so a leader without a majority keeps leading",
     "read_index": "a former leader may answer reads",
     "applied_once": "a command that is sent twice is applied twice",
     "timers_randomised": "all election timeouts are equal",
-    "one_change_at_a_time": "changes of the voters may overlap",
-    "own_term_before_change": "a new leader changes voters at once",
+    "one_change_at_a_time": "membership changes may overlap",
+    "own_term_before_change": "a new leader changes voters immediately",
     "joint_consensus": "several voters change in one step",
-    "newcomers_catch_up": "a new peer is a voter at once",
+    "newcomers_catch_up": "a new peer is a voter immediately",
 }
 MOST_EXPLAINED: Final = 2  # If more rules are disabled, they are listed without explanations, to save space.
 

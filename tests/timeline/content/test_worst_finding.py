@@ -184,7 +184,7 @@ async def test_calls_that_are_only_slower_are_a_finding_if_nothing_else_is():
         await cluster.clock.advance(3)
         calls, text = cluster.timeline.commands(), headline_of(cluster.timeline).texts[0]
         medians = [1000 * calls[part].waited.median() for part in (calls.submitted < 3, calls.submitted > 3)]
-        said = re.fullmatch(r"Calls slowed from (\d+) ms to (\d+) ms during 80 ms latency", text).groups()
+        said = re.fullmatch(r"Requests slowed from (\d+) ms to (\d+) ms during 80 ms latency", text).groups()
         assert list(map(int, said)) == pytest.approx(medians, rel=0.15)
         cluster.recover()
         cluster.kill(cluster.leader())
@@ -206,9 +206,9 @@ async def test_a_failure_after_a_clean_transfer_is_not_charged_to_it():
         await cluster.clock.advance(1)
         headline, outcomes = headline_of(cluster.timeline), cluster.timeline.commands().outcome
     assert headline.texts[0].startswith("No outage, but a client was")
-    assert (
-        f"{sum(~outcomes.isin(['committed', 'pending']))} calls failed. No write failed in 1 planned" in headline.cause
-    )
+    errors, _ = headline.cause.split(". No write failed in 1 planned")
+    counts = re.findall(r"(\d+) (?:requests? )?(?:failed|had an unknown outcome)", errors)
+    assert sum(map(int, counts)) == sum(~outcomes.isin(["committed", "pending"])) > 0
 
 
 @virtual
@@ -408,7 +408,7 @@ async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(see
         await cluster.clock.advance(6)
         longest = max(call.ret - call.call for call in cluster.history() if call.ret and call.ret > 6)
         texts = headline_of(cluster.timeline).texts
-    assert all(f"calls waited up to {1000 * longest:.0f} ms" in text for text in texts)
+    assert all(f"requests waited up to {1000 * longest:.0f} ms" in text for text in texts)
     assert texts[0].endswith(f"during 150 ms latency at {slow}")
 
 
@@ -443,7 +443,7 @@ async def test_a_call_that_a_later_one_has_overtaken_counts_while_it_waits_and_a
         await cluster["a"].request(False)
         for waited in 500, 750:
             await cluster.clock.advance(0.5)
-            assert f"calls waited up to {waited} ms" in headline_of(cluster.timeline).texts[0]
+            assert f"requests waited up to {waited} ms" in headline_of(cluster.timeline).texts[0]
 
 
 @pytest.mark.parametrize(("options", "kind"), [({"rate": 10}, "outage"), ({"every": 0.05}, "slowdown")])

@@ -44,7 +44,7 @@ def changes_of(timeline):
     """Time -> a part of the caption, from the frames."""
     committed = timeline.committed().max(axis=1).cummax().dropna().drop_duplicates()
     return {
-        **{one.start: f"{one.peer} stands for" for one in timeline.elections().itertuples() if not one.pre},
+        **{one.start: f"{one.peer} starts an election" for one in timeline.elections().itertuples() if not one.pre},
         **{one.start: f"{one.leader} leads term {one.term}" for one in timeline.leadership().itertuples()},
         **{time: f"is committed: index {index:.0f}," for time, index in committed.items() if index},
         **{one.time: f"{one.peer} was {one.verb}ed" for one in timeline.faults().itertuples()},

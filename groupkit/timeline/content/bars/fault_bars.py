@@ -32,7 +32,7 @@ from groupkit.timeline.content.bars.bar import (
 )
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name, short_names
-from groupkit.timeline.sentences import counted
+from groupkit.timeline.sentences import counted, setting_value_text
 from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
 
 # Subjects of faults that cut links, except those that target one peer.
@@ -244,13 +244,6 @@ def _of_links(state: RunState) -> Iterator[tuple[Trouble, Member]]:
             if tuned[setting] != built[setting]:
                 changed.setdefault(_setting_trouble(setting, tuned[setting]), []).append(pair)
     return ((trouble, link) for trouble, pairs in changed.items() for link in _links(pairs))
-
-
-def setting_value_text(setting: str, amount: Any) -> str:
-    """Formats the value of a link setting, as in "10–15 ms" or "60 %"."""
-    if setting == "latency":
-        return f"{'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in amount))} ms"
-    return f"{100 * amount:.3g} %"
 
 
 def _setting_trouble(setting: str, amount: Any) -> Trouble:

@@ -62,7 +62,8 @@ class Findings(NamedTuple):
     damage_so_far: LostWrites | Violated | None  # Like ``damage``, from the start of the run to the window's end.
     also_violated: Sequence[str]  # The properties that were violated after the first one.
     self_stop: Fault | None  # The first time that a peer stopped because of an error of its own.
-    failed_calls: int
+    failed_calls: int  # The number of requests that are known to have failed.
+    unknown_calls: int  # The number of requests that ended in an error, but may have taken effect.
     harmless_transfers: int  # The number of planned leadership transfers during which no write failed.
     is_safe: bool  # Whether it is known that no acknowledged write was lost in the whole run.
     ending: Ending
@@ -80,6 +81,7 @@ def findings_of(window: Window) -> Findings:
     if not window.reaches_start:
         damage_so_far = safety.damage(Window.of(run, end=window.end))
 
+    unknown_calls = attempts_of(run).unknown(window.start, window.inner_end)
     return Findings(
         damage=damage,
         diverged_leaders=safety.diverged_leaders(window),
@@ -93,7 +95,8 @@ def findings_of(window: Window) -> Findings:
         damage_so_far=damage_so_far,
         also_violated=safety.also_violated(window),
         self_stop=tally.self_stop,
-        failed_calls=attempts_of(run).failed(window.start, window.inner_end),
+        failed_calls=attempts_of(run).failed(window.start, window.inner_end) - unknown_calls,
+        unknown_calls=unknown_calls,
         harmless_transfers=service.outage_totals(window).harmless,
         is_safe=safety.is_safe(run),
         ending=ending_of(window),

@@ -79,5 +79,8 @@ def _peers_text(ending: Ending) -> str:
         return "all are up"
     if ending.peers > 1 and up == 0:
         return "all are down"
+    if ending.has_observers:  # Readers compare the count with a majority, to which observers do not contribute.
+        verb = "is" if ending.voters_up == 1 else "are"
+        return f"{ending.voters_up} of {counted(ending.voters, 'voter')} {verb} up"
     verb = "is" if up == 1 else "are"
     return f"{up} of {ending.peers} {verb} up"
