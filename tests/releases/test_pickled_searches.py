@@ -2,6 +2,7 @@
 
 import gzip
 import pickle
+import re
 
 import cloudpickle
 import pytest
@@ -27,8 +28,11 @@ def facts(result):
 @pytest.mark.parametrize("name", SEARCHES)
 def test_it_has_the_result_of_a_new_search(name):
     old = stored(name)
-    assert facts(old) == facts(search(name))
-    assert all(step in repr(old) for step in old.steps)
+    new = search(name)
+    assert facts(old) == facts(new)
+    step_rows = re.compile(r"(?m)^ +\d+\. .*")
+    shown = step_rows.findall(repr(old))
+    assert shown == step_rows.findall(repr(new)) and len(shown) == len(old.steps)
 
 
 @pytest.mark.sampled(2)

@@ -77,6 +77,8 @@ def _remarks(result: Exploration) -> list[str]:
     # After random walks, the first note describes them. ``_settings`` reports the same facts.
     notes = result.notes if result._facts.walks is None else result.notes[1:]
     remarks += [f"note: {note}" for note in notes]
+    if result._facts.walks is not None and result._facts.depth + 1 < len(result.steps):
+        remarks.append("note: a random walk found these steps, so a shorter counterexample may exist")
     if result._facts.met_limit:
         remarks += _next_steps(result)
     return remarks
@@ -101,10 +103,8 @@ def _settings(result: Exploration) -> list[str]:
     searched = f"searched: {result.states:,} state{'s' * (result.states != 1)}"
     facts = result._facts
     if facts.walks is not None:
-        searched += f" (exhaustive up to step {facts.depth}) and {facts.walks:,} random walk{'s' * (facts.walks != 1)}"
+        searched += f" (all up to step {facts.depth}) and {facts.walks:,} random walk{'s' * (facts.walks != 1)}"
     searched += f" in {result.seconds:.1f} s"
-    if facts.walks is not None and facts.depth + 1 < len(result.steps):
-        searched += ". A shorter counterexample may exist"
     return [*assumed, f"limits: {limits_text(result._model, result._limits)}", searched]
 
 

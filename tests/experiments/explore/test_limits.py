@@ -52,7 +52,7 @@ def test_walks_that_find_nothing():
     (note,) = result.notes
     assert "walks of up to 120 steps found nothing; 30" in note
     walks, *_, depth = note.split()
-    searched = f"(exhaustive up to step {depth}) and {walks} random walks"
+    searched = f"(all up to step {depth}) and {walks} random walks"
     assert searched in repr(result) and searched in result._repr_html_()
     assert explore(start=result, progress=False).states == 2_068
 
