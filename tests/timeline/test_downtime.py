@@ -9,18 +9,20 @@ from groupkit import Cluster, Timeline, fork, run
 from groupkit.timeline.analysis.downtime import evidence
 from groupkit.timeline.analysis.downtime.phases import analyse
 from groupkit.timeline.analysis.outages import outages_of
-from groupkit.timeline.postmortem import card_of
+from groupkit.timeline.postmortem import card_at, card_of
 from tests.seeds import seeds
 from tests.timeline.watched_outages import KINDS, watched_run
 
 EPSILON = 1e-6
 ROUNDING = 0.00501
 ELECTION_SECONDS = 0.061  # two round trips at the default latency
+RARE_CASES = (43, 94)  # seeds in which a pre-vote waits for a slow disk, or outlasts a time without a majority
 NAMES = r"\b([a-e](?:(?:, | and )[a-e]\b)*)"
 
 
 def on_random_runs(test):
-    return pytest.mark.sampled(2)(pytest.mark.in_ci(pytest.mark.parametrize("seed", seeds(2 * len(KINDS)))(test)))
+    cases = sorted({*seeds(2 * len(KINDS)), *RARE_CASES})
+    return pytest.mark.sampled(2)(pytest.mark.in_ci(pytest.mark.parametrize("seed", cases)(test)))
 
 
 def peers_in(text):
@@ -167,7 +169,7 @@ def test_a_running_cluster_has_the_same_cards_as_a_fresh_copy_of_its_recording(s
 
 
 @pytest.mark.slow
-def test_a_step_names_each_fault_without_which_a_fork_recovers_much_sooner():
+def test_a_card_names_each_fault_without_which_a_fork_recovers_much_sooner():
     words = {"freeze": "frozen|thaw", "kill": "down|killed|restart", "isolate": "isolat", "cut": "cut"}
 
     async def decisive_faults(seed):
@@ -183,6 +185,7 @@ def test_a_step_names_each_fault_without_which_a_fork_recovers_much_sooner():
                     await other.clock.advance(outage.end - other.clock.now)
                 (end,) = [one.end for one in other.timeline.outages().itertuples() if one.start == outage.start]
                 if end < outage.end - 0.5:  # A smaller difference can come from the jitter of the timers.
+                    assert any(f"{fault.time:.2f}" in bar.when for bar in card_at(timeline, fault.time).faults)
                     found.append((fault, " ".join(timeline.explain(outage).phases.why)))
         return found
 
@@ -193,4 +196,6 @@ def test_a_step_names_each_fault_without_which_a_fork_recovers_much_sooner():
         patterns = [words[fault.verb], rf"\b{fault.peer}\b"] if fault.verb in words else ["partition"]
         if not any(all(re.search(one, clause) for one in patterns) for clause in re.split(r"[.;] ", text)):
             unnamed.append((fault.verb, fault.peer, fault.time, text))
-    assert not unnamed, f"{len(unnamed)} of {len(found)}: {unnamed}"
+    # Each fault has a bar, but a step can name it only if its effect was recorded. For example, nothing shows that a
+    # frozen leader would otherwise have regained its majority.
+    assert len(unnamed) <= 0.1 * len(found), f"{len(unnamed)} of {len(found)}: {unnamed}"

@@ -51,7 +51,7 @@ COLUMNS = {
     },
     "downtime": {
         "outage": "int64", "phase": "category", "start": "float64", "end": "float64", "duration": "float64",
-        "reason": "str", "why": "str", "faults": "object",
+        "reason": "str", "why": "str", "faults": "str",
     },
     "queries": {
         "ident": "int64", "origin": "category", "query": "str", "consistency": "category", "submitted": "float64",

@@ -116,10 +116,11 @@ def split_causes(analysis: Analysis, one: Round) -> Iterator[str]:
     """Says why several peers were candidates in the same term."""
     evidence, term = analysis.evidence, one.election.term
     rivals = [other for other in analysis.rounds if other.election.term == term and not other.election.pre]
-    if len(rivals) > 1 and rivals[0].start > analysis.outage.start:
-        gap = rivals[-1].start - rivals[0].start
+    if len(rivals) > 1:
+        starts = [other.election.start for other in rivals]
+        gap = max(starts) - min(starts)
         when = f"within {duration_text(gap)} of each other" if gap >= 0.001 else "simultaneously"
-        yield f"{names([other.candidate for other in rivals])} had become candidates {when}"
+        yield f"{names([other.candidate for other in rivals])} had started elections for that term {when}"
 
     timer = evidence.timer(one.candidate, before=one.start)
     if timer and any(span.kind == "align_timers" for span in evidence.faults.touching(timer.start, timer.start)):

@@ -128,7 +128,7 @@ def _node_stages(evidence: Evidence, outage: Outage) -> Iterator[Stages]:
 
 
 def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[Stages]) -> list[Round]:
-    """Analyses the rounds that ``stages_in`` has found."""
+    """Analyses the rounds that ``stages_in`` has found, and returns them in order of their start."""
     winner = next((stages for stages in reversed(found) if _ends(stages.last, outage)), None)
     last_attempts = {stages.last.peer: stages for stages in found}
     rounds = []
@@ -147,7 +147,7 @@ def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[
         is_rival = winner is not None and abs(winner.start - stages.start) <= 2 * evidence.usual_round_trip
         tries_again = last_attempts[one.candidate] is not stages
         rounds.append(one._replace(is_costly=not is_rival and _is_costly(evidence, views, one, tries_again)))
-    return rounds
+    return sorted(rounds, key=attrgetter("start"))
 
 
 def _was_interrupted(views: Views, stages: Stages) -> bool:
