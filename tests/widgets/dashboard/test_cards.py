@@ -98,9 +98,15 @@ def test_a_stuck_client_has_a_card_that_leaves_the_time_of_the_plot_alone():
         await cluster.clock.advance(10)
         plot = TimelinePlot(cluster)
 
-        card = act(Tab(plot=plot), "plot", band=["stuck", -1])
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        card = act(tab, "plot", band=["stuck", -1])
         wait = cluster.timeline.outages(clients=True).iloc[-1]
         assert card["markdown"] == cluster.timeline.explain(wait).to_markdown() and plot.time == inf
+
+        act(tab, "plot", rewind=3)
+        tab.do("dashboard", in_view=True)
+        assert act(tab, "plot", band=["stuck", -1]) is None and act(tab)["markdown"] == card["markdown"]
+        assert wait.start < tab.shown["dashboard"]["time"] < wait.end and plot.time == 3
 
     in_wall_time(main)
 
