@@ -129,7 +129,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     hear("d is cut off from a, b and c", "Two leaders")
     at("d", "Write a command here")
     hear("Only d and e have", "d cannot commit")
-    nb.wait_text(".gk-cause", "A call is stuck")  # With a wide font, the health line has no room for that.
+    nb.wait_text(".gk-cause", "A request is stuck")  # With a wide font, the health line has no room for that.
     nb.screenshot("lecture-side", ".gk-side")
 
     from_menu(nb, "Full screen")
