@@ -231,7 +231,7 @@ def _command(command: Any, pixels: float, font_size: float) -> str:
 def _label_roles(scene: Scene, moment: float) -> None:
     """Appends "leads", "stands" or "down" to the name of each peer that is a leader, a candidate or down."""
     roles = {span.peer: span.role for span in scene.roles if span.includes(moment)}
-    words = {"leader": " leads", "candidate": " candidate", "down": " down"}
+    words = {"leader": " leads", "candidate": " (candidate)", "down": " down"}
     shown = [scene.peers[int(lane)] for lane in scene.ax.get_yticks()]
     size = scene.ax.get_yticklabels()[0].get_fontsize() if shown else 10
     names = [literal(f"{peer}{words.get(roles.get(peer, ''), '')}") for peer in shown]
@@ -243,7 +243,7 @@ def _label_roles(scene: Scene, moment: float) -> None:
 
 def _legend(scene: Scene, cells: Sequence[LogCell]) -> list[Patch]:
     solid = "committed on this peer" if "committed" in scene.has else "entry"
-    labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not yet committed", MISSING: "missing"}
+    labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not known to be committed", MISSING: "missing"}
     used = {_border(cell) for cell in cells}
     return [
         Patch(facecolor="none", edgecolor=scene.theme.soft, linestyle=line_style, linewidth=0.8, label=label)

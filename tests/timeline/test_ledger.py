@@ -145,7 +145,7 @@ def test_plots_have_the_role_of_each_member_and_none_of_other_peers(kind, seed):
             drawn = {span.peer: span.role for span in spans if span.start <= time < span.end}
             assert drawn == {name: seen.role for name, seen in peers.items()}
     if kind != "no terms":
-        words = {"leader": "leads", "candidate": "stands", "down": "down"}
+        words = {"leader": "leads", "candidate": "(candidate)", "down": "down"}
         labels = [label.get_text() for label in plot.logs(timeline, ax=Figure().subplots()).get_yticklabels()]
         expected = {f"{name} {words[seen.role]}" for name, seen in ledger[-1][1].items() if seen.role in words}
         assert {label for label in labels if " " in label} == expected

@@ -70,7 +70,7 @@ def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
 
 @pytest.mark.further
 @pytest.mark.parametrize(
-    "node, words", [(None, "no longer leads term 1: it heard"), (textbook.Raft, "no longer leads")]
+    "node, words", [(None, "no longer leads term 1: it did not hear"), (textbook.Raft, "no longer leads")]
 )
 def test_it_stops_once_where_a_leader_steps_down(node, words):
     async def main():
