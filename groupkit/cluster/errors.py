@@ -173,7 +173,7 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
         where = f"in {failed.call}, for the state after index {failed.index}"
     text = (
         f"{host.id} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(failed.cause)} {where}"
-        f"{host.replica.missing_attribute(failed.cause)}. "
+        f"{host.replica.missing_attribute_hint(failed.cause)}. "
         "Mend the machine, and make a new cluster. A restart of the peer runs the same code again"
     )
     error = ApplyFailed(text, [opened(failed.command)] if applying else [], host.id, failed.index)
@@ -188,7 +188,7 @@ def _peer_failed(
     if isinstance(failed, ApplyError):
         return apply_failed(host, failed)
     fate = f"{subject} was never submitted" if outcome == "offline" else f"{subject} may yet commit"
-    disk, cause = type(host.spec.disk).__name__, short_repr(failed.cause)
+    disk, cause = type(host.settings.disk).__name__, short_repr(failed.cause)
     text = (
         f"{host.id} has stopped: its {disk} raised {cause} in {failed.call}(). "
         f"{fate}. Mend the disk, then restart the peer"

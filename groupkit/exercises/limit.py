@@ -66,7 +66,7 @@ class Limit:
         self._pump = pump
         if pump is not None:
             due = pump.world.next_time()
-            pump.world.alarm((due if due < math.inf else pump.world.now) + CHECK_INTERVAL, self._check_for_deadlock)
+            pump.world.set_alarm((due if due < math.inf else pump.world.now) + CHECK_INTERVAL, self._check_for_deadlock)
 
     def _check_for_deadlock(self) -> None:
         pump = self._pump

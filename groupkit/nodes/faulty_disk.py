@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.plain.sameness import same_value
-from groupkit.sim.disks import WriteQueue, lose_writes
+from groupkit.sim.disks import WriteQueue, record_lost_writes
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
@@ -78,7 +78,7 @@ class FaultyDisk:
         host.discard()  # the messages, replies and timers that waited for the write
         if self._unsynced:
             _, host.disk = self._unsynced[0]
-            lose_writes(host.world, host.id, len(self._unsynced))
+            record_lost_writes(host.world, host.id, len(self._unsynced))
         else:
             host.disk = self._acknowledged
 

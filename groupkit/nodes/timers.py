@@ -172,7 +172,7 @@ class Timers:
         for key in keys:
             timer = self.by_key.get(key)
             if timer is not None:  # The same handler may have cancelled it.
-                timer.due = host.world.moment(timer.due)  # Merge times that differ only by a rounding error.
+                timer.due = host.world.snap_time(timer.due)  # Merge times that differ only by a rounding error.
                 host.world.at(timer.due, host.fire, key, timer)
 
     def postpone(self, seconds: float) -> None:

@@ -62,7 +62,7 @@ def window(
     if not timeline.start <= around <= timeline.end + 0.001:  # a violation ends a run, and reports round its time
         run = f"{timeline.start:g} to {timeline.end:g} s"
         raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
-    _, highest_latency = Latencies.of_run(timeline.meta).extremes()
+    _, highest_latency = Latencies.from_meta(timeline.meta).extremes()
     longest = max(election_timeouts(timeline.meta), default=20 * (highest_latency or 0.01))
     return max(timeline.start, around - longest / 2), min(timeline.end, around + longest * 2)
 

@@ -20,7 +20,7 @@ LABEL_Y = BAR * 1.4  # the y position of the label above such a bar
 
 def draw_cuts(scene: Scene) -> list[LegendEntry]:
     """Draws a labelled bar on the time axis for each period in which links are cut. Returns the legend entries."""
-    all_faults = faults(scene.rows, scene.peers, scene.timeline.end, Latencies.of_run(scene.timeline.meta))
+    all_faults = faults(scene.rows, scene.peers, scene.timeline.end, Latencies.from_meta(scene.timeline.meta))
     cuts = [fault for fault in all_faults if fault.verb in CUTTING and scene.inside(fault.start, fault.end)]
     if not cuts:
         return []

@@ -17,7 +17,7 @@ from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Scene, StyleOptions, add_lanes, add_legend, add_title, height_of, make_scene
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.state import committed_steps, entries_at
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import rows_of_kind
@@ -149,7 +149,7 @@ def _moment(timeline: Timeline, at: float | None, start: float | None, end: floa
     if start is not None and end is not None and not start <= end:
         raise ValueError(f"the window from {start:g} s to {end:g} s is empty: start must be before end")
     moment = last if at is None else float(at)
-    if not timeline.start - SAME <= moment <= timeline.end + SAME:
+    if not timeline.start - TIME_TOLERANCE <= moment <= timeline.end + TIME_TOLERANCE:
         raise ValueError(f"at={moment:g} is outside the run, which goes from {timeline.start:g} to {timeline.end:g} s")
     return min(max(moment, timeline.start), timeline.end)
 

@@ -27,7 +27,7 @@ from groupkit.raft.disk_pickles import DATA_CLASSES, NotData, check_pickle, find
 
 # The parts of the standard library that a pickle may refer to. Other modules may give access to files, processes, the
 # network or the interpreter.
-OF_VALUES: Final = (
+ALLOWED_STDLIB_NAMES: Final = (
     "abc array asyncio.locks asyncio.queues base64 binascii bisect blake2 builtins calendar cmath collections "
     "configparser copy copyreg csv dataclasses datetime decimal difflib elementtree email enum fnmatch fractions "
     "functools graphlib hashlib heapq hmac html http.cookies ipaddress itertools json math numbers operator pprint "
@@ -40,7 +40,7 @@ RUNS_CODE: Final = re.compile(
     r"globals|locals|vars|setattr|delattr|exit|quit|help|get_type_hints|__import__|__build_class__",
 )
 # Attributes that give access to the interpreter's internals from an arbitrary object.
-OF_INTERPRETER: Final = re.compile(r"__(globals|builtins|subclasses|dict|code|self|getattribute|loader|spec)__")
+FORBIDDEN_ATTRIBUTES: Final = re.compile(r"__(globals|builtins|subclasses|dict|code|self|getattribute|loader|spec)__")
 
 
 def check_imported(data: bytes) -> None:
@@ -92,15 +92,15 @@ class _ImportsUnpickler(pickle.Unpickler):
             return _PackedStandIn
         if any(real is accessor for accessor in (getattr, operator.attrgetter, operator.methodcaller)):
             return _attribute
-        if OF_INTERPRETER.search(name) or not (is_data(module, name) or _is_usable(real, module, name)):
+        if FORBIDDEN_ATTRIBUTES.search(name) or not (is_data(module, name) or _is_usable(real, module, name)):
             raise NotData(f"{module}.{name}")
         return _AnyValue
 
 
 def _attribute(*arguments: Any) -> Any:
-    """The stand-in for ``getattr`` and similar functions. It rejects the attributes in ``OF_INTERPRETER``."""
+    """The stand-in for ``getattr`` and similar functions. It rejects the attributes in ``FORBIDDEN_ATTRIBUTES``."""
     for name in arguments:
-        if isinstance(name, str) and OF_INTERPRETER.search(name):
+        if isinstance(name, str) and FORBIDDEN_ATTRIBUTES.search(name):
             raise NotData(f"the attribute {name!r} of an object")
     return _AnyValue
 
@@ -109,7 +109,7 @@ def _is_usable(real: Any, module: str, name: str) -> bool:
     """Whether a pickle may refer to ``real``, even though it is not known to be data.
 
     Exception classes are allowed. Modules, groupkit's own code and the names in ``RUNS_CODE`` are not. From the
-    standard library, only the parts in ``OF_VALUES`` are allowed: for example ``heapq.heappush``, but not
+    standard library, only the parts in ``ALLOWED_STDLIB_NAMES`` are allowed: for example ``heapq.heappush``, but not
     ``os.remove``. Everything else is allowed.
     """
     if isinstance(real, type) and issubclass(real, Exception):
@@ -122,5 +122,5 @@ def _is_usable(real: Any, module: str, name: str) -> bool:
 
 
 def _is_allowed_stdlib(module: str) -> bool:
-    """Whether ``OF_VALUES`` lists this dotted name or a parent of it. A C module such as ``_heapq`` counts as heapq."""
-    return any(f"{module.lstrip('_')}.".startswith(f"{name}.") for name in OF_VALUES.split())
+    """Whether ``ALLOWED_STDLIB_NAMES`` lists this dotted name or a parent of it. A C module such as ``_heapq`` counts as heapq."""
+    return any(f"{module.lstrip('_')}.".startswith(f"{name}.") for name in ALLOWED_STDLIB_NAMES.split())

@@ -8,7 +8,7 @@ code, and raises ``NotData`` if it is used in a forbidden way. For each name in 
 - Whether the pickle may *refer to* it. This is allowed for the names in ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS``,
   for other classes that represent data (``_is_data_class``), and for the user's own code.
 - Whether the pickle may *call* it. This is allowed only for the names in ``DATA_CLASSES``, groupkit's ``REBUILDERS``,
-  and classes that pickle rebuilds by calling them. The functions in ``WITH_ARGUMENTS`` may also be called, but only
+  and classes that pickle rebuilds by calling them. The functions in ``ARGUMENT_CHECKS`` may also be called, but only
   with harmless arguments.
 """
 
@@ -130,7 +130,7 @@ class _DataUnpickler(pickle.Unpickler):
             return _attribute
         if real is definition:  # the placeholder for a user's local class or sentinel, see ``plain/states.py``
             return lambda name: _stand_in(name, None, False)
-        if any(real is function for function in (*WITH_ARGUMENTS, *REBUILDERS)):
+        if any(real is function for function in (*ARGUMENT_CHECKS, *REBUILDERS)):
             self.named.add(real)
             return _stand_in(label, real, True)
         if not (listed or storable or real is BLANK or real is Packed or _is_users_code(real) or _is_data_class(real)):
@@ -146,7 +146,7 @@ class _DataStandInType(type):
     may_be_called: bool
 
     def __call__(cls, *arguments: Any) -> Any:
-        fits = WITH_ARGUMENTS.get(cls.real)
+        fits = ARGUMENT_CHECKS.get(cls.real)
         if not cls.may_be_called or (fits is not None and not fits(*arguments)):
             raise NotData(f"a call of {cls.__name__}")
         return _DataStandIn.__new__(cls)  # type: ignore[arg-type]
@@ -157,7 +157,7 @@ class _DataStandIn(metaclass=_DataStandInType):
 
     def __new__(cls, /, *arguments: Any, **named: Any) -> _DataStandIn:
         # A pickle can call ``__new__`` directly, which would bypass the metaclass's check of the arguments.
-        if cls.real in WITH_ARGUMENTS and (arguments or named):
+        if cls.real in ARGUMENT_CHECKS and (arguments or named):
             raise NotData(f"a call of {cls.__name__}")
         return object.__new__(cls)
 
@@ -185,12 +185,12 @@ def _is_factory(function: Any, *arguments: Any) -> bool:
     """
     if getattr(type(function), "real", None) is local_function:
         return True
-    if not isinstance(function, _DataStandInType) or function.real in WITH_ARGUMENTS:
+    if not isinstance(function, _DataStandInType) or function.real in ARGUMENT_CHECKS:
         return False
     return function.may_be_called or _is_users_code(function.real)
 
 
-WITH_ARGUMENTS: Final[dict[Any, Any]] = {  # function -> a test of whether its arguments are harmless
+ARGUMENT_CHECKS: Final[dict[Any, Any]] = {  # function -> a test of whether its arguments are harmless
     partial: _is_factory,
     iter: lambda *given: len(given) == 1,  # ``iter(function, sentinel)`` would call the function
     type: lambda *given: given == (None,),

@@ -14,7 +14,7 @@ from groupkit.internal.arguments import whole
 from groupkit.raft.host import RaftHost
 from groupkit.raft.protocol import LEADER
 from groupkit.raft.storage import FailingDisk
-from groupkit.sim.faults import Verb, check_nothing, check_peer, find, name_of
+from groupkit.sim.faults import Verb, check_nothing, check_peer, find_process, name_of
 
 if TYPE_CHECKING:
     from groupkit.sim.world import World
@@ -55,7 +55,7 @@ def spread_timers(world: World) -> None:
     """
     for hosts in hosts_with_timers(world):
         first = max(world.now, *(host.election_timer.lease_end for host in hosts))
-        spacing = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
+        spacing = hosts[0].settings.config.election_timeout_jitter / max(1, len(hosts) - 1)
         hosts.sort(key=lambda host: (host.election_timer.due, host.id))
         _set_timers(world, "spread_timers", [(host, first + spacing * position) for position, host in enumerate(hosts)])
 
@@ -63,7 +63,7 @@ def spread_timers(world: World) -> None:
 def check_spread(world: World) -> tuple[()]:
     """Raises ``ValueError`` if the configuration has no jitter to spread the timers over."""
     for hosts in hosts_with_timers(world):
-        if len(hosts) > 1 and hosts[0].spec.config.election_timeout_jitter == 0:
+        if len(hosts) > 1 and hosts[0].settings.config.election_timeout_jitter == 0:
             raise ValueError(
                 "spread_timers() spreads them over election_timeout_jitter, which is 0 s in this group: make one with "
                 "ConsensusConfig(election_timeout_jitter=...) above 0"
@@ -76,7 +76,7 @@ def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> 
     if len(dues) > 1 and any(host.election_timer.due != due for host, due in dues):
         for host, due in dues:
             host.election_timer.set_due(host, due)
-        world.note("fault", None, verb, tuple((host.id, due) for host, due in dues))
+        world.record("fault", None, verb, tuple((host.id, due) for host, due in dues))
 
 
 def timeout_now(world: World, peer: str) -> None:
@@ -84,19 +84,19 @@ def timeout_now(world: World, peer: str) -> None:
 
     This has no effect on a peer that is down or frozen.
     """
-    process = find(world, peer)
-    world.note("fault", peer, "timeout_now", ())
+    process = find_process(world, peer)
+    world.record("fault", peer, "timeout_now", ())
     for host in process.hosts.values():
         host.timeout_now()
 
 
 def fail_disk(world: World, peer: str, writes: int = 0) -> None:
     """Make the peer's disk become full after ``writes`` more writes. It stays full until ``mend_disk`` is called."""
-    specs = [host.spec for host in find(world, peer).hosts.values()]
+    specs = [host.settings for host in find_process(world, peer).hosts.values()]
     if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
-        world.note("fault", peer, "fail_disk", (writes,))
+        world.record("fault", peer, "fail_disk", (writes,))
         # ``mend_disk`` clears this flag, and the hosts then drop their ``FailingDisk``. A peer in no group has no disk.
-        find(world, peer).disk_fails = bool(specs)
+        find_process(world, peer).disk_fails = bool(specs)
         for spec in specs:
             spec.disk = FailingDisk(spec.disk, writes)
 

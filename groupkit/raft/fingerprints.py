@@ -51,7 +51,7 @@ def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
     try:
         text = _text(value, MAX_TEXT_DEPTH)
     except ValueError:
-        return _of_objects(value, owner)
+        return _fingerprint_graph(value, owner)
     return hash(text), len(text)
 
 
@@ -75,13 +75,13 @@ def _text(value: Any, levels: int) -> str:
         return f"[{','.join([_text(part, levels) for part in value])}]"
     if kind is set or kind is frozenset:
         return f"<{','.join(sorted([_text(part, levels) for part in value]))}>"
-    text = _simple(value)
+    text = _scalar_text(value)
     if text is None:
         raise ValueError
     return text
 
 
-def _simple(value: Any) -> str | None:
+def _scalar_text(value: Any) -> str | None:
     """Return the text of None, a number, a str or bytes, including subclasses such as Index. Otherwise return None."""
     if value is None:
         return "None"
@@ -94,7 +94,7 @@ def _simple(value: Any) -> str | None:
     return None
 
 
-def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
+def _fingerprint_graph(value: Any, owner: Any) -> tuple[int, int]:
     """Return the fingerprint of an arbitrary object graph, which may contain cycles, and the cost of computing it.
 
     This uses colour refinement. Each object is first hashed from its type and the plain values that it holds. It is
@@ -107,7 +107,7 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
 
     def part(value: Any) -> Part:
         nonlocal size
-        text = _simple(value) or ("the owner" if value is owner else None)
+        text = _scalar_text(value) or ("the owner" if value is owner else None)
         size += 16 + len(text or "")  # hashing an object takes about as long as hashing 16 characters
         if text is not None:
             return text

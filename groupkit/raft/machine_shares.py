@@ -4,9 +4,9 @@ With ``Cluster(machine=lambda: Bank(audit))``, all machines hold the same list, 
 so we treat such an object as part of the outside world. But a restart rebuilds a machine either from copies of its
 initial attributes or from a pickled snapshot. Both would replace ``audit`` with a copy that the user cannot see.
 
-To prevent this, ``Shares.add`` looks for shared objects among the *parts* of each new machine, that is, the objects
-that are reachable from its attributes. After a snapshot has been restored, ``Shares.put_back`` walks through the old
-and new attributes in parallel, and replaces the copies with the shared originals.
+To prevent this, ``SharedObjects.add`` looks for shared objects among the *parts* of each new machine, that is, the
+objects that are reachable from its attributes. After a snapshot has been restored, ``SharedObjects.restore_originals``
+walks through the old and new attributes in parallel, and replaces the copies with the shared originals.
 """
 
 from __future__ import annotations
@@ -21,41 +21,41 @@ from groupkit.plain.ties import parts_of
 from groupkit.raft.fingerprints import fingerprint
 
 # Objects of these types are not treated as shared, but the objects that they refer to may be.
-NEVER_CHANGE: Final = (tuple, frozenset, FunctionType, MethodType, BuiltinMethodType, CellType)
+IMMUTABLE_TYPES: Final = (tuple, frozenset, FunctionType, MethodType, BuiltinMethodType, CellType)
 
 
-class Shares:
+class SharedObjects:
     """The objects that are shared between the state machines in one network.
 
-    ``outside`` holds the outermost shared objects, by id.
+    ``by_id`` holds the outermost shared objects, by id.
     """
 
     def __init__(self) -> None:
-        self.outside: dict[int, Any] = {}
+        self.by_id: dict[int, Any] = {}
         self._first_fingerprints: dict[int, int] = {}  # the fingerprint of each shared object when it was found
         self._parts: dict[int, Any] = {}  # the parts of all machines, kept alive so that their ids are not reused
         self._first_holders: dict[int, str] = {}  # for each part, the first peer that held it
 
     def add(self, peer: str, machine: object) -> None:
-        """Record the parts of a peer's new machine. Any part that another peer held first is added to ``outside``.
+        """Record the parts of a peer's new machine. Any part that another peer held first is added to ``by_id``.
 
         The search does not descend into parts that it already knows (``ends``), so it finds a shared list but not the
         objects inside that list.
         """
         for key, part in parts_of(state_of(machine), machine, ends=self._parts).items():
-            if isinstance(part, NEVER_CHANGE):
+            if isinstance(part, IMMUTABLE_TYPES):
                 continue
             self._parts[key] = part
-            if self._first_holders.setdefault(key, peer) != peer and key not in self.outside:
-                self.outside[key] = part
+            if self._first_holders.setdefault(key, peer) != peer and key not in self.by_id:
+                self.by_id[key] = part
                 self._first_fingerprints[key], _ = fingerprint(part)
 
-    def put_back(self, before: dict[str, Any], machine: object) -> None:
+    def restore_originals(self, before: dict[str, Any], machine: object) -> None:
         """After a snapshot was restored, replace its copies of shared objects with the originals.
 
         ``before`` holds the machine's attributes from just before the snapshot was restored.
         """
-        if self.outside:
+        if self.by_id:
             set_state(machine, self._with_shared(before, state_of(machine), {id(machine): machine}))
 
     def _with_shared(self, before: Any, restored: Any, seen: dict[int, Any]) -> Any:
@@ -71,7 +71,7 @@ class Shares:
             return (
                 before if self._with_shared(before.__self__, restored.__self__, seen) is before.__self__ else restored
             )
-        if id(before) in self.outside:
+        if id(before) in self.by_id:
             # A shared object may be just an initial value. For example, all machines start with ``self.names = EMPTY``,
             # and a command then sets ``self.names = ["x"]``. Putting ``EMPTY`` back would undo that command. So if the
             # shared object still has its initial content, and the restored value differs, keep the restored value.

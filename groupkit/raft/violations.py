@@ -1,6 +1,6 @@
 """Records and reports the violations that ``safety.py`` and ``machine_comparison.py`` find.
 
-``Watched`` describes the view that those checks have of a peer.
+``CheckedHost`` describes the view that those checks have of a peer.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 
-class Watched(Protocol):
+class CheckedHost(Protocol):
     """The attributes of a ``RaftHost`` that the safety checks use."""
 
     id: str
@@ -43,7 +43,7 @@ class Violations:
 
     def add(
         self,
-        host: Watched,
+        host: CheckedHost,
         property: str,
         reason: Reason,
         *,

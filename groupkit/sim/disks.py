@@ -42,12 +42,12 @@ class WriteQueue:
         if self._due is None or due < self._due:
             self._due = due
             self._world.writing.add(self._process.id)
-            self._world.at(due, self._event, self._token, self._end)
+            self._world.at(due, self._on_event, self._token, self._finish_write)
 
     def resume_next(self) -> None:
         """Schedule a call to ``resume``, if any events are waiting."""
         if self.waiting:
-            self._world.at(self._world.now, self._event, self._token, self._resume)
+            self._world.at(self._world.now, self._on_event, self._token, self._resume)
 
     def clear(self) -> None:
         """Discard the current write and the waiting events, because the host has stopped."""
@@ -59,24 +59,24 @@ class WriteQueue:
         self._due = None
         self._world.writing.discard(self._process.id)
 
-    def _end(self) -> None:
+    def _finish_write(self) -> None:
         self._stop_writing()
         self._written()
         if not self.writing:
             self.resume_next()
 
-    def _event(self, token: int, action: Callable[[], None]) -> None:
+    def _on_event(self, token: int, action: Callable[[], None]) -> None:
         """Run ``action``, unless it is stale. If the process is frozen, hold the event until it is thawed."""
         if self._process.frozen:
-            self._process.held.append((self._event, (token, action)))
+            self._process.held.append((self._on_event, (token, action)))
         elif token == self._token:
             action()
 
 
-def lose_writes(world: World, peer: str, count: int) -> None:
+def record_lost_writes(world: World, peer: str, count: int) -> None:
     """Record that a crash has lost ``count`` acknowledged writes."""
     world.lost_writes.add(peer)
-    world.note("fault", peer, "lose_writes", (count,))
+    world.record("fault", peer, "lose_writes", (count,))
 
 
 def with_cause(world: World, reason: Reason) -> Reason:

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
 from groupkit.sim.latency_table import pairs_of_frame
-from groupkit.sim.links import USUAL
+from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.sim.releases import release_of
 
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-UNUSUAL: Final = 1.0  # seconds; a latency this high suggests that the user meant milliseconds
+SUSPICIOUS_LATENCY: Final = 1.0  # seconds; a latency this high suggests that the user meant milliseconds
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
 Latency = float | Range | Mapping[tuple[str, str], float | Range]  # the type of the ``latency`` argument of ``Cluster``
@@ -40,9 +40,9 @@ class Latencies:
         self.one_reason = False
 
     @classmethod
-    def of_run(cls, meta: Mapping[str, Any]) -> Latencies:
+    def from_meta(cls, meta: Mapping[str, Any]) -> Latencies:
         """Returns the latencies of a recorded run. This is the inverse of ``as_meta``."""
-        low, high = meta.get("latency") or USUAL
+        low, high = meta.get("latency") or DEFAULT_LATENCY
         named = {(a, b): (low, high) for a, b, low, high in meta.get("latencies", ())}
         places = {str(peer): place for place, peers in meta.get("places", {}).items() for peer in peers}
         built = cls((low, high), named, places)
@@ -55,10 +55,10 @@ class Latencies:
         if self.named:
             meta["latencies"] = [[*pair, *latency] for pair, latency in sorted(self.named.items())]
         if self.places:
-            meta["places"] = self.groups()
+            meta["places"] = self.peers_by_place()
         return meta
 
-    def groups(self) -> dict[str, list[str]]:
+    def peers_by_place(self) -> dict[str, list[str]]:
         """Returns the peers in each place."""
         peers_in: dict[str, list[str]] = {}
         for peer, place in self.places.items():
@@ -68,7 +68,7 @@ class Latencies:
     def check_newcomer(self, peer: str, place: Any) -> None:
         """Raises ``ValueError`` if a new peer's place is unknown, or if the peer has the same name as a place."""
         if place is not None and place not in self.places.values():
-            names = ", ".join(self.groups())
+            names = ", ".join(self.peers_by_place())
             way_out = f"the places are {names}" if names else "see places="
             raise ValueError(f"there is no place {place!r}: {way_out}")
         if peer in self.places.values():
@@ -87,11 +87,11 @@ class Latencies:
         """Returns the ``latency`` and ``places`` arguments that recreate these links in a ``Cluster`` of ``peers``."""
         arguments: dict[str, Any] = {"latency": dict(self.named) or self.default}
         if self.places:
-            groups = self.groups().items()
+            groups = self.peers_by_place().items()
             arguments["places"] = {place: [peer for peer in group if peer in peers] for place, group in groups}
         return arguments
 
-    def special(self, peers: Sequence[str]) -> dict[tuple[str, str], Range]:
+    def non_default(self, peers: Sequence[str]) -> dict[tuple[str, str], Range]:
         """Returns the latencies of the links between ``peers`` that differ from the default."""
         pairs = permutations(peers, 2) if self.named else ()
         return {pair: latency for pair in pairs if (latency := self.between(*pair)) != self.default}
@@ -107,15 +107,17 @@ def latencies_text(world: World) -> str:
     links = [world.peek_link(a, b) for a, b in permutations(world.processes, 2)]
     low, high = min(link.low for link in links), max(link.low + link.span for link in links)
     text = f"links have a latency of {low:g} s" if low == high else f"links have latencies of {low:g} to {high:g} s"
-    return f"{text} (latencies are in seconds: divide milliseconds by 1000)" if high >= UNUSUAL else text
+    return f"{text} (latencies are in seconds: divide milliseconds by 1000)" if high >= SUSPICIOUS_LATENCY else text
 
 
-def unusual_latencies(world: World) -> str:
+def slow_links_hint(world: World) -> str:
     """Returns "; links have latencies of ..." if a link is so slow that the user may have meant milliseconds.
 
     Otherwise, returns an empty string.
     """
-    is_unusual = any(link.low + link.span >= UNUSUAL for link in world.links.values() if link.src != link.dst)
+    is_unusual = any(
+        link.low + link.span >= SUSPICIOUS_LATENCY for link in world.links.values() if link.src != link.dst
+    )
     return f"; {latencies_text(world)}" if is_unusual else ""
 
 
@@ -147,7 +149,7 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
                 f"the latency between {a!r} and {b!r} is specified twice, as {named[pair]} and {bounds}: it applies to "
                 "both directions, so specify it only once. To change only one direction, set cluster.link(a, b).latency"
             )
-    return Latencies(USUAL, named, place_of)
+    return Latencies(DEFAULT_LATENCY, named, place_of)
 
 
 def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:

@@ -13,7 +13,7 @@ import pandas as pd
 
 from groupkit.internal.arguments import is_number, is_whole, seconds
 from groupkit.plain import short_repr
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.frame_classes import WideFrame
 
@@ -65,9 +65,9 @@ def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLE
             f"every={every!r} is too short for a run of {end - start:.6g} s: use more than {least:.2g} seconds, "
             "or every=None to get a row for each change"
         )
-    steps = np.arange(math.ceil((start - SAME) / step), math.floor((end + SAME) / step) + 1)
+    steps = np.arange(math.ceil((start - TIME_TOLERANCE) / step), math.floor((end + TIME_TOLERANCE) / step) + 1)
     index = np.round(steps * step, 9)  # so that .loc[0.3] finds its row
-    return np.maximum(index + SAME, start), index
+    return np.maximum(index + TIME_TOLERANCE, start), index
 
 
 def check_switch(value: object, name: str) -> None:

@@ -56,7 +56,7 @@ def test_the_latency_of_all_links_can_be_set_and_taken_back() -> None:
     changed = cluster.view()["wires"]
     assert len(changed) == 12, "8 of 20 had that latency before"
     assert {cluster.link(a.id, b.id).latency for a in cluster for b in cluster if a.id != b.id} == {(0.04, 0.04)}
-    links = Links("abcde", Latencies.of_run(cluster.timeline.meta))
+    links = Links("abcde", Latencies.from_meta(cluster.timeline.meta))
     for row in cluster.recorder.rows:
         links.take(row)
     assert links.tuned.keys() == changed.keys()

@@ -8,7 +8,7 @@ from groupkit.cluster.run import Run
 from groupkit.timeline.verbs import undo
 from groupkit_widgets.dashboard.actions import Actions
 
-DO = Run.do
+DO = Run.apply_fault
 
 
 def cluster():
@@ -58,4 +58,4 @@ def stop_at_fault(on):
             asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)  # as ipykernel does
         return DO(run, verb, *arguments)
 
-    Run.do = do if on else DO
+    Run.apply_fault = do if on else DO

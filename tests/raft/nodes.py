@@ -40,7 +40,7 @@ class Nodes(dict[str, Raft]):
         for name, node in self.items():
             for other in names:
                 if other != name:
-                    node.connected(other, self[other].passive)
+                    node.on_connected(other, self[other].passive)
 
     # -- what has been sent --------------------------------------------------------------------------------------
 
@@ -49,8 +49,8 @@ class Nodes(dict[str, Raft]):
         new = []
         for name, node in self.items():
             node.flush()  # the moment is over
-            new += [(name, dst, message) for dst, message in node.out]
-            node.out.clear()
+            new += [(name, dst, message) for dst, message in node.outbox]
+            node.outbox.clear()
         self.wire += new
         self.sent += new
         return new
@@ -96,8 +96,8 @@ class Nodes(dict[str, Raft]):
     def elect(self, name: str, among: Iterable[str] | None = None) -> Raft:
         """Let ``name`` win an election: everybody's leader has been silent for long."""
         for node in self.values():
-            node.leader_timeout()
-        self[name].election_timeout()
+            node.on_lease_timeout()
+        self[name].on_election_timeout()
         self.settle(among)
         assert self[name].role == LEADER, f"{name} did not win: it is {self[name].role}"
         return self[name]

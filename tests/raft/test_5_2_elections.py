@@ -24,8 +24,8 @@ def test_5_2_a_candidate_raises_its_term_votes_for_itself_and_asks_all_others() 
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     assert (nodes["a"].term, nodes["a"].vote, nodes["a"].leader) == (1, "a", None)
-    assert nodes["a"].news & HARD_STATE
-    assert nodes["a"].news & ELECTION_TIMER, "its election timer starts again"
+    assert nodes["a"].dirty & HARD_STATE
+    assert nodes["a"].dirty & ELECTION_TIMER, "its election timer starts again"
     assert {dst for _, dst, m in nodes.collect() if m.kind == "vote"} == {"b", "c"}
 
 
@@ -63,12 +63,12 @@ def test_5_2_votes_of_another_term_or_question_do_not_count() -> None:
 
 def test_5_2_granting_a_vote_restarts_the_election_clock_and_goes_to_the_disk() -> None:
     nodes = Nodes("abc")
-    nodes["a"].news = 0
+    nodes["a"].dirty = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
-    assert nodes["a"].news & ELECTION_TIMER and nodes["a"].news & HARD_STATE
-    nodes["a"].news = 0
+    assert nodes["a"].dirty & ELECTION_TIMER and nodes["a"].dirty & HARD_STATE
+    nodes["a"].dirty = 0
     nodes["a"].receive("c", Vote(1, 0, 0))
-    assert not nodes["a"].news & ELECTION_TIMER, "a refusal does not"
+    assert not nodes["a"].dirty & ELECTION_TIMER, "a refusal does not"
 
 
 def test_5_2_the_first_heartbeat_goes_out_at_once() -> None:
@@ -77,7 +77,7 @@ def test_5_2_the_first_heartbeat_goes_out_at_once() -> None:
     nodes.deliver("vote", dst="b")
     nodes.deliver("vote_reply", src="b")
     assert {dst for _, dst, m in nodes.collect() if m.kind == "append"} == {"b", "c"}
-    assert nodes["a"].news & HEARTBEAT_TIMER
+    assert nodes["a"].dirty & HEARTBEAT_TIMER
 
 
 def test_5_2_a_candidate_that_hears_the_leader_of_its_term_follows_it() -> None:
@@ -111,10 +111,10 @@ def test_5_2_a_candidate_that_was_refused_by_too_many_gives_up_at_once() -> None
 def test_5_2_a_follower_that_hears_its_leader_does_not_stand() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
-    nodes["b"].news = 0
+    nodes["b"].dirty = 0
     nodes["a"].send_heartbeats()
     nodes.settle()
-    assert nodes["b"].news & ELECTION_TIMER
+    assert nodes["b"].dirty & ELECTION_TIMER
 
 
 def test_5_2_without_the_rule_a_peer_votes_twice_in_a_term() -> None:
@@ -153,22 +153,22 @@ def test_5_4_1_without_the_rule_an_empty_log_may_win() -> None:
 
 def test_5_2_a_single_peer_elects_itself_at_once() -> None:
     nodes = Nodes("a")
-    nodes["a"].election_timeout()
+    nodes["a"].on_election_timeout()
     assert (nodes["a"].role, nodes["a"].term) == (LEADER, 1)
 
 
 def test_5_2_a_vote_goes_to_the_disk_also_when_the_term_is_known_already() -> None:
     nodes = Nodes("abc")
     nodes["a"].become_follower(1, None)
-    nodes["a"].news = 0
+    nodes["a"].dirty = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
-    assert nodes["a"].vote == "b" and nodes["a"].news & HARD_STATE
+    assert nodes["a"].vote == "b" and nodes["a"].dirty & HARD_STATE
 
 
 def test_5_2_a_follower_votes_for_no_other_candidate_in_its_leaders_term() -> None:
     nodes = Nodes("abc")
     nodes["b"].receive("a", Append(1, 0, 0, (), 0, 1))
-    nodes["b"].leader_timeout()
+    nodes["b"].on_lease_timeout()
     nodes["b"].receive("c", Vote(1, 0, 0))
     (reply,) = nodes.of("vote_reply", "b", "c")
     assert reply.reason == ("term_has_leader", 1, "a")  # type: ignore[attr-defined]
@@ -183,7 +183,7 @@ def test_5_2_only_votes_of_voters_count() -> None:
 
 def test_5_2_bonded_observers_have_no_vote() -> None:
     node = BondedRaft("a", ConsensusConfig())
-    node.connected("o", passive=True)
-    node.connected("p", passive=True)
-    node.election_timeout()
+    node.on_connected("o", passive=True)
+    node.on_connected("p", passive=True)
+    node.on_election_timeout()
     assert node.role == LEADER, "it is the only one that counts"

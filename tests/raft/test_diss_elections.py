@@ -14,31 +14,31 @@ from tests.raft.nodes import Nodes, fill
 
 def test_9_6_a_pre_vote_changes_no_term_and_no_vote() -> None:
     nodes = Nodes("abc")
-    nodes["a"].news = 0
-    nodes["a"].election_timeout()
-    assert (nodes["a"].role, nodes["a"].pre, nodes["a"].term, nodes["a"].vote) == (CANDIDATE, True, 0, None)
-    assert not nodes["a"].news & HARD_STATE
+    nodes["a"].dirty = 0
+    nodes["a"].on_election_timeout()
+    assert (nodes["a"].role, nodes["a"].in_pre_vote, nodes["a"].term, nodes["a"].vote) == (CANDIDATE, True, 0, None)
+    assert not nodes["a"].dirty & HARD_STATE
     nodes.deliver("prevote", dst="b")
     assert (nodes["b"].term, nodes["b"].vote, nodes["b"].role) == (0, None, FOLLOWER)
 
 
 def test_9_6_only_a_majority_of_pre_votes_leads_to_an_election() -> None:
     nodes = Nodes("abcde")
-    nodes["a"].election_timeout()
+    nodes["a"].on_election_timeout()
     nodes.deliver("prevote", dst="b")
     nodes.deliver("vote_reply", src="b")
     assert nodes["a"].term == 0
     nodes.deliver("prevote", dst="c")
     nodes.deliver("vote_reply", src="c")
-    assert (nodes["a"].term, nodes["a"].pre, nodes["a"].vote) == (1, False, "a")
+    assert (nodes["a"].term, nodes["a"].in_pre_vote, nodes["a"].vote) == (1, False, "a")
 
 
 def test_9_6_an_isolated_peer_does_not_raise_its_term() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     for _ in range(10):
-        nodes["c"].leader_timeout()
-        nodes["c"].election_timeout()
+        nodes["c"].on_lease_timeout()
+        nodes["c"].on_election_timeout()
         nodes.settle("ab")
     assert nodes["c"].term == 1
     nodes["a"].send_heartbeats()
@@ -58,7 +58,7 @@ def test_9_6_who_hears_a_leader_refuses_the_pre_vote() -> None:
 def test_9_6_a_pre_candidate_of_a_former_term_learns_the_newer_one() -> None:
     nodes = Nodes("abc")
     nodes["b"].receive("c", AppendReply(7, False, 0, 0))
-    nodes["a"].election_timeout()
+    nodes["a"].on_election_timeout()
     nodes.settle("ab")
     assert nodes["a"].term == 7 and nodes["a"].role == FOLLOWER
 
@@ -73,7 +73,7 @@ def test_9_6_pre_vote_answers_of_an_earlier_question_do_not_count_as_votes() -> 
 def test_9_6_without_the_rule_an_isolated_peer_raises_its_term() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("pre_vote"))
     for _ in range(3):
-        nodes["c"].election_timeout()
+        nodes["c"].on_election_timeout()
         nodes.lose()
     assert nodes["c"].term == 3
 
@@ -84,7 +84,7 @@ def test_4_2_3_who_hears_a_leader_ignores_a_vote_request_of_a_higher_term() -> N
     nodes["b"].receive("c", Vote(9, 9, 9))
     assert (nodes["b"].term, nodes["b"].leader) == (1, "a")
     assert not nodes.of("vote_reply", "b", "c")[0].granted  # type: ignore[attr-defined]
-    nodes["b"].leader_timeout()
+    nodes["b"].on_lease_timeout()
     nodes["b"].receive("c", Vote(9, 9, 9))
     assert (nodes["b"].term, nodes["b"].vote) == (9, "c"), "an election timeout later the lease is over"
 
@@ -100,7 +100,7 @@ def test_3_10_timeout_now_goes_past_pre_vote_and_leases() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].timeout_now("test")
-    assert (nodes["b"].role, nodes["b"].term, nodes["b"].pre) == (CANDIDATE, 2, False)
+    assert (nodes["b"].role, nodes["b"].term, nodes["b"].in_pre_vote) == (CANDIDATE, 2, False)
     nodes.settle()
     assert nodes.roles() == {"a": FOLLOWER, "b": LEADER, "c": FOLLOWER}
     assert {n.leader for n in nodes.values()} == {"b"}
@@ -116,7 +116,7 @@ def test_3_10_a_leader_does_not_stand_against_itself() -> None:
 def test_6_2_a_leader_without_its_quorum_forgets_itself() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
-    nodes["a"].quorum_timeout()
+    nodes["a"].on_quorum_timeout()
     assert (nodes["a"].role, nodes["a"].leader, nodes["a"].term) == (FOLLOWER, None, 1)
 
 
@@ -124,26 +124,26 @@ def test_6_2_answers_of_a_quorum_renew_the_lease() -> None:
     nodes = Nodes("abcde")
     nodes.elect("a")
     nodes["a"].contacts, nodes["a"].contact_round = 0, nodes["a"].contact_round + 1
-    nodes["a"].news = 0
+    nodes["a"].dirty = 0
     nodes["a"].receive("b", AppendReply(1, True, 0, 1))
     nodes["a"].receive("b", AppendReply(1, True, 0, 2))
-    assert not nodes["a"].news & QUORUM_TIMER, "one peer twice is no quorum"
+    assert not nodes["a"].dirty & QUORUM_TIMER, "one peer twice is no quorum"
     nodes["a"].receive("c", AppendReply(1, True, 0, 1))
-    assert nodes["a"].news & QUORUM_TIMER
+    assert nodes["a"].dirty & QUORUM_TIMER
 
 
 def test_6_2_a_single_voter_commits_alone() -> None:
     nodes = Nodes("ab", voters="a")
-    nodes["a"].election_timeout()
-    nodes["a"].news = 0
-    nodes["a"].quorum_timeout()
-    assert nodes["a"].role == LEADER and nodes["a"].news & QUORUM_TIMER
+    nodes["a"].on_election_timeout()
+    nodes["a"].dirty = 0
+    nodes["a"].on_quorum_timeout()
+    assert nodes["a"].role == LEADER and nodes["a"].dirty & QUORUM_TIMER
 
 
 def test_6_2_without_the_rule_a_lonely_leader_stays() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("check_quorum"))
     nodes.elect("a")
-    nodes["a"].quorum_timeout()
+    nodes["a"].on_quorum_timeout()
     assert nodes["a"].role == LEADER
 
 
@@ -166,11 +166,11 @@ def test_9_6_after_a_leader_is_gone_the_others_elect_the_longest_log() -> None:
     nodes.propose("a", "x")
     nodes.settle("ab")
     for node in nodes.values():
-        node.leader_timeout()
-    nodes["c"].election_timeout()
+        node.on_lease_timeout()
+    nodes["c"].on_election_timeout()
     nodes.settle("bc")
     assert nodes["c"].role != LEADER, "refused by b, whose log is longer"
-    nodes["b"].election_timeout()
+    nodes["b"].on_election_timeout()
     nodes.settle("bc")
     assert nodes["b"].role == LEADER and nodes["c"].log.entries == [(1, "x", None)]
 
@@ -179,7 +179,7 @@ def test_9_6_a_pre_vote_that_is_refused_leaves_a_follower() -> None:
     nodes = Nodes("abc")
     fill(nodes["b"], 1)
     fill(nodes["c"], 1)
-    nodes["a"].election_timeout()
+    nodes["a"].on_election_timeout()
     nodes.settle()
     assert (nodes["a"].role, nodes["a"].vote) == (FOLLOWER, None)
 
@@ -187,7 +187,7 @@ def test_9_6_a_pre_vote_that_is_refused_leaves_a_follower() -> None:
 def test_5_2_a_leader_of_the_same_term_ends_a_pre_candidacy() -> None:
     nodes = Nodes("abc")
     nodes["a"].term = nodes["b"].term = 3
-    nodes["b"].election_timeout()
+    nodes["b"].on_election_timeout()
     nodes["b"].receive("a", Append(3, 0, 0, (), 0, 1))
     assert (nodes["b"].role, nodes["b"].leader) == (FOLLOWER, "a")
 
@@ -195,9 +195,9 @@ def test_5_2_a_leader_of_the_same_term_ends_a_pre_candidacy() -> None:
 def test_9_6_a_pre_vote_granted_for_a_former_term_does_not_count() -> None:
     nodes = Nodes("abc")
     nodes["a"].become_follower(5, None)
-    nodes["a"].election_timeout()
+    nodes["a"].on_election_timeout()
     nodes["a"].receive("b", VoteReply(3, True, True, "an answer that was late"))
-    assert nodes["a"].term == 5 and nodes["a"].pre
+    assert nodes["a"].term == 5 and nodes["a"].in_pre_vote
     nodes["a"].receive("b", VoteReply(6, True, True, ""))
     assert nodes["a"].term == 6
 
@@ -212,10 +212,10 @@ def test_4_2_3_the_leader_of_a_former_term_prevents_no_vote() -> None:
 
 def contacts(nodes: Nodes, *peers: str) -> bool:
     """Whether the leader ``a`` renews its lease when these peers answer."""
-    nodes["a"].news = 0
+    nodes["a"].dirty = 0
     for peer in peers:
         nodes["a"].receive(peer, AppendReply(nodes["a"].term, True, 0, 1))
-    return bool(nodes["a"].news & QUORUM_TIMER)
+    return bool(nodes["a"].dirty & QUORUM_TIMER)
 
 
 def test_6_2_each_renewal_of_the_lease_needs_a_quorum_of_its_own() -> None:
@@ -246,9 +246,9 @@ def test_6_2_a_peer_whose_bond_was_renewed_is_counted_once() -> None:
     nodes.elect("a")
     assert contacts(nodes, "b", "c")
     assert not contacts(nodes, "b")
-    nodes["a"].connected("b")
+    nodes["a"].on_connected("b")
     assert not contacts(nodes, "b")
-    nodes["a"].disconnected("b")
-    nodes["a"].connected("b")
+    nodes["a"].on_disconnected("b")
+    nodes["a"].on_connected("b")
     assert not contacts(nodes, "b")
     assert contacts(nodes, "c")

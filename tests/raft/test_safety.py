@@ -1,4 +1,4 @@
-"""The watchdog names property, peers, index and time when a rule is missing, and says nothing otherwise."""
+"""The checker names property, peers, index and time when a rule is missing, and says nothing otherwise."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ async def test_with_all_rules_a_quiet_life_violates_nothing() -> None:
 
 @virtual
 async def test_a_snapshot_one_index_ahead_is_no_violation() -> None:
-    """What it swallowed is not in the log: the watchdog must not look there."""
+    """What it swallowed is not in the log: the checker must not look there."""
     cluster, leader = await led(3, config=ConsensusConfig(snapshot_every=1))
     far = others(cluster, leader)[0]
     await cluster[leader].group.execute(INC(1))

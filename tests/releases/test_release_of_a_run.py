@@ -7,7 +7,7 @@ import pytest
 
 from groupkit import Cluster, Timeline, fork, replay
 from groupkit.cluster.network import run_of
-from groupkit.sim.releases import TODAY, release_of
+from groupkit.sim.releases import CURRENT_RELEASE, release_of
 from groupkit.sim.world import World
 from groupkit.timeline.files import TimelineFileError
 from tests.helpers import virtual
@@ -15,21 +15,21 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data"
 
 
-@pytest.mark.parametrize(("folder", "release"), [("0.9.0", (0, 10)), ("0.11.0", (0, 11)), (None, TODAY)])
+@pytest.mark.parametrize(("folder", "release"), [("0.9.0", (0, 10)), ("0.11.0", (0, 11)), (None, CURRENT_RELEASE)])
 @virtual
 async def test_replays_and_forks_keep_the_release_of_their_recording(folder, release, tmp_path):
     timeline = Timeline.load(DATA / folder / "faults.jsonl.gz") if folder else Cluster(3, seed=1).timeline
     for again in (replay(timeline, until=0), fork(timeline, at=0, seed=2)):
         again.timeline.save(tmp_path / "run")
         assert run_of(again).world.release == release_of(Timeline.load(tmp_path / "run").meta) == release
-    assert run_of(Cluster(1)).world.release == TODAY
+    assert run_of(Cluster(1)).world.release == CURRENT_RELEASE
 
 
 @virtual
 async def test_a_run_of_a_later_release_is_replayed_by_the_rules_of_today_and_nonsense_is_refused(tmp_path):
     timeline = Cluster(3, seed=1).timeline
     timeline.meta["rules_of"] = [7, 0]
-    assert release_of(replay(timeline).timeline.meta) == TODAY
+    assert release_of(replay(timeline).timeline.meta) == CURRENT_RELEASE
     timeline.meta["rules_of"] = "new"
     timeline.save(tmp_path / "run")
     with pytest.raises(TimelineFileError, match="the header is invalid"):
@@ -41,7 +41,7 @@ async def test_a_run_of_a_later_release_is_replayed_by_the_rules_of_today_and_no
 )
 def test_the_world_of_a_stored_search_keeps_its_release(stored, release):
     world = World()
-    assert pickle.loads(pickle.dumps(world)).release == TODAY
+    assert pickle.loads(pickle.dumps(world)).release == CURRENT_RELEASE
     del world.release
     vars(world).update(stored)
     assert pickle.loads(pickle.dumps(world)).release == release

@@ -62,7 +62,7 @@ def test_an_error_in_an_event_does_not_leave_the_world_busy() -> None:
 
 def test_alarms_come_behind_all_events_of_their_time_and_take_no_serial() -> None:
     world, seen = World(), []
-    world.alarm(1.0, lambda: seen.append("alarm"))
+    world.set_alarm(1.0, lambda: seen.append("alarm"))
     serial = world.serial
     world.at(1.0, seen.append, "event")
     world.run(1.0, 100)

@@ -184,7 +184,7 @@ async def raft_run() -> Timeline:
         await cluster[other].group.leave()
         cluster.clock.pause()
         cluster.clock.resume()
-        run_of(cluster).world.note("stall", None, 0.5)  # as the pump does; a real one would block the test
+        run_of(cluster).world.record("stall", None, 0.5)  # as the pump does; a real one would block the test
         return cluster.timeline
 
 

@@ -6,7 +6,7 @@ import tracemalloc
 
 import groupkit
 from groupkit import Cluster, Counter, Timeline
-from groupkit.sim.entries import SharedEntries, first_of, shared_copy
+from groupkit.sim.entries import SharedEntries, shared_copy, shared_prefix
 
 
 def test_shared_entries_behave_as_tuples():
@@ -20,7 +20,7 @@ def test_shared_entries_behave_as_tuples():
         low, high = sorted(chance.randrange(-len(plain), len(plain)) for _ in range(2))
         assert shared == plain == pickle.loads(pickle.dumps(shared)) and len(shared) == len(plain)
         assert (shared[low], shared[low:high], shared[::-2]) == (plain[low], plain[low:high], plain[::-2])
-        assert first_of(shared, abs(low)) == plain[: abs(low)]
+        assert shared_prefix(shared, abs(low)) == plain[: abs(low)]
 
 
 def test_another_copy_needs_no_memory_for_the_same_entries():

@@ -72,7 +72,7 @@ def sample_of(world):
         linked=with_majority(are_linked),
         connected=with_majority(lambda a, b: are_linked(a, b) and b in hosts[a].bonds and a in hosts[b].bonds),
         roles={name: host.node.role for name, host in hosts.items()},
-        hearing={name for name, host in hosts.items() if host.node.hears_leader()},
+        hearing={name for name, host in hosts.items() if host.node.has_live_leader()},
         overdue={name for name, host in hosts.items() if host.running and host.election_timer.due < world.now},
     )
 
@@ -93,7 +93,9 @@ def watched_run(seed):
                 start_election(node, why, **options)
 
             def on_count(node):
-                watched.counts[node.id, node.term + node.pre, node.pre].append((world.now, set(node.granted)))
+                watched.counts[node.id, node.term + node.in_pre_vote, node.in_pre_vote].append(
+                    (world.now, set(node.votes_granted))
+                )
                 return count_votes(node)
 
             def take_sample():

@@ -4,8 +4,9 @@
 and answers every question of the form "does the fork differ?", so that is where to add a new kind of change. Nothing in
 this module modifies a run.
 
-Here, a *place* is an index into the list of recorded calls. Times that differ by less than ``SAME`` count as equal. A
-call is made at ``call.time`` and takes effect at ``call.due``, which is later if it was scheduled with ``network.at``.
+Here, a *place* is an index into the list of recorded calls. Times that differ by less than ``TIME_TOLERANCE`` count as
+equal. A call is made at ``call.time`` and takes effect at ``call.due``, which is later if it was scheduled with
+``network.at``.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from groupkit.cluster.replays.playback import (
 from groupkit.cluster.replays.replay import (
     checked_time,
 )
-from groupkit.sim.world import SAME, Seeds
+from groupkit.sim.world import TIME_TOLERANCE, Seeds
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -114,7 +115,7 @@ def _find_omissions(original: Timeline, calls: list[Call], without: Any, at: flo
         return omissions.all_faults(calls, since=at)
 
     left_out = omissions.given_faults(original, calls, without)
-    if at is not None and left_out.first < at - SAME:
+    if at is not None and left_out.first < at - TIME_TOLERANCE:
         raise ValueError(
             f"at={at:g} s is later than a fault that you want to leave out, at {left_out.first:.6g} s: fork earlier, "
             "or omit at="
@@ -146,7 +147,7 @@ class Change:
             return True
 
         # Omitting a fault also omits any earlier ``network.at`` call that scheduled it, which renumbers later messages.
-        return any(plan.recorded[place].time < plan.start - SAME for place in plan.left_out.places)
+        return any(plan.recorded[place].time < plan.start - TIME_TOLERANCE for place in plan.left_out.places)
 
     @property
     def in_future(self) -> bool:

@@ -15,7 +15,8 @@ omitted. Suppose that the user omits ``kill("a")``:
   without the kill.
 - However, if the user omits every lasting fault of the run, that freeze is omitted too.
 
-Here, a *place* is an index into a list of calls or faults. Times that differ by less than ``SAME`` count as equal.
+Here, a *place* is an index into a list of calls or faults. Times that differ by less than ``TIME_TOLERANCE`` count as
+equal.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.cluster.run import VERBS
 from groupkit.plain import short_repr
 from groupkit.sim.places import Latencies
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS
 
@@ -68,7 +69,11 @@ class Omissions:
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
     """Returns the ``Omissions`` for every fault and repair from the time ``since`` onwards."""
     fault_verbs = {*VERBS, "stop_random_faults", "skip_random_faults"}
-    places = {place for place, call in enumerate(calls) if call.action.verb in fault_verbs and call.due >= since - SAME}
+    places = {
+        place
+        for place, call in enumerate(calls)
+        if call.action.verb in fault_verbs and call.due >= since - TIME_TOLERANCE
+    }
     has_random = any(call.action.verb == "random_faults" and call.due < since for call in calls)
     differs_from = since if has_random else min((calls[place].due for place in places), default=math.inf)
     return Omissions(places, all_random=True, first=since, differs_from=differs_from, text="the later faults")
@@ -76,7 +81,7 @@ def all_faults(calls: Sequence[Call], since: float) -> Omissions:
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
     """Returns the ``Omissions`` for ``rows`` of ``timeline.faults()``: a single row, a DataFrame or a list of rows."""
-    recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end, Latencies.of_run(timeline.meta))
+    recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end, Latencies.from_meta(timeline.meta))
     selected = _faults_in(timeline, recorded, rows)
     given = [fault for fault in selected if fault.verb != "stall"]
     if selected and not given:
@@ -194,7 +199,9 @@ def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[C
         verb = call.action.verb
         if verb not in VERBS or not _can_last(verb) or any(_fits(call, fault) for fault in by_verb[verb]):
             continue
-        lasting = [fault for fault, until in periods if fault.start - SAME <= call.due <= until + SAME]
+        lasting = [
+            fault for fault, until in periods if fault.start - TIME_TOLERANCE <= call.due <= until + TIME_TOLERANCE
+        ]
         if any(all_are_given or (fault.verb == verb and _repeats(call, fault)) for fault in lasting):
             places.append(place)
     return places
@@ -224,7 +231,7 @@ def _end_of(fault: Fault, same_verb: list[Fault], end: float) -> float:
 
 def _fits(call: Call, fault: Fault) -> bool:
     """Whether a call with the same verb as ``fault`` takes effect at the same time, on the same peers or message."""
-    return abs(call.due - fault.start) <= SAME and _concerns(call, fault)
+    return abs(call.due - fault.start) <= TIME_TOLERANCE and _concerns(call, fault)
 
 
 def _concerns(call: Call, fault: Fault) -> bool:

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.codegen.source_writer import written
 from groupkit.internal import printing
 from groupkit.raft.config import ConsensusConfig, Rules
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.state import leads
 from groupkit.timeline.recording import OLD_TIMES
 from groupkit.timeline.schema import TIME, rows_of_kind
@@ -159,10 +159,10 @@ class ForkNotes:
             return
         meta = self._recorder.meta
         self.mark_changed()
-        # Times that differ by less than ``SAME`` count as equal.
-        if self._reacted["requests"] > time + SAME:
+        # Times that differ by less than ``TIME_TOLERANCE`` count as equal.
+        if self._reacted["requests"] > time + TIME_TOLERANCE:
             self.say_old_times()
-        elif self._reacted["faults"] > time + SAME and not meta.get("old_times"):
+        elif self._reacted["faults"] > time + TIME_TOLERANCE and not meta.get("old_times"):
             add_origin(self._recorder, AFTER_WAITS)
 
     def say_old_times(self) -> None:
@@ -199,7 +199,9 @@ class ForkNotes:
 def _hit_leader(recorder: Recorder, verb: str, peer: str, time: float) -> bool:
     """Whether a run contains this fault at ``time``, and ``peer`` was the leader just before it."""
     rows, time_of = recorder.rows, itemgetter(TIME)
-    for place in range(bisect_left(rows, time - SAME, key=time_of), bisect_right(rows, time + SAME, key=time_of)):
+    for place in range(
+        bisect_left(rows, time - TIME_TOLERANCE, key=time_of), bisect_right(rows, time + TIME_TOLERANCE, key=time_of)
+    ):
         match rows[place]:
             case (_, "fault", hit, recorded, _) if (recorded, hit) == (verb, peer):
                 return _leads(recorder, peer, place)

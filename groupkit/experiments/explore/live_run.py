@@ -41,9 +41,9 @@ def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequen
         for number, action in enumerate(actions, 1):
             world.now = STEP * number
             model.repeat(cluster, action, _live_number(model, world, action) if action.sender else 0)
-            run_of(cluster).touched()
+            run_of(cluster).notify_changed()
     unread_violations.read(run_of(cluster).violations)
-    links.not_before(world, world.now + STEP)
+    links.postpone_events(world, world.now + STEP)
     # Mark the run so that ``replay`` rejects it. The steps are not recorded as API calls, so it could not repeat them.
     cluster.recorder.meta["cluster"] = False
     run_of(cluster).pump.set_pace(default_pace())
@@ -57,7 +57,7 @@ def lose_messages_to_down_peers(cluster: Any) -> None:
         for message in links.in_flight(run.world):
             if not run.world.processes[message.dst].alive:
                 links.drop_message(run.world, message.number)
-                run.touched()
+                run.notify_changed()
     unread_violations.read(run.violations)
 
 

@@ -21,12 +21,12 @@ from groupkit.experiments.explore.models.model import Action, Limits, ProtocolMo
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import MAX_STEPS
 from groupkit.invariants import RAFT_SAFETY
-from groupkit.sim.links import USUAL
+from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # the minimum latency of a message, in seconds
 MOST_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes`` inspects
-ROUND_TRIP: Final = 2 * max(USUAL)  # the longest round trip with the default latency, in seconds
+ROUND_TRIP: Final = 2 * max(DEFAULT_LATENCY)  # the longest round trip with the default latency, in seconds
 
 
 def limits_text(model: ProtocolModel, limits: Limits) -> str:

@@ -120,5 +120,5 @@ def _of_machine_error(cluster: Cluster, peer: str) -> Details:
     call = f"apply({short_repr(error.command)})" if error.call == "apply()" else error.call
     return Details(
         headline=f"{peer} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(error.cause)}",
-        seen=f"The call was {call}, at index {error.index}{host.replica.missing_attribute(error.cause)}.",
+        seen=f"The call was {call}, at index {error.index}{host.replica.missing_attribute_hint(error.cause)}.",
     )

@@ -25,7 +25,7 @@ class Present:
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
-        self.state = RunState(run.peers, Latencies.of_run(run.meta))
+        self.state = RunState(run.peers, Latencies.from_meta(run.meta))
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
         # Each peer's ``PeerState.reached`` while that is ahead of its commit index, and 0 otherwise.
         self.kept = {peer: Steps([run.start], [0]) for peer in run.peers}

@@ -15,7 +15,7 @@ import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.sentences import reason_code
 
@@ -72,7 +72,7 @@ class Silence:
     def _timer_start(self, peer: str, due: float) -> float:
         """Returns when a peer's minimum election timeout must have started, given that it expired at ``due``."""
         for since, rate in reversed(self._rates.get(peer, ())):
-            if (start := due - self._timeout / rate) >= since - SAME:
+            if (start := due - self._timeout / rate) >= since - TIME_TOLERANCE:
                 return start
         return due - self._timeout
 
@@ -86,7 +86,7 @@ class Silence:
         heard = min(self._heard_by_majority(leader.name, voters) for voters in leader.voter_sets)
         last_message = min(heard, self._answered.get((leader.name, leader.term), math.inf))
         shortest_timeout = self._timeout / max(self._rate_at(peer, last_message) for peer in self._state.peers)
-        if last_message > now - shortest_timeout + SAME:  # ``SAME`` allows for rounding
+        if last_message > now - shortest_timeout + TIME_TOLERANCE:  # ``TIME_TOLERANCE`` allows for rounding
             return None
         # The silence began before the next heartbeat was due. If a fault began in that interval, it is the likely
         # start.

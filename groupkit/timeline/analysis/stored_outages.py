@@ -105,7 +105,7 @@ class _FaultNumbering:
     def __init__(self, excerpt: Recording) -> None:
         self._start = excerpt.start
         rows = [row for row in excerpt.recorder.rows if row[KIND] in ("fault", "stall")]
-        faults = Faults(excerpt.peers, Latencies.of_run(excerpt.meta), added_peers(rows))
+        faults = Faults(excerpt.peers, Latencies.from_meta(excerpt.meta), added_peers(rows))
         self._history = FaultHistory(faults)
         for row in rows:
             if row[KIND] == "fault":

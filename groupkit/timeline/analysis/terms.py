@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.state import shown_role
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class Terms:
 
     def was_won_at(self, term: int, time: float) -> bool:
         """Whether a term got its first leader at this time."""
-        return term in self._won_at and abs(self._won_at[term] - time) <= SAME
+        return term in self._won_at and abs(self._won_at[term] - time) <= TIME_TOLERANCE
 
     def without_winner(self, before: int, since: float) -> tuple[int, int] | None:
         """Returns (first, last) of the consecutive leaderless terms just before the term ``before``, or None.
@@ -48,4 +48,4 @@ class Terms:
     def _was_wasted(self, term: int, since: float) -> bool:
         if term not in self._began_at or term in self._won_at:
             return False
-        return self._began_at[term] >= since - SAME
+        return self._began_at[term] >= since - TIME_TOLERANCE

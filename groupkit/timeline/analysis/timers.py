@@ -42,7 +42,7 @@ def election_time(meta: Mapping[str, Any]) -> float:
     If the run's configuration has none, as with user-defined protocols, the result is a guess: 20 times the highest
     initial latency, but at least 1 s.
     """
-    _, highest_latency = Latencies.of_run(meta).extremes()
+    _, highest_latency = Latencies.from_meta(meta).extremes()
     return min(election_timeouts(meta), default=max(1.0, 20 * highest_latency))
 
 

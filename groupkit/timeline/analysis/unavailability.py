@@ -23,7 +23,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 from groupkit.sim.places import Latencies
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis import outage_causes as causes
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark, added_peers
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
@@ -75,7 +75,7 @@ class Unavailability:
         # Under bonded quorum only connected peers count, so a connection (a "bond") can change the majority.
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
-        self.state = RunState(run.peers, Latencies.of_run(run.meta), added_peers(run.recorder.rows))
+        self.state = RunState(run.peers, Latencies.from_meta(run.meta), added_peers(run.recorder.rows))
         self.faults = FaultHistory(self.state.faults)
         self.periods: list[UnavailablePeriod] = []
         self.serving: list[str] = []  # the leaders that have a majority now
@@ -108,7 +108,7 @@ class Unavailability:
 
     def _take_change(self, row: Row) -> None:
         time = row[TIME]
-        if time > self._time + SAME:  # a new moment; ``SAME`` allows for rounding
+        if time > self._time + TIME_TOLERANCE:  # a new moment; ``TIME_TOLERANCE`` allows for rounding
             self._time, self._moment, self.fatal_faults, self._had_majority = time, [], [], False
         self._moment.append(row)
         is_fatal = causes.is_fatal_row(row)
@@ -181,7 +181,7 @@ class Unavailability:
                 self._served_at = time
         self.serving = serving
         if serving or not any(peer.role for peer in peers.values()):  # a peer outside the group has the role ""
-            if period is not None and time <= period.start + SAME:
+            if period is not None and time <= period.start + TIME_TOLERANCE:
                 self.periods.pop()
             elif period is not None:
                 period.end, period.last_faults = time, self.faults.mark()
@@ -193,7 +193,11 @@ class Unavailability:
         """Opens a period at ``time``, or reopens the previous one if it is an outage that had not ended before then."""
         # A normal first election must not be reopened, or it would hide the outage when a leader fails just as it wins.
         last = self.periods[-1] if self.periods else None
-        if last is None or time > last.until(time) + SAME or (self._leader and not self.is_outage(last, time)):
+        if (
+            last is None
+            or time > last.until(time) + TIME_TOLERANCE
+            or (self._leader and not self.is_outage(last, time))
+        ):
             self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
         period = self.periods[-1]
         period.end = period.last_faults = period.next_leader = None
@@ -202,7 +206,7 @@ class Unavailability:
     def _explain(self, period: UnavailablePeriod, time: float) -> None:
         """Sets the cause of the open period. If the cause is a silence, the period is replaced by a backdated one."""
         # A period that began earlier already has a cause. Add any new faults that leave no peer with a majority.
-        if time > period.start + SAME:
+        if time > period.start + TIME_TOLERANCE:
             if self._had_majority and not self._has_majority():
                 period.cause = period.cause._replace(later=tuple(self.fatal_faults))
             return

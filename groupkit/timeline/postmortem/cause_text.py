@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import mechanisms
 from groupkit.timeline.analysis.outage_causes import listed
 from groupkit.timeline.analysis.periods import periods_of
@@ -30,7 +30,11 @@ def cause(analysis: Analysis) -> Iterator[str]:
             yield "the outage was already under way when this recording began"
         return
 
-    new = [span for span in evidence.faults.touching(outage.start, outage.start) if span.start >= outage.start - SAME]
+    new = [
+        span
+        for span in evidence.faults.touching(outage.start, outage.start)
+        if span.start >= outage.start - TIME_TOLERANCE
+    ]
     quorum = analysis.views.at(outage.start).quorum(old.leader)
     if own := [span for span in new if span.peer == old.leader and span.kind in DISABLING]:
         yield from _leader_fault(analysis, own[0], new)
@@ -128,7 +132,9 @@ def _deposed(analysis: Analysis, old: LeaderSpan) -> Iterator[str]:
     """Traces a later term to the candidate that started it, and to the fault that kept that peer from the leader."""
     evidence, outage = analysis.evidence, analysis.outage
     candidacies = periods_of(evidence.run.recorder).candidacies
-    later = [one for one in candidacies if not one.pre and one.term > old.term and one.start <= outage.start + SAME]
+    later = [
+        one for one in candidacies if not one.pre and one.term > old.term and one.start <= outage.start + TIME_TOLERANCE
+    ]
     clause = f"the leader {code(old.leader)} of term {old.term} was displaced by"
     if not later:
         yield f"{clause} a later term"

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.analysis.downtime import impact, mechanisms
 from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
@@ -129,7 +129,7 @@ def lost_writes(evidence: Evidence, start: float, end: float) -> str:
         return ""
     losses = []
     for loss in run_bars_of(run.recorder).reverts.bars:
-        overlaps = loss.start <= end and loss.newest.time >= start - SAME
+        overlaps = loss.start <= end and loss.newest.time >= start - TIME_TOLERANCE
         if overlaps and not any(outage.start > end for outage in outages_since(run, end, loss.time)):
             losses.append(loss)
     if not losses:

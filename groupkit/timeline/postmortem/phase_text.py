@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import mechanisms, timeouts
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
@@ -172,9 +172,9 @@ def _election(analysis: Analysis, phase: Phase) -> Iterator[str]:
     one = phase.round
     assert one is not None
     yield from vote_text.frozen_voters(analysis, one)
-    if one.result != "won" or one.election.end > phase.end + SAME:
+    if one.result != "won" or one.election.end > phase.end + TIME_TOLERANCE:
         yield f"{code(one.candidate)} was collecting votes"
-    elif one.election.end < analysis.outage.end - SAME:
+    elif one.election.end < analysis.outage.end - TIME_TOLERANCE:
         when = time_text(one.election.end)
         yield f"{vote_text.victory(one)} at {when}, but was not yet in steady contact with a majority"
 
@@ -207,8 +207,12 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     mentioned = {*found.faults, *(held.fault for held in timeouts.held_timers(analysis, phase))}
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):
-        is_relevant = fault in mentioned or fault.end >= phase.end - SAME
-        if is_relevant and phase.start < fault.end <= phase.end + SAME and not evidence.faults.was_replaced(fault):
+        is_relevant = fault in mentioned or fault.end >= phase.end - TIME_TOLERANCE
+        if (
+            is_relevant
+            and phase.start < fault.end <= phase.end + TIME_TOLERANCE
+            and not evidence.faults.was_replaced(fault)
+        ):
             repaired[min(fault.end, phase.end)].append(fault)
 
     events = defaultdict(list, {time: fault_text.repairs(faults, evidence.peers) for time, faults in repaired.items()})
@@ -235,7 +239,7 @@ def _changes_at_end(analysis: Analysis, phase: Phase) -> Iterator[str]:
         yield f"{fault_text.named_links(healed)} {were(link_names(healed))} healed"
 
     if time < analysis.outage.end:
-        new = [one for one in faults if one.start >= time - SAME and one.kind in DISABLING | CUTTING]
+        new = [one for one in faults if one.start >= time - TIME_TOLERANCE and one.kind in DISABLING | CUTTING]
         yield from (fault_text.beginning(alike, evidence.peers) for alike in fault_text.grouped(new))
 
     before, after = analysis.views.before(time), analysis.views.at(time)
@@ -252,7 +256,7 @@ def _ending(analysis: Analysis) -> Iterator[str]:
         yield f"the outage had not ended by {time_text(outage.end)}"
     elif not outage.next_leader:
         yield "the last peer left the group"
-    elif winner and winner.election.end >= outage.end - SAME:
+    elif winner and winner.election.end >= outage.end - TIME_TOLERANCE:
         yield vote_text.victory(winner)
     elif outage.ending == "regained":
         clause = f"{code(outage.next_leader)} continued as the leader"

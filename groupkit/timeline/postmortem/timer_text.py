@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import timeouts
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms, drift_of
 from groupkit.timeline.analysis.elections import WITHOUT_PRE_VOTE
@@ -69,7 +69,7 @@ def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
         yield from mechanism_text.describe(evidence, Mechanisms(drift))
         length = timer.due - timer.start
         if (
-            not drift and length > max(evidence.timeouts, default=length) + SAME
+            not drift and length > max(evidence.timeouts, default=length) + TIME_TOLERANCE
         ):  # For example, it is reluctant to lead.
             yield f"{code(timer.peer)}'s timer had been set to {time_text(length)}"
 

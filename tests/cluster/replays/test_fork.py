@@ -376,7 +376,7 @@ async def test_wrong_arguments_are_refused():
 async def test_a_stall_is_no_fault_to_leave_out():
     cluster = Cluster(3, seed=7)
     leader = await cluster.when().leader_elected()
-    run_of(cluster).world.note("stall", None, 0.5)  # as the pump does; a real one would block the test
+    run_of(cluster).world.record("stall", None, 0.5)  # as the pump does; a real one would block the test
     cluster.kill(leader)
     faults = cluster.timeline.faults()
     with pytest.raises(ValueError, match=r"the stall at .* cannot be left out.*query\("):

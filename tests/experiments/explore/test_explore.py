@@ -602,7 +602,7 @@ def test_a_live_raft_cluster_does_the_same(seed):
     assert cluster.violations == []
     for place, peer in enumerate(cluster):
         node = deepcopy(peer.group._host.node)
-        node.notes = None
+        node.recorder_events = None
         assert model._settle(node).state == state[place]
 
 

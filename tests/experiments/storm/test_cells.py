@@ -21,7 +21,7 @@ from groupkit.experiments.storm.script import (
     node_code,
     raft_code,
 )
-from groupkit.sim.links import USUAL
+from groupkit.sim.links import DEFAULT_LATENCY
 from tests.repository.cells import run_cell
 
 pytestmark = pytest.mark.further
@@ -36,7 +36,9 @@ def with_an_app(cluster):
 def plan_of(actions, **changes):
     """A plan with three peers, the default timings, and two seconds of faults."""
     drawn = draw_plan(0, peers=3, seconds=2, quorum="members", rules=None)
-    return replace(drawn, **{"config": ConsensusConfig(), "latency": USUAL, "kinds": (), "actions": actions, **changes})
+    return replace(
+        drawn, **{"config": ConsensusConfig(), "latency": DEFAULT_LATENCY, "kinds": (), "actions": actions, **changes}
+    )
 
 
 def shown_by(cell):
@@ -55,7 +57,7 @@ def test_a_cell_builds_the_cluster_of_its_plan(seed):
     draw, usual = Random(seed), ConsensusConfig()
     factor = [1, 1, 0.75, 1.25][seed // 2]
     config = ConsensusConfig(**{name: getattr(usual, name) * factor for name in TIMINGS})
-    latency = tuple(factor * seconds for seconds in USUAL)
+    latency = tuple(factor * seconds for seconds in DEFAULT_LATENCY)
     quorum, rules = draw.choice(["members", "bonded"]), draw.choice([Rules(), Rules().without("pre_vote")])
     plan = plan_of([], config=config, latency=latency, quorum=quorum, rules=rules, setup=[None, with_an_app][seed % 2])
     code = raft_code(plan)

@@ -13,7 +13,7 @@ from groupkit.experiments.storm.actions import as_actions
 from groupkit.experiments.storm.apps import WrongSetup
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import UserCodeFailure
-from groupkit.sim.links import USUAL
+from groupkit.sim.links import DEFAULT_LATENCY
 
 pytestmark = pytest.mark.further
 
@@ -150,7 +150,7 @@ def test_the_faults_end_right_after_the_last_action_if_the_failure_allows_it(nee
 @pytest.mark.parametrize("latency", [(0.0001, 0.0002), (0.3, 0.4)])
 def test_only_a_storm_with_apps_gets_the_usual_latency(setup, latency):
     best, _ = smallest(lambda plan: True, [], setup=setup, latency=latency)
-    assert best.plan.latency == (USUAL if setup else latency)
+    assert best.plan.latency == (DEFAULT_LATENCY if setup else latency)
 
 
 def test_actions_without_effect_go_without_a_try_and_the_result_is_a_run_of_what_is_left():

@@ -8,7 +8,7 @@ from groupkit.timeline.analysis.links import Links
 
 
 def recorded(cluster: Cluster) -> list[list[object]]:
-    links = Links([peer.id for peer in cluster], Latencies.of_run(cluster.recorder.meta))
+    links = Links([peer.id for peer in cluster], Latencies.from_meta(cluster.recorder.meta))
     for row in cluster.recorder.rows:
         links.take(row)
     return links.as_lists()

@@ -155,7 +155,7 @@ def of_changes(truth):
         return peers[target]["frozen"] if how == "frozen" else truth.role[target] == "down"
 
     def was_refused(one, target):
-        return ("not_connected", target) in hosts_of(truth.cluster)[one].node.declined.values()
+        return ("not_connected", target) in hosts_of(truth.cluster)[one].node.refused_requests.values()
 
     obstacle = "@ is (down|frozen|cut off from @)"
     return {

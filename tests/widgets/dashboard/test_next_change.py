@@ -126,7 +126,7 @@ def test_it_stops_at_a_violation_at_once():
             world = run_of(cluster).world
             row = "violation", None, "invariant", ("invariant", "too late"), (), 0, 0
             cluster.client(every=1, peer=cluster.leader())
-            world.at(time, world.note, *row)  # at the moment at which the leader sends the client's first write
+            world.at(time, world.record, *row)  # at the moment at which the leader sends the client's first write
             assert await stop_of(wire, cluster) == (time, "violation of invariant: too late")
 
     asyncio.run(main())

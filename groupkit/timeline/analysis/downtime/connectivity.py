@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import Any, Literal, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.majority import Quorum, reachable, voter_sets
 from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
 from groupkit.timeline.schema import is_builtin_raft
@@ -86,15 +86,17 @@ class Views:
 
     def at(self, time: float) -> View:
         """Returns the view after all events at ``time``."""
-        return self._views[max(0, bisect_right(self._times, time + SAME) - 1)]
+        return self._views[max(0, bisect_right(self._times, time + TIME_TOLERANCE) - 1)]
 
     def before(self, time: float) -> View:
         """Returns the view before any event at ``time``."""
-        return self._views[max(0, bisect_left(self._times, time - SAME) - 1)]
+        return self._views[max(0, bisect_left(self._times, time - TIME_TOLERANCE) - 1)]
 
     def between(self, start: float, end: float) -> list[View]:
         """Returns the views that applied from ``start`` until just before ``end``."""
-        later = self._views[bisect_right(self._times, start + SAME) : bisect_left(self._times, end - SAME)]
+        later = self._views[
+            bisect_right(self._times, start + TIME_TOLERANCE) : bisect_left(self._times, end - TIME_TOLERANCE)
+        ]
         return [self.at(start), *later]
 
 

@@ -14,7 +14,7 @@ from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.connectivity import Views, view_of
 from groupkit.timeline.analysis.downtime.fault_spans import FaultSpans
 from groupkit.timeline.analysis.faults import added_peers
@@ -65,11 +65,11 @@ class Evidence:
 
     def __init__(self, run: Recording, since: float) -> None:
         self._index = _INDEXES.of(run.recorder)
-        self._latencies = Latencies.of_run(run.meta)
+        self._latencies = Latencies.from_meta(run.meta)
         self.run = run
         self.peers = run.peers
         self.faults = self._index.faults
-        self.leaderships = periods_of(run.recorder).leaderships(run.end, since - SAME)
+        self.leaderships = periods_of(run.recorder).leaderships(run.end, since - TIME_TOLERANCE)
 
         self.is_raft = is_builtin_raft(run.meta)
         self.is_bonded = run.meta.get("quorum") == "bonded"
@@ -81,14 +81,14 @@ class Evidence:
     def state_rows(self, start: float, end: float) -> list[Row]:
         """Returns rows that reproduce the state just before ``start``, followed by its changes up to ``end``."""
         rows = self._index.rows
-        number = bisect_left(rows, start - SAME, key=itemgetter(TIME)) // ROWS_PER_CHECKPOINT
-        last = bisect_right(rows, end + SAME, key=itemgetter(TIME))
+        number = bisect_left(rows, start - TIME_TOLERANCE, key=itemgetter(TIME)) // ROWS_PER_CHECKPOINT
+        last = bisect_right(rows, end + TIME_TOLERANCE, key=itemgetter(TIME))
         return self._index.checkpoints[number] + rows[number * ROWS_PER_CHECKPOINT : last]
 
     def views(self, start: float, end: float) -> Views:
         """Returns the view just before ``start``, and one for each change up to ``end``."""
         rows = self.state_rows(start, end)
-        first = bisect_left(rows, start - SAME, key=itemgetter(TIME))
+        first = bisect_left(rows, start - TIME_TOLERANCE, key=itemgetter(TIME))
         state = RunState.after(rows[:first], self.peers, self._latencies)
         views = [view_of(state, rows[first - 1][TIME] if first else -math.inf, self.run.meta)]
         for time, simultaneous in groupby(rows[first:], itemgetter(TIME)):
@@ -99,7 +99,7 @@ class Evidence:
 
     def leader_at(self, time: float) -> LeaderSpan | None:
         """Returns the leadership with the highest term at ``time``, including one that ended just then."""
-        spans = [span for span in self.leaderships if span.start <= time <= span.end + SAME]
+        spans = [span for span in self.leaderships if span.start <= time <= span.end + TIME_TOLERANCE]
         return max(spans, key=attrgetter("term", "start"), default=None)
 
     def decisions(self, election: Election, voter: str) -> Sequence[Decision]:
@@ -129,7 +129,7 @@ class Evidence:
         if peer not in self.run.recorder.waits:
             return None
         times = self.run.recorder.waits[peer].times  # pairs of start and due time; see ``analysis/timers.py``
-        count = bisect_left(range(0, len(times), 2), before - SAME, key=times.__getitem__)
+        count = bisect_left(range(0, len(times), 2), before - TIME_TOLERANCE, key=times.__getitem__)
         return Timer(peer, times[2 * count - 2], times[2 * count - 1]) if count else None
 
     def round_trip(self, peer: str, other: str, time: float) -> tuple[float, float]:
@@ -147,7 +147,9 @@ class _Index:
     """A reader that collects the votes, the faults and the ``rows`` of ``STATE_KINDS``."""
 
     def __init__(self, recorder: Recorder) -> None:
-        self._state = RunState(Recording(recorder).peers, Latencies.of_run(recorder.meta), added_peers(recorder.rows))
+        self._state = RunState(
+            Recording(recorder).peers, Latencies.from_meta(recorder.meta), added_peers(recorder.rows)
+        )
         self.faults = FaultSpans(self._state.faults)
         self.rows: list[Row] = []
         self.checkpoints: list[list[Row]] = [[]]  # Item n summarises the first n * ROWS_PER_CHECKPOINT rows.

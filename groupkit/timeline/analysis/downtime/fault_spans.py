@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.verbs import Pair, both_ways
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import MOMENTARY, Fault, FaultHistory, Faults
 from groupkit.timeline.schema import KIND, TIME
 from groupkit.timeline.verbs import CUTTING
@@ -76,21 +76,22 @@ class FaultSpans:
 
     def touching(self, start: float, end: float) -> list[FaultSpan]:
         """Returns the faults that overlap the interval, even if only at its first or last instant, in order."""
-        first, last = self._history.mark_at(start - SAME), self._history.mark_at(end + SAME)
+        first, last = self._history.mark_at(start - TIME_TOLERANCE), self._history.mark_at(end + TIME_TOLERANCE)
         spans = [self._spans[fault.number] for fault in self._history.between(first, last)]
-        return [span for span in spans if span.end >= start - SAME]
+        return [span for span in spans if span.end >= start - TIME_TOLERANCE]
 
     def during(self, start: float, end: float) -> list[FaultSpan]:
         """Like ``touching``, but omits earlier faults that ended at ``start``, and those that began only at ``end``."""
         return [
             span
             for span in self.touching(start, end)
-            if abs(span.start - start) <= SAME or (span.start < end - SAME and span.end > start + SAME)
+            if abs(span.start - start) <= TIME_TOLERANCE
+            or (span.start < end - TIME_TOLERANCE and span.end > start + TIME_TOLERANCE)
         ]
 
     def at(self, time: float) -> list[FaultSpan]:
         """Returns the faults that were in effect just after ``time``."""
-        return [span for span in self.touching(time, time) if span.end > time + SAME]
+        return [span for span in self.touching(time, time) if span.end > time + TIME_TOLERANCE]
 
     def of_peer(self, peer: str, kind: str, time: float) -> FaultSpan | None:
         """Returns the fault of this kind that ``peer`` had just after ``time``, if any."""

@@ -11,7 +11,7 @@ from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
 from groupkit.timeline.analysis.downtime.votes import ABSENT, LOSING_FAULTS
 
@@ -41,7 +41,7 @@ def of_phase(analysis: Analysis, phase: Phase) -> Mechanisms:
         return found._replace(faults=[fault for fault in found.faults if fault.kind != "slow_disk"])
     if phase.kind == "timeout" and (timer := awaited_timer(analysis, phase)):
         # A peer resets its timer only when a write has finished, and cannot act on it during the next one.
-        is_delayed = timer.start > phase.start + evidence.usual_round_trip or timer.due < phase.end - SAME
+        is_delayed = timer.start > phase.start + evidence.usual_round_trip or timer.due < phase.end - TIME_TOLERANCE
         return Mechanisms(_disks(evidence, [timer.peer], phase.start, phase.end) if is_delayed else ())
     if typical is None:
         return Mechanisms()

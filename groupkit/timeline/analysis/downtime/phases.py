@@ -23,7 +23,7 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.heartbeats import Heartbeats, heartbeats_of
 from groupkit.timeline.analysis.downtime.rounds import Round, rounds_of, stages_in
 from groupkit.timeline.analysis.incremental import seen_in
@@ -69,7 +69,8 @@ class Analysis:
     def rounds_in(self, phase: Phase) -> Sequence[Round]:
         """Returns the rounds that began during ``phase``."""
         first, last = (
-            bisect_left(self.rounds, time - SAME, key=attrgetter("start")) for time in (phase.start, phase.end)
+            bisect_left(self.rounds, time - TIME_TOLERANCE, key=attrgetter("start"))
+            for time in (phase.start, phase.end)
         )
         return self.rounds[first:last]
 
@@ -82,7 +83,7 @@ class Analysis:
         """Returns the leaderships that a running peer gave up during ``phase``, unless that could affect nobody."""
         found = []
         for span in self.evidence.leaderships:
-            if not span.open and phase.start + SAME < span.end <= phase.end + SAME:
+            if not span.open and phase.start + TIME_TOLERANCE < span.end <= phase.end + TIME_TOLERANCE:
                 view = self.views.at(span.end)
                 is_running = view.roles[span.leader] not in ("down", "")
                 if is_running and (phase.kind == "old_leader" or span.leader in view.connected):
@@ -169,7 +170,7 @@ class _Classifier:
         changes |= {one.start for one in analysis.rounds} | {analysis.heartbeats.start, self._heard_until}
         edges = [outage.start]
         for time in sorted(changes):
-            if edges[-1] + SAME < time < outage.end - SAME:
+            if edges[-1] + TIME_TOLERANCE < time < outage.end - TIME_TOLERANCE:
                 edges.append(time)
         return [*edges, outage.end]
 
@@ -185,7 +186,7 @@ class _Classifier:
 
     def _election(self, view: View, time: float) -> _Verdict | None:
         one = self._hopeful
-        if one is None or time < one.start - SAME or one.candidate not in view.connected:
+        if one is None or time < one.start - TIME_TOLERANCE or one.candidate not in view.connected:
             return None
         if view.roles[one.candidate] == "leader":
             return _Verdict("election", "taking_office", one)
@@ -197,13 +198,13 @@ class _Classifier:
         refusing = set(view.held) if has_leases else set()
         electorates = [view.electorates[name] for name in view.connected.difference(view.held)]
         can_elect = any(electorate.is_majority(electorate.reachable - refusing) for electorate in electorates)
-        is_heard = self._analysis.heartbeats.start <= time + SAME < self._heard_until
+        is_heard = self._analysis.heartbeats.start <= time + TIME_TOLERANCE < self._heard_until
         return _Verdict("old_leader", "no_quorum") if is_heard or not can_elect else None
 
     def _failed_election(self, view: View, time: float) -> _Verdict | None:
-        count = bisect_right(self._failures, time + SAME, key=attrgetter("start"))
+        count = bisect_right(self._failures, time + TIME_TOLERANCE, key=attrgetter("start"))
         recent = self._failures[max(0, count - 2 * len(view.roles)) : count]
-        recent = [one for one in recent if one.start >= self._blocked_until - SAME]
+        recent = [one for one in recent if one.start >= self._blocked_until - TIME_TOLERANCE]
         if not recent:
             return None
         deciding = _deciding_round(recent, view, time)

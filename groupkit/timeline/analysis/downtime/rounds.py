@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.votes import ABSENT, REFUSALS, Tally, tally_of
 from groupkit.timeline.analysis.elections import Election
 from groupkit.timeline.analysis.periods import periods_of
@@ -78,7 +78,9 @@ def stages_in(evidence: Evidence, outage: Outage) -> list[Stages]:
         lost_to_old_leader = leader is not None and last.term <= leader.term
         if last.outcome == "won" and last.end <= outage.start:  # This is how the old leader was elected.
             continue
-        if last.start >= outage.start - SAME or (decided_at > outage.start + SAME and not lost_to_old_leader):
+        if last.start >= outage.start - TIME_TOLERANCE or (
+            decided_at > outage.start + TIME_TOLERANCE and not lost_to_old_leader
+        ):
             found.append(stages)
     return sorted(found, key=attrgetter("start"))
 
@@ -87,7 +89,7 @@ def _raft_stages(evidence: Evidence, outage: Outage) -> Iterator[Stages]:
     candidacies, key = periods_of(evidence.run.recorder).candidacies, attrgetter("start")
     first = bisect_left(candidacies, outage.start, key=key) - EARLIER_ELECTIONS_PER_PEER * len(evidence.peers)
     won_pre_votes: dict[str, Election] = {}
-    for candidacy in candidacies[max(0, first) : bisect_right(candidacies, outage.end + SAME, key=key)]:
+    for candidacy in candidacies[max(0, first) : bisect_right(candidacies, outage.end + TIME_TOLERANCE, key=key)]:
         election = candidacy.as_election(evidence.run.end)
         if election.pre and election.outcome == "won":
             won_pre_votes[election.peer] = election
@@ -156,7 +158,10 @@ def _was_interrupted(views: Views, stages: Stages) -> bool:
 
 
 def _ends(election: Election, outage: Outage) -> bool:
-    return (election.outcome, election.peer) == ("won", outage.next_leader) and election.end <= outage.end + SAME
+    return (election.outcome, election.peer) == (
+        "won",
+        outage.next_leader,
+    ) and election.end <= outage.end + TIME_TOLERANCE
 
 
 def _is_costly(evidence: Evidence, views: Views, one: Round, tries_again: bool) -> bool:

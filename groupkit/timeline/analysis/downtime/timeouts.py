@@ -5,7 +5,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Timer
@@ -27,7 +27,7 @@ class HeldTimer(NamedTuple):
 
 def next_round(analysis: Analysis, phase: Phase) -> Round | None:
     """Returns the round whose start ended ``phase``, or None if something else ended it."""
-    begun = (one for one in analysis.rounds if abs(one.start - phase.end) <= SAME)
+    begun = (one for one in analysis.rounds if abs(one.start - phase.end) <= TIME_TOLERANCE)
     begun = (one for one in begun if not one.pre_vote or one.pre_vote.election.start == one.start)
     return next((one for one in begun if one.is_costly or one is analysis.winner), None)
 
@@ -45,7 +45,7 @@ def awaited_timer(analysis: Analysis, phase: Phase) -> Timer | None:
 def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
     """Returns what set a timer during the outage, or None if it was set earlier or the recording does not show why."""
     peer, time = timer.peer, timer.start
-    if time < analysis.outage.start - SAME:
+    if time < analysis.outage.start - TIME_TOLERANCE:
         return None
     repaired = {
         span.kind for span in analysis.evidence.faults.touching(time, time) if (span.peer, span.end) == (peer, time)
@@ -79,14 +79,16 @@ def held_timers(analysis: Analysis, phase: Phase) -> list[HeldTimer]:
             continue
         until = min(fault.end, phase.end)
         timer = evidence.timer(fault.peer, before=until)
-        if timer is None or not max(fault.start, analysis.outage.start) <= timer.due < until - SAME:
+        if timer is None or not max(fault.start, analysis.outage.start) <= timer.due < until - TIME_TOLERANCE:
             continue
         is_held = analysis.views.before(until).roles.get(fault.peer) in HELD_ROLES[fault.kind]
         if fault.kind == "kill":  # Unlike a frozen peer's timer, this one is gone, so it matters in only one phase.
             is_held = is_held and fault.start > analysis.outage.start and timer.due >= phase.start
         # The recording keeps the last timer of a peer that has since become the leader.
         has_led = any(span.leader == fault.peer and timer.start <= span.start < until for span in evidence.leaderships)
-        has_begun = any(one.candidate == fault.peer and abs(one.start - timer.due) <= SAME for one in analysis.rounds)
+        has_begun = any(
+            one.candidate == fault.peer and abs(one.start - timer.due) <= TIME_TOLERANCE for one in analysis.rounds
+        )
         if is_held and not has_led and not has_begun:
             held[fault.peer] = HeldTimer(timer, fault)
     return list(held.values())

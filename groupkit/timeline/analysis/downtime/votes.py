@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from groupkit.sim.world import SAME
+from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.evidence import Decision, Evidence, Message
 from groupkit.timeline.sentences import reason_code
 
@@ -85,7 +85,7 @@ class _Tracer:
         self._evidence = evidence
         self._views = views
         self._election = election
-        self._deadline = _deadline(evidence, election) + SAME
+        self._deadline = _deadline(evidence, election) + TIME_TOLERANCE
 
     def vote_of(self, voter: str) -> Vote:
         if voter == self._election.peer:
@@ -161,7 +161,7 @@ class _Tracer:
 
     def _first_decision(self, voter: str, since: float) -> Decision | None:
         decisions = self._evidence.decisions(self._election, voter)
-        position = bisect_left(decisions, since - SAME, key=attrgetter("time"))
+        position = bisect_left(decisions, since - TIME_TOLERANCE, key=attrgetter("time"))
         return decisions[position] if position < len(decisions) else None
 
     def _response(self, voter: str, decision: Decision) -> Message:

@@ -52,7 +52,7 @@ class RunBars:
 
         # For speed, the state gets only the kinds of rows that can change a leader, its majority or a fault.
         peers = [str(peer) for peer in meta.get("peers", ())]
-        self._state = RunState(peers, Latencies.of_run(meta), added_peers(recorder.rows))
+        self._state = RunState(peers, Latencies.from_meta(meta), added_peers(recorder.rows))
         self._state_kinds = {"state", "fault", "voters", "changed", "leave"}
         if meta.get("quorum") == "bonded":
             self._state_kinds.add("bond")
