@@ -30,7 +30,7 @@ class Unwatched(Cluster):
     """A cluster without checks of the safety properties."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
-        with patch.object(RaftProtocol, "watchdog_of", return_value=None):
+        with patch.object(RaftProtocol, "safety_checker_of", return_value=None):
             super().__init__(*arguments, **options)
 
 

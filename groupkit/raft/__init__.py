@@ -10,6 +10,7 @@ The protocol:
 - ``acknowledged.py``: detects acknowledged commands that are lost under bonded quorum
 - ``config.py``: ``ConsensusConfig``, and the ``Rules`` that users can switch off
 - ``types.py``, ``errors.py``: public value types such as ``Index`` and ``GroupKey``, and the errors that they raise
+- ``old_slots.py``: the former names of attributes, for loading old pickles
 
 Running a peer in the simulated world:
 

@@ -3,7 +3,7 @@
 Peers exchange Raft messages only over a bond. To establish one, both peers prove that they know the group's key by
 sending an HMAC of two fresh nonces, one from each side. The key itself is never sent. The peer with the lower ID sends
 ``Hello``, the other replies with ``Welcome``, and the first completes the handshake with ``Proof``. Each peer holds its
-own side of the bond, an ``BondEnd``.
+own side of the bond, a ``BondEnd``.
 
 A bond has its own heartbeats, which are separate from Raft's. They cannot be missed while both processes are running
 and the link has no fault, so they are normally not simulated. A fault in the link or in either process starts a *watch*
@@ -181,7 +181,7 @@ class BondManager:
         world.serial += 1
         self._attempt = world.serial
         self._nonces = (world.seeds.stream("nonces").randbytes(16), b"")
-        self._send(self.a, self.b, Hello(self._attempt, self.a.group, self._nonces[0], b"", self.a.node.passive))
+        self._send(self.a, self.b, Hello(self._attempt, self.a.group, self._nonces[0], observer=self.a.node.passive))
 
     def _send(self, src: RaftHost, dst: RaftHost, message: Greeting) -> None:
         src.world.send(src.world.link(src.id, dst.id), self._receive, dst, message, src.recorder)
@@ -215,7 +215,9 @@ class BondManager:
         elif isinstance(message, Welcome):
             self._nonces = (self._nonces[0], message.nonce)
             if self._has_valid_proof(dst, src, message):
-                self._send(dst, src, Proof(message.serial, dst.group, b"", self._proof(dst), dst.node.passive))
+                self._send(
+                    dst, src, Proof(message.serial, dst.group, proof=self._proof(dst), observer=dst.node.passive)
+                )
                 self._bring_up(dst, src, message.serial, ("key_proved",))
                 self._start_watching()  # only this side is up, and the ``Proof`` may get lost
         elif self._has_valid_proof(dst, src, message):  # a ``Proof``

@@ -122,5 +122,8 @@ def _is_usable(real: Any, module: str, name: str) -> bool:
 
 
 def _is_allowed_stdlib(module: str) -> bool:
-    """Whether ``ALLOWED_STDLIB_NAMES`` lists this dotted name or a parent of it. A C module such as ``_heapq`` counts as heapq."""
+    """Whether ``ALLOWED_STDLIB_NAMES`` lists this dotted name or a parent of it.
+
+    A C module such as ``_heapq`` counts as heapq.
+    """
     return any(f"{module.lstrip('_')}.".startswith(f"{name}.") for name in ALLOWED_STDLIB_NAMES.split())

@@ -32,14 +32,14 @@ def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world
 """,
     },
     "cluster/network.py": {
-        '        self._run.do("partition"': '''
+        '        self._run.apply_fault("partition"': '''
     def deafen(self, peer):
         """Cut all links into one peer."""
-        self._run.do("deafen", peer)
+        self._run.apply_fault("deafen", peer)
 
     def line_up(self):
         """Cut all links except those between neighbours in the alphabet."""
-        self._run.do("line_up")
+        self._run.apply_fault("line_up")
 ''',
     },
     "timeline/sentences.py": {

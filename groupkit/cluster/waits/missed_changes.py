@@ -255,6 +255,6 @@ class ChangeWait(RevealingWait[T]):
 
     def why(self) -> str:
         """Returns a message explaining why the wait has not finished: an obstacle, a missed change, or both."""
-        # ``changes_later`` is true if scheduled faults, random faults or a fork's remaining calls may still resolve the
-        # wait. ``stuck`` returns the obstacle, or "".
+        # ``has_scheduled_changes`` is true if scheduled faults, random faults or a fork's remaining calls may still
+        # resolve the wait. ``stuck`` returns the obstacle, or "".
         return "" if self.search.run.has_scheduled_changes() else self.search.explain(self.stuck())
