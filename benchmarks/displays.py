@@ -20,7 +20,7 @@ from benchmarks.measure import Case, Meter, Result, clock
 from groupkit import Cluster, run, textbook
 from groupkit_widgets import LivePlot, bind
 
-MOST: Final = 1.25
+MAX_RATIO: Final = 1.25
 UNWATCHED: Final = "unwatched"
 DISPLAYS: Final[dict[str, Callable[[Cluster], object]]] = {
     UNWATCHED: lambda cluster: None,
@@ -69,7 +69,7 @@ def line(result: Result) -> str:
     for display in list(DISPLAYS)[1:]:
         ratio = result.ratio(UNWATCHED, display)
         assert ratio is not None
-        word = "met" if ratio.median <= MOST else "MISSED"
+        word = "met" if ratio.median <= MAX_RATIO else "MISSED"
         text += f"{display} {ratio.median:.2f} ({ratio.low:.2f} to {ratio.high:.2f}) {word:<8}"
     return text.rstrip()
 
@@ -97,7 +97,7 @@ def main(words: Sequence[str] | None = None) -> int:
         print(f"benchmarks.displays: {what}", file=sys.stderr, flush=True)
         results = so_far
     print(tables.heading(meter))
-    print(f"\n== Time with a display, divided by the time without; at most {MOST} ==")
+    print(f"\n== Time with a display, divided by the time without; at most {MAX_RATIO} ==")
     for result in results:
         print(line(result))
     return 0

@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 
 from groupkit import Cluster, Counter, Timeline, run
 
-MOST: Final = 1.5
+MAX_RATIO: Final = 1.5
 ROUNDS: Final = 15
 
 
@@ -46,7 +46,7 @@ async def main() -> None:
     async with Cluster(5, machine=Counter, seed=7) as minute, Cluster(5, machine=Counter, seed=7) as hour:
         await write(minute, 60)
         await write(hour, 3600)
-        print(f"== last(30) after an hour, divided by after a minute; at most {MOST} ==")
+        print(f"== last(30) after an hour, divided by after a minute; at most {MAX_RATIO} ==")
         for name, use in USES.items():
             costs: dict[Cluster, list[float]] = {minute: [], hour: []}
             for cluster in [minute, hour] * ROUNDS:
@@ -55,7 +55,7 @@ async def main() -> None:
                 use(cluster.timeline.last(30))
                 costs[cluster].append(time.process_time() - start)
             short, long = median(costs[minute]), median(costs[hour])
-            word = "met" if long / short <= MOST else "MISSED"
+            word = "met" if long / short <= MAX_RATIO else "MISSED"
             print(f"{name:<14}{1000 * long:6.1f} ms / {1000 * short:6.1f} ms = {long / short:.2f} {word}")
 
 

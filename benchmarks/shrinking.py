@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from groupkit import Cluster, CommandError, Group, StateMachine, Storm, storm
 
-MOST: Final = 20
+MAX_RATIO: Final = 20
 SHARDS: Final = 3
 JOBS: Final = 12
 LEASE: Final = 2.0  # seconds for which a claimed job belongs to its worker
@@ -115,8 +115,8 @@ def main() -> None:
     cost, failed = timed(RemovesTwice)
     assert all(result for _, result in passing) and failed.smallest is not None
     one = median(seconds for seconds, _ in passing)
-    print(f"== a storm that fails and is shrunk, divided by one that holds; at most {MOST} ==")
-    print(f"{cost:.1f} s / {one:.2f} s = {cost / one:.1f} {'met' if cost / one <= MOST else 'MISSED'}")
+    print(f"== a storm that fails and is shrunk, divided by one that holds; at most {MAX_RATIO} ==")
+    print(f"{cost:.1f} s / {one:.2f} s = {cost / one:.1f} {'met' if cost / one <= MAX_RATIO else 'MISSED'}")
     print(f"{len(failed.smallest.actions)} of {len(failed.plan.actions)} actions are left")
 
 

@@ -21,7 +21,7 @@ from groupkit.cluster.protocols.raft import RaftProtocol
 
 WATCHED: Final = "watched"
 UNWATCHED: Final = "unwatched"
-MOST: Final = 0.25
+MAX_SHARE: Final = 0.25
 SIZES: Final = (3, 5, 50)
 PEERS: Final = {cases.ONE: SIZES, cases.HUNDRED: SIZES, cases.THOUSAND: SIZES, cases.IDLE: (5,), cases.TRIAL: (5,)}
 
@@ -55,7 +55,7 @@ def shares(result: Result) -> Series:
 def line(result: Result) -> str:
     """One line of the table."""
     share = shares(result)
-    word = "met" if share.median <= MOST else "MISSED"
+    word = "met" if share.median <= MAX_SHARE else "MISSED"
     low, high = share.interval
     return f"{result.case.name:<22}{share.median:7.1%}   ({low:.1%} to {high:.1%})   {word}"
 
@@ -74,7 +74,7 @@ def main(words: Sequence[str] | None = None) -> int:
         print(f"benchmarks.watch: {what}", file=sys.stderr, flush=True)
         results = so_far
     print(tables.heading(meter))
-    print(f"\n== Share of the checks, {'record=False' if given.bare else 'recorded'}; at most {MOST:.0%} ==")
+    print(f"\n== Share of the checks, {'record=False' if given.bare else 'recorded'}; at most {MAX_SHARE:.0%} ==")
     for result in results:
         print(line(result))
     return 0

@@ -26,7 +26,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
-MOST_ITEMS: Final = 1000  # how many items to search in each of the user's containers
+MAX_ITEMS: Final = 1000  # how many items to search in each of the user's containers
 _log = logging.getLogger("groupkit")
 
 
@@ -61,7 +61,7 @@ def why_stale(run: Run, peer: str) -> str:
 
     for value in _namespace().values():
         items = value if type(value) in (list, tuple, set, dict) else [value]
-        for item in islice(items.values() if type(items) is dict else items, MOST_ITEMS):
+        for item in islice(items.values() if type(items) is dict else items, MAX_ITEMS):
             keeps_both = _run_of(item) is run or (type(item) is Group and member_of(item).run is current)
             if keeps_both:
                 variable.said = True  # otherwise every later call on the group would repeat this search

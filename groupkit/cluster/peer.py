@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 
-MOST_PEERS: Final = 100
+MAX_PEERS: Final = 100
 
 
 class Peer(HelpfulHandle):
@@ -170,16 +170,16 @@ def peer_names(count: int) -> list[str]:
 def checked_peers(peers: Any) -> list[str]:
     """Validate the ``peers`` argument of a new cluster, which is a count or a list, and return the sorted names."""
     if is_whole(peers):
-        if not 1 <= peers <= MOST_PEERS:
-            raise ValueError(f"peers must be a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
+        if not 1 <= peers <= MAX_PEERS:
+            raise ValueError(f"peers must be a count from 1 to {MAX_PEERS} or a list of names, not {peers!r}")
         return peer_names(int(peers))
     if isinstance(peers, str | bytes) or not isinstance(peers, Iterable):
-        raise TypeError(f"peers must be a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
+        raise TypeError(f"peers must be a count from 1 to {MAX_PEERS} or a list of names, not {peers!r}")
     names = [str(checked_name(name)) for name in peers]
     if not names:
-        raise ValueError(f"peers is empty: a cluster needs 1 to {MOST_PEERS} peers")
-    if len(names) > MOST_PEERS:
-        raise ValueError(f"a cluster can have at most {MOST_PEERS} peers, not {len(names)}")
+        raise ValueError(f"peers is empty: a cluster needs 1 to {MAX_PEERS} peers")
+    if len(names) > MAX_PEERS:
+        raise ValueError(f"a cluster can have at most {MAX_PEERS} peers, not {len(names)}")
     for name in names:
         if names.count(name) > 1:
             raise ValueError(f"the name {name!r} appears more than once: each peer needs a unique name")

@@ -13,7 +13,7 @@ from groupkit.cluster.apps import AppFailed
 from groupkit.cluster.errors import CommandError, NodeFailed, SafetyViolated
 from groupkit.exercises.trial import Mistake
 from groupkit.experiments.explore import Exploration
-from groupkit.plain import MOST, cut, short_repr
+from groupkit.plain import MAX_TEXT_LENGTH, cut, short_repr
 
 PACKAGE_FOLDER: Final = os.path.dirname(os.path.dirname(__file__))
 # Path prefixes of groupkit and the standard library. Code in any other file is considered to be the student's.
@@ -75,10 +75,10 @@ def returned_text(result: object) -> str:
     This text is written to the grader's files, so it must not depend on how a report is laid out for display.
     """
     if isinstance(result, LinearizabilityResult):
-        return cut(f"<LinearizabilityResult: {result.explanation}>", MOST)
+        return cut(f"<LinearizabilityResult: {result.explanation}>", MAX_TEXT_LENGTH)
     if isinstance(result, Exploration):
         headline = f"{result.verdict}: {result.why} ({result.states:,} states, {result.seconds:.1f} s)"
         steps = [f"  {number}. {step}" for number, step in enumerate(result._steps_with_replies(), 1)]
         unused = [f"never ran: {', '.join(result.unused)}"] if result.unused and result.verdict != "broken" else []
-        return cut("\n".join([headline, *steps, *result.notes, *unused]), MOST)
+        return cut("\n".join([headline, *steps, *result.notes, *unused]), MAX_TEXT_LENGTH)
     return short_repr(result)

@@ -22,21 +22,21 @@ from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
 
-MOST_EVENTS: Final = 100_000  # per cluster. A correct solution that polls needs about a third of this
+MAX_EVENTS: Final = 100_000  # per cluster. A correct solution that polls needs about a third of this
 CHECK_INTERVAL: Final = 1.0  # virtual seconds between deadlock checks
 
 
 class Limit:
     """An invariant that fails when there are too many messages and timers.
 
-    It allows ``most`` events, or ``size * MOST_EVENTS`` by default. ``others`` are the cluster's other invariants.
+    It allows ``most`` events, or ``size * MAX_EVENTS`` by default. ``others`` are the cluster's other invariants.
     After the limit has stopped a run, ``why`` holds the reason.
     """
 
     def __init__(self, others: Sequence[Any] = (), most: int | None = None, size: float = 1) -> None:
         self.events = 0
         self.why = ""
-        self._most_events = round(MOST_EVENTS * size) if most is None else whole(most, "most_events")
+        self._most_events = round(MAX_EVENTS * size) if most is None else whole(most, "most_events")
         # An invariant with a ``messages`` parameter reads every message in flight after each event, so a flood of
         # messages would take hours. In that case, the number of messages in flight is limited too.
         self._reads_messages = any("messages" in wanted for _, wanted in checked_invariants(others))

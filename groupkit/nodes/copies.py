@@ -27,7 +27,7 @@ from groupkit.plain.ties import parts_of
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
-MOST_MEMBERS: Final = 200  # how many members of one outside object are inspected; a notebook may have huge lists
+MAX_MEMBERS: Final = 200  # how many members of one outside object are inspected; a notebook may have huge lists
 
 
 def copied_attributes(host: NodeHost) -> dict[str, Any]:
@@ -59,15 +59,15 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
 
 
 def _nested_members(holder: Any) -> list[Any]:
-    """Returns up to ``MOST_MEMBERS`` values that are nested in an outside object, in breadth-first order."""
-    found = list(islice(_members(holder), MOST_MEMBERS))
+    """Returns up to ``MAX_MEMBERS`` values that are nested in an outside object, in breadth-first order."""
+    found = list(islice(_members(holder), MAX_MEMBERS))
     if issubclass(type(holder), ModuleType):
         return found
     for member in found:  # the list grows during the loop
-        if len(found) == MOST_MEMBERS:
+        if len(found) == MAX_MEMBERS:
             break
         if not issubclass(type(member), (ModuleType, type)):
-            found += islice(_members(member), MOST_MEMBERS - len(found))
+            found += islice(_members(member), MAX_MEMBERS - len(found))
     return found
 
 

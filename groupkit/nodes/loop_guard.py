@@ -13,7 +13,7 @@ from typing import Final
 
 from groupkit.sim.releases import Release
 
-MOST_HANDLERS: Final = 10_000  # If one peer runs more handlers than this in one chain, we assume an endless loop.
+MAX_HANDLERS: Final = 10_000  # If one peer runs more handlers than this in one chain, we assume an endless loop.
 
 HandlerCounts = dict[str, int]  # How many handlers each peer has run.
 
@@ -49,12 +49,12 @@ class LoopGuard:
         """
         at_instant = self._at_instant[peer] = self._at_instant.get(peer, 0) + 1
         in_chain = self._chain[peer] = self._chain.get(peer, 0) + 1
-        if at_instant <= MOST_HANDLERS:
+        if at_instant <= MAX_HANDLERS:
             return at_instant
 
-        if in_chain > MOST_HANDLERS or release < (0, 11):  # Earlier releases did not count per chain.
+        if in_chain > MAX_HANDLERS or release < (0, 11):  # Earlier releases did not count per chain.
             raise RecursionError(
-                f"{peer} has run {MOST_HANDLERS:,} handlers at the same instant. after(0, ...) and messages to "
+                f"{peer} has run {MAX_HANDLERS:,} handlers at the same instant. after(0, ...) and messages to "
                 "itself take no time: wait a little with after(0.01, ...)"
             )
         return at_instant

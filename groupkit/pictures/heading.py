@@ -17,7 +17,7 @@ HEADLINE_SIZES: Final = {560: 17.0, 380: 14.0, 0: 12.0}  # Maps a minimum headin
 AIR: Final = 10.0  # The space below the heading.
 
 LEADING: Final = 1.55  # The line height, as a multiple of the font size.
-MOST_LINES: Final = 3  # Per text. A user's invariant can report a reason of any length.
+MAX_LINES: Final = 3  # Per text. A user's invariant can report a reason of any length.
 
 
 class HeadingLine(NamedTuple):
@@ -43,7 +43,7 @@ def headline_lines(headline: Headline, width: float, bold_measure: Measure, larg
 
 
 def text_lines(text: str, colour: str, width: float, measure: Measure) -> list[HeadingLine]:
-    """Wraps ``text`` into at most ``MOST_LINES`` lines. Returns no lines if the text is empty."""
+    """Wraps ``text`` into at most ``MAX_LINES`` lines. Returns no lines if the text is empty."""
     return [HeadingLine([(line, colour)]) for line in _wrapped(text, width, measure, TEXT)]
 
 
@@ -55,7 +55,7 @@ def height_of(lines: Sequence[HeadingLine]) -> float:
 def _wrapped(text: str, width: float, measure: Measure, size: float) -> list[str]:
     lines: list[str] = []
     for word in text.split():
-        is_last = len(lines) == MOST_LINES  # The last line must leave space for an ellipsis.
+        is_last = len(lines) == MAX_LINES  # The last line must leave space for an ellipsis.
         if lines and measure(f"{lines[-1]} {word}{' …' * is_last}", size) <= width:
             lines[-1] += f" {word}"
         elif is_last:

@@ -15,13 +15,13 @@ from typing import Any, Final
 from groupkit.plain.names import Stamp
 from groupkit.plain.pickles import Packed
 
-MOST: Final = 200  # The default maximum length of a value's text within a message.
+MAX_TEXT_LENGTH: Final = 200  # The default maximum length of a value's text within a message.
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")  # differs from run to run
 _NOT_IN_XML: Final = re.compile(r"\x1b\[[0-9;]*m|[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types whose ``repr`` is stable
 
 
-def short_repr(value: Any, most: int = MOST) -> str:
+def short_repr(value: Any, most: int = MAX_TEXT_LENGTH) -> str:
     """Returns ``stable_repr(value)`` without memory addresses, truncated to ``most`` characters. It never raises.
 
     Use it for error messages and labels.
@@ -39,12 +39,12 @@ def without_address(text: str) -> str:
 
 
 def short_str(error: BaseException) -> str:
-    """Returns an exception's message, truncated to ``MOST`` characters, or its type's name if it has no message."""
+    """Returns an exception's message, truncated to ``MAX_TEXT_LENGTH`` characters, or its type's name if it has no message."""
     try:
         text = str(error)
     except Exception:
         text = ""
-    return cut(text or type(error).__name__, MOST)
+    return cut(text or type(error).__name__, MAX_TEXT_LENGTH)
 
 
 def svg_text(text: str) -> str:

@@ -27,8 +27,8 @@ from groupkit.timeline.analysis.periods import periods_of
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-MOST_COLUMNS = 36
-MOST_HORIZONTAL = 12  # with more columns than this, the labels are rotated
+MAX_COLUMNS = 36
+MAX_HORIZONTAL_LABELS = 12  # with more columns than this, the labels are rotated
 
 
 def elections(
@@ -69,7 +69,7 @@ def elections(
     start, end = window(timeline, start, end, around)
     scene = make_scene(timeline, ax, start, end, height=height_of(len(timeline.peers)) + 0.5)
     columns = _columns(scene)
-    shown = columns[-MOST_COLUMNS:]
+    shown = columns[-MAX_COLUMNS:]
 
     scene = scene._replace(start=-0.6, end=max(4, len(shown)) - 0.4)  # from here on, x is the column number
     scene.ax.set_xlim(scene.start, scene.end)
@@ -82,7 +82,7 @@ def elections(
     outcomes = [column.election.outcome for column in columns if not column.election.pre]
     omitted = f"; the newest {len(shown)} columns of {len(columns)}" if len(shown) < len(columns) else ""
     add_title(scene, f"Elections: {len(outcomes)} held, {outcomes.count('won')} won{omitted}")
-    add_legend(scene, _legend(scene), 118 if len(shown) > MOST_HORIZONTAL else 56)
+    add_legend(scene, _legend(scene), 118 if len(shown) > MAX_HORIZONTAL_LABELS else 56)
     return scene.ax
 
 
@@ -154,7 +154,7 @@ def _label_columns(scene: Scene, shown: Sequence[ElectionColumn]) -> None:
         name = f"pre {election.term}" if election.pre else f"term {election.term}"
         name += f" ×{rounds}" if rounds > 1 else ""
         labels.append([name, f"{election.start:.4g} s", election.outcome])
-    narrow = len(shown) > MOST_HORIZONTAL
+    narrow = len(shown) > MAX_HORIZONTAL_LABELS
     texts = [(", " if narrow else "\n").join(parts) for parts in labels]
     scene.ax.set_xticks(range(len(shown)), texts, fontsize=7 if narrow else 8, rotation=90 if narrow else 0)
     scene.ax.tick_params(axis="x", length=0)

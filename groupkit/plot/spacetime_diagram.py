@@ -50,13 +50,13 @@ VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
 # Messages between user-defined nodes that carry a request key. A retry has the same key as the first attempt.
 WITH_KEY = ("client_request", "answer", "refusal")
-# While there are more than ``MOST_ARROWS`` arrows, these groups of message kinds are omitted, one group at a time.
+# While there are more than ``MAX_ARROWS`` arrows, these groups of message kinds are omitted, one group at a time.
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
-MOST_ARROWS = 700
-MOST_HEADS = 400
-MOST_STEPS = 30  # the maximum number of step labels on the x axis
-MOST_LABELS = 60  # the maximum number of arrow labels
-MOST_NAMED = 8  # with more state changes than this, values are shown without their attribute names
+MAX_ARROWS = 700
+MAX_HEADS = 400
+MAX_STEPS = 30  # the maximum number of step labels on the x axis
+MAX_LABELS = 60  # the maximum number of arrow labels
+MAX_NAMED_CHANGES = 8  # with more state changes than this, values are shown without their attribute names
 REPEATS = 3  # A user-defined message with no payload counts as a heartbeat if it is sent this often on one link.
 LABEL_PLACES = (0.45, 0.3, 0.6, 0.8)  # candidate positions for an arrow's label, as fractions of its length
 STUB = (0.02, 0.3)  # the size of the arrow of an in-flight message, as fractions of the plot's width and of a lane
@@ -197,7 +197,7 @@ def number_steps(ax: Axes, step: float, count: int) -> Axes:
     """Labels the time axis with step numbers instead of times. There are ``count`` steps, ``step`` seconds apart."""
     start, end = ax.get_xlim()
     numbers = [number for number in range(1, count + 1) if start <= number * step <= end]
-    numbers = numbers[:: len(numbers) // MOST_STEPS + 1]
+    numbers = numbers[:: len(numbers) // MAX_STEPS + 1]
     ax.set_xticks([number * step for number in numbers], [str(number) for number in numbers])
     ax.set_xlabel("step")
     title = ax.get_title("left").replace(f" from {start:.4g} to {end:.4g} s", "")
@@ -343,7 +343,7 @@ def _thinned(arrows: list[MessageArrow], limit: _Limit | None) -> tuple[list[Mes
         left_out.append(f"{len(arrows) - limit.most:,} sent earlier or later")
         arrows = arrows[first : first + limit.most]
     for kinds in LEFT_OUT_FIRST:
-        if len(arrows) <= MOST_ARROWS:
+        if len(arrows) <= MAX_ARROWS:
             break
         fewer = [arrow for arrow in arrows if arrow.kind not in kinds or arrow.family in ("lost", "refusal")]
         if len(fewer) < len(arrows):
@@ -416,8 +416,8 @@ def _family(kind: str, fields: Mapping[str, Any], explained: Sequence[str]) -> s
 
 def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
     """Draws the arrowheads. If there are too many arrows, only those for votes, entries and refusals get one."""
-    if len(arrows) > MOST_HEADS:
-        arrows = [arrow for arrow in arrows if arrow.family not in (*PALE, "named")][:MOST_HEADS]
+    if len(arrows) > MAX_HEADS:
+        arrows = [arrow for arrow in arrows if arrow.family not in (*PALE, "named")][:MAX_HEADS]
     for arrow in arrows:
         x, y = arrow.tip()
         if arrow.reach < 1.0 or x > scene.end:
@@ -443,7 +443,8 @@ def _label_changes(scene: Scene, labels: FreeLabels) -> None:
     for time, _, peer, values in rows:
         point = (time, list(scene.peers).index(peer))
         texts = [
-            f"{name}={value_text(value)}" if len(rows) <= MOST_NAMED else value_text(value) for name, value in values
+            f"{name}={value_text(value)}" if len(rows) <= MAX_NAMED_CHANGES else value_text(value)
+            for name, value in values
         ]
         scene.ax.plot(*point, marker="o", markersize=4, color=scene.theme.ink, zorder=6)
         up = 11 if point[1] < len(scene.peers) / 2 else -12  # try the outer side first: it has fewer arrows
@@ -454,8 +455,8 @@ def _label_changes(scene: Scene, labels: FreeLabels) -> None:
 def _label_arrows(scene: Scene, arrows: Sequence[MessageArrow], labels: FreeLabels) -> None:
     """Labels the arrows where there is space. If there are too many labels or peers, only snapshots are labelled."""
     named = [arrow for arrow in arrows if arrow.text]
-    if len(named) > MOST_LABELS or len(scene.peers) > 12:
-        named = [arrow for arrow in named if arrow.kind == "snapshot"][:MOST_LABELS]
+    if len(named) > MAX_LABELS or len(scene.peers) > 12:
+        named = [arrow for arrow in named if arrow.kind == "snapshot"][:MAX_LABELS]
     named.sort(key=lambda arrow: arrow.family == "stub")  # in-flight messages get whatever space is left
     written = set()
     for arrow in named:

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 NO_ROLE: Final = "peer"  # the role recorded for a node that has none
 STATE: Final = "state"  # the style of these bars
 FEW_CHANGES: Final = 12  # an attribute is restless if it changes more often than this at one peer
-MOST_CHANGES: Final = 40  # a higher limit for the most stable attribute; see ``_too_often``
-MOST_SENTENCES: Final = 30  # the maximum number of states described in the alt text
+MAX_CHANGES: Final = 40  # a higher limit for the most stable attribute; see ``_too_often``
+MAX_SENTENCES: Final = 30  # the maximum number of states described in the alt text
 WHOLE: Final = 10_000  # the maximum length of a value in a ``Key``; large enough that truncation is rare
 
 Values = dict[str, Any]
@@ -85,8 +85,8 @@ class ShownStates:
         bars = [bar for bar in bars if bar.end >= self._start and bar.start <= self._end]
         bars.sort(key=lambda bar: bar.start)
         sentences = [f"From {max(bar.start, self._start):.4g} s, {bar.subject} has {bar.labels[0]}." for bar in bars]
-        if len(sentences) > MOST_SENTENCES:
-            sentences[MOST_SENTENCES:] = [f"Later states that are left out: {len(sentences) - MOST_SENTENCES}."]
+        if len(sentences) > MAX_SENTENCES:
+            sentences[MAX_SENTENCES:] = [f"Later states that are left out: {len(sentences) - MAX_SENTENCES}."]
         return " ".join(sentences)
 
 
@@ -139,10 +139,10 @@ def _too_often(changes: Counter[str]) -> list[str]:
     """Returns the attributes that have more than ``FEW_CHANGES`` changes.
 
     If this applies to every attribute that changes, the bars would show no change at all. In that case the attributes
-    with the fewest changes are kept, provided that they have at most ``MOST_CHANGES``.
+    with the fewest changes are kept, provided that they have at most ``MAX_CHANGES``.
     """
     fewest = min(changes.values(), default=0)
-    allowed = fewest if FEW_CHANGES < fewest <= MOST_CHANGES else FEW_CHANGES
+    allowed = fewest if FEW_CHANGES < fewest <= MAX_CHANGES else FEW_CHANGES
     return [name for name, count in changes.items() if count > allowed]
 
 

@@ -21,12 +21,12 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from groupkit.cluster.peer import MOST_PEERS
+from groupkit.cluster.peer import MAX_PEERS
 from groupkit.plain import short_repr
 from groupkit.situation.rows import Row, Table, row_of
 from groupkit.situation.terms import common, listed
 
-MOST_READINGS: Final = 8
+MAX_READINGS: Final = 8
 BRACKETS: Final = re.compile(r"[\[(] *(\d+(?:[ ,;]+\d+)*) *[\])]")  # [1,1] [1,2]
 COMMAS: Final = re.compile(r"\d+(?:,\d+)+")  # 1,1 1,2
 FIRST_DASH: Final = re.compile(r"^[-–—.]+ *(?=[^-–—.\s])")  # S1 - 1 1 2
@@ -78,7 +78,7 @@ def readings(plain: Table, are_lines: bool) -> Readings:
             kept += ambiguity.readings
         if found:
             reasons.append(found[0].why)
-        tables = kept[:MOST_READINGS]
+        tables = kept[:MAX_READINGS]
 
     others = [table for table in tables if table is not plain]
     return Readings(reasons, others, may_be_plain=len(others) < len(tables))
@@ -109,7 +109,7 @@ def _shared_rows(table: Table) -> Ambiguity | None:
     named = [(row, _names_in(row.name)) for row in table.rows if row.name]
     rows = [row._replace(name=name) for row, names in named for name in names]
     names_differ = len({row.name for row in rows}) == len(rows)
-    if not (names_differ and len(table.rows) < len(rows) <= MOST_PEERS):
+    if not (names_differ and len(table.rows) < len(rows) <= MAX_PEERS):
         return None
     shared = next(row for row, names in named if len(names) > 1)
     return Ambiguity(f"{_quoted(shared)} could be the log of one peer or of several", [table._replace(rows=rows)])
@@ -138,14 +138,14 @@ def logs_on_one_line(text: str) -> list[str]:
         parts = re.split(r"[,|]", text.strip("| "))
     logs = [" ".join(re.findall(r"\d+", part)) for part in parts]
     is_whole_text = " ".join(logs).split() == re.findall(r"\d+", text)
-    return logs if is_whole_text and 1 < len(logs) <= MOST_PEERS and any(" " in log for log in logs) else []
+    return logs if is_whole_text and 1 < len(logs) <= MAX_PEERS and any(" " in log for log in logs) else []
 
 
 def _names_in(text: str) -> list[str]:
     """Expands a range or a list of names, such as "S1-S3" or "a, b". Any other text is treated as a single name."""
     if match := NUMBERS_FROM_TO.fullmatch(text):
         stem, low, high = match.groups()
-        names = [f"{stem}{number:0{len(low)}}" for number in range(int(low), int(high) + 1)[: MOST_PEERS + 1]]
+        names = [f"{stem}{number:0{len(low)}}" for number in range(int(low), int(high) + 1)[: MAX_PEERS + 1]]
     elif (match := LETTERS_FROM_TO.fullmatch(text)) and _shape(match[1]) == _shape(match[2]):
         names = [chr(letter) for letter in range(ord(match[1]), ord(match[2]) + 1)]
     else:

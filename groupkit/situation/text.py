@@ -19,14 +19,14 @@ from __future__ import annotations
 import re
 from typing import Any, Final, NamedTuple
 
-from groupkit.cluster.peer import MOST_PEERS
+from groupkit.cluster.peer import MAX_PEERS
 from groupkit.plain import short_repr
 from groupkit.situation.ambiguities import counts, logs_on_one_line
 from groupkit.situation.names import COLON_FORM, EXAMPLE_LINE, LETTER, NAME_START, split_off_name
 from groupkit.situation.remarks import term_in
 from groupkit.situation.rows import BLANK, LONGEST_ROW, plain
 
-MAX_LINES: Final = 3 * MOST_PEERS  # This only bounds the work. The rows are counted later.
+MAX_LINES: Final = 3 * MAX_PEERS  # This only bounds the work. The rows are counted later.
 MAX_CALL_CHARS: Final = 1000  # the maximum length of a call that an error or warning suggests
 
 SPREADSHEET_ERROR: Final = re.compile(r"#N/A|#[A-Z/0]{3,6}[!?]")  # such as #REF! or #DIV/0!
@@ -119,7 +119,7 @@ def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
     """Returns the lines that are not just comments, and the term from a comment such as "# term 4" above them."""
     lines: list[_Line] = []
     common_term = None
-    for line in plain(text, MOST_PEERS * LONGEST_ROW).splitlines():
+    for line in plain(text, MAX_PEERS * LONGEST_ROW).splitlines():
         error = SPREADSHEET_ERROR.search(line)
         if error:  # Its "#" would turn the rest of the log into a comment.
             raise ValueError(f"a cell contains the spreadsheet error {error[0]}: replace it with the term of the entry")
@@ -143,7 +143,7 @@ def _split_off_comment(line: str) -> _Line:
 
 def _split_single_line(line: _Line) -> list[_Line]:
     """Splits a single-line string, such as "1 1 3 / 1 / -", into one line per peer."""
-    parts = ROW_SEPARATOR.split(line.content, maxsplit=MOST_PEERS + 1)
+    parts = ROW_SEPARATOR.split(line.content, maxsplit=MAX_PEERS + 1)
     if len(parts) > 1:
         # An empty part is an empty log. The comment belongs to none of the peers.
         return [_Line(part.strip() or "-") for part in parts]
@@ -183,7 +183,7 @@ def _rows_of(lines: list[_Line]) -> list[RawRow]:
     """Returns a row for each line that holds a heading or a log."""
     filled = [line for line in lines if not line.is_blank]
     if len(filled) > MAX_LINES:
-        raise ValueError(f"the text has {len(filled):,} lines: write one line per peer, for at most {MOST_PEERS} peers")
+        raise ValueError(f"the text has {len(filled):,} lines: write one line per peer, for at most {MAX_PEERS} peers")
 
     # If the logs have names, ",,," is an empty spreadsheet row. The first line is ignored when looking for names,
     # because it may be a heading.

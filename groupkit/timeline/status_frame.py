@@ -15,7 +15,7 @@ from groupkit.timeline.frame_classes import StatusFrame
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import is_builtin_raft
-from groupkit.timeline.wide_frame import MOST_SAMPLES, Every, Times, sample_times
+from groupkit.timeline.wide_frame import MAX_SAMPLES, Every, Times, sample_times
 
 FIELDS: Final = ("alive", "role", "term", "leader", "online", "log", "committed", "lag")
 
@@ -27,7 +27,7 @@ def status(run: Recording, every: Every | None) -> pd.DataFrame:
     if every is None:
         times = index = np.unique(np.concatenate([[run.start, run.end], *(line["time"] for line in lines.values())]))
     else:
-        times, index = sample_times(run.start, run.end, every, MOST_SAMPLES // max(1, len(lines)))
+        times, index = sample_times(run.start, run.end, every, MAX_SAMPLES // max(1, len(lines)))
     highest = np.array(group.values, np.float64)[_positions(group.times, times)]
     # All peers share one dtype, so that their columns can be stacked and compared.
     roles = _categories(schema.ROLES, [line["role"] for line in lines.values()])

@@ -21,7 +21,7 @@ Times = npt.NDArray[np.float64]
 Every = float | str | timedelta  # the time between two rows
 
 MIN_ROW_DISTANCE = 2e-9  # in seconds; rows must stay distinct when converted to timedeltas (whole nanoseconds)
-MOST_SAMPLES = 10_000_000
+MAX_SAMPLES = 10_000_000
 PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  # commas may only separate thousands
 
 
@@ -56,7 +56,7 @@ def sampled(lines: dict[str, Steps], start: float, end: float, every: Every) -> 
     return _frame(lines, *sample_times(start, end, every))
 
 
-def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLES) -> tuple[Times, Times]:
+def sample_times(start: float, end: float, every: Every, most: int = MAX_SAMPLES) -> tuple[Times, Times]:
     """Returns the times at which to read the values, and the index labels, for each multiple of ``every``."""
     step = _in_seconds(every)
     least = max(MIN_ROW_DISTANCE, (end - start) / most)

@@ -104,7 +104,7 @@ def storms(run):
 @pytest.fixture(autouse=True)
 def as_in_a_kernel(monkeypatch):
     """Beside other threads, the event loop cannot know that nothing more will happen."""
-    monkeypatch.setattr("groupkit.exercises.limit.MOST_EVENTS", 1000)
+    monkeypatch.setattr("groupkit.exercises.limit.MAX_EVENTS", 1000)
     done = threading.Event()
     thread = threading.Thread(target=done.wait)
     thread.start()

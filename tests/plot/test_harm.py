@@ -13,7 +13,7 @@ import pytest
 
 from groupkit import Cluster, CommandError, Counter, Timeline, run
 from groupkit.pictures.figure.layout import Layout
-from groupkit.pictures.figure.rows import MOST_ROWS
+from groupkit.pictures.figure.rows import MAX_ROWS
 from groupkit.pictures.shapes import Scale
 from groupkit.pictures.svg import text_width
 from groupkit.timeline.analysis.periods import periods_of
@@ -175,7 +175,7 @@ def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
     layout, texts = laid_out(story.at(600).timeline, 700)
     listed = "; ".join(f"{name} down {count} times" if count > 1 else f"{name} down" for name, count in kills.items())
     assert {listed, f"{short} short faults: down", f"{short} short faults"} & set(texts)
-    assert len(layout.fault_rows) <= max(2, min(long + 1, MOST_ROWS))
+    assert len(layout.fault_rows) <= max(2, min(long + 1, MAX_ROWS))
     counted = [int(match[1]) for text in texts if (match := re.fullmatch(r"(\d+) more faults: down", text))]
     assert sum(counted) + len(re.findall(r"\b[b-j] down", " ".join(texts))) == long
 

@@ -12,7 +12,7 @@ from groupkit.timeline.content import one_line
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import LayoutArgument, SavedWidget, layout_option
 
-MOST_LEADERSHIPS = 12  # The maximum number that the plain-text output lists.
+MAX_LEADERSHIPS = 12  # The maximum number that the plain-text output lists.
 
 
 class Replay(SavedWidget):
@@ -72,11 +72,11 @@ def _text(timeline: Timeline) -> str:
     """Returns a short text summary of the run and its leaders, for front ends that cannot show widgets or images."""
     leaderships = periods_of(timeline.recorder).leaderships(timeline.end)
     lines = [one_line.headline(timeline)]
-    for period in leaderships[:MOST_LEADERSHIPS]:
+    for period in leaderships[:MAX_LEADERSHIPS]:
         term = f" term {period.term}" if period.term else ""
         lines.append(f"  {period.leader} led{term} from {period.start:.4g} to {period.end:.4g} s")
-    if len(leaderships) > MOST_LEADERSHIPS:
-        lines.append(f"  … and {len(leaderships) - MOST_LEADERSHIPS} more")
+    if len(leaderships) > MAX_LEADERSHIPS:
+        lines.append(f"  … and {len(leaderships) - MAX_LEADERSHIPS} more")
     if timeline.note:
         lines.append(timeline.note)
     return "\n".join([*lines, "(a replay: it moves only in a running notebook)"])

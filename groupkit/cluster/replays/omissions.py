@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal", "end_cut"})
 COLUMNS: Final = ("time", "verb", "peer", "args")  # the columns that identify a row of ``timeline.faults()``
-MOST_LISTED: Final = 3  # the maximum number of faults to list in one sentence
+MAX_LISTED_FAULTS: Final = 3  # the maximum number of faults to list in one sentence
 HOW_TO_PICK_A_ROW: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
 
 
@@ -270,11 +270,11 @@ def _is_random(fault: Fault, recorded: list[Fault]) -> bool:
 def _listed(named: list[Fault]) -> str:
     """Returns a description of the faults, such as "the kill of d at 6 s, the heal at 8 s".
 
-    At most ``MOST_LISTED`` are listed, followed by the number of remaining ones.
+    At most ``MAX_LISTED_FAULTS`` are listed, followed by the number of remaining ones.
     """
     texts = []
-    for fault in named[:MOST_LISTED]:
+    for fault in named[:MAX_LISTED_FAULTS]:
         peer = f" of {fault.peer}" if fault.peer else ""
         texts.append(f"the {fault.verb}{peer} at {fault.start:.4g} s")
-    more = f" and {len(named) - MOST_LISTED} more" if len(named) > MOST_LISTED else ""
+    more = f" and {len(named) - MAX_LISTED_FAULTS} more" if len(named) > MAX_LISTED_FAULTS else ""
     return ", ".join(texts) + more

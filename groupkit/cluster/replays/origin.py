@@ -40,7 +40,7 @@ HEADING: Final = "A fork at "
 # with pre_vote=True from the start.", it matches ", with pre_vote=True from the start".
 SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")
 AFTER_WAITS: Final = "Later calls keep their old times, although they had followed a wait for the group."
-MOST_NAMED: Final = 5  # the maximum number of calls that an origin mentions individually
+MAX_NAMED_CALLS: Final = 5  # the maximum number of calls that an origin mentions individually
 _log = logging.getLogger("groupkit")
 
 
@@ -56,9 +56,9 @@ def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
 def note_reworded_errors(recorder: Recorder, reworded: list[RewordedError]) -> None:
     """Add the recorded and the current message of each reworded error to this run's origin."""
     distinct = list(dict.fromkeys(reworded))
-    for recorded, current in distinct[:MOST_NAMED]:
+    for recorded, current in distinct[:MAX_NAMED_CALLS]:
         add_origin(recorder, f'The message of an error has changed from "{recorded}" to "{current}".')
-    if len(distinct) > MOST_NAMED:
+    if len(distinct) > MAX_NAMED_CALLS:
         add_origin(recorder, f"In all, {len(distinct)} error messages have changed.")
 
 
@@ -190,10 +190,10 @@ class ForkNotes:
         self._name(what, f"{what} at {now:.3f} s: {why}.", f"More calls have become impossible from {now:.3f} s on.")
 
     def _name(self, what: str, text: str, more: str, *, log: bool = True) -> None:
-        """Add ``text`` once for each ``what``. After ``MOST_NAMED`` such sentences, add ``more`` once and then stop."""
-        if what not in self._named and len(self._named) <= MOST_NAMED:
+        """Add ``text`` once for each ``what``. After ``MAX_NAMED_CALLS`` such sentences, add ``more`` once and then stop."""
+        if what not in self._named and len(self._named) <= MAX_NAMED_CALLS:
             self._named.add(what)
-            add_origin(self._recorder, more if len(self._named) > MOST_NAMED else text, log=log)
+            add_origin(self._recorder, more if len(self._named) > MAX_NAMED_CALLS else text, log=log)
 
 
 def _hit_leader(recorder: Recorder, verb: str, peer: str, time: float) -> bool:

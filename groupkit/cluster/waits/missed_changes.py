@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
 T = TypeVar("T")
-MOST_ROWS: Final = 20_000  # the maximum number of rows that one search reads
+MAX_ROWS: Final = 20_000  # the maximum number of rows that one search reads
 # A function that yields the rows of a given kind that precede the current row, newest first. For a wait on one peer, it
 # yields only that peer's rows.
 Earlier = Callable[[str], Iterator["Row"]]
@@ -206,7 +206,7 @@ class MissedChangeSearch:
         _, first_call_time, *_ = recorder.inputs[0]  # changes before the first call are part of the cluster's start-up
         # The stored counts include old rows that the recorder has since dropped, but indexes into ``rows`` do not.
         first_unseen = _returned.get(recorder, {}).get((self._peer, self._call), 0) - recorder.dropped_rows
-        oldest = max(0, len(rows) - MOST_ROWS)
+        oldest = max(0, len(rows) - MAX_ROWS)
         for place in reversed(range(max(oldest, first_unseen), len(rows))):
             row = rows[place]
             time, kind, peer = row[:3]

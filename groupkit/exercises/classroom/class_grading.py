@@ -25,7 +25,7 @@ from groupkit.experiments.processes import cores
 # Seconds of wall-clock time per file. On POSIX, processor time is limited separately, so this limit can be generous
 # enough that a busy computer does not cost students points.
 LIMIT_IN_CLASS: Final = 600.0 if os.name == "posix" else LIMIT
-MOST_FILES: Final = 30  # if a student has more files with classes than this, none of them is run
+MAX_FILES: Final = 30  # if a student has more files with classes than this, none of them is run
 CODE_SUFFIXES: Final = (".py", ".ipynb")
 
 
@@ -70,7 +70,7 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
             results[name] = result
     to_run = [name for name in files if name not in results]
     for name in to_run:
-        if len(to_run) > MOST_FILES:
+        if len(to_run) > MAX_FILES:
             results[name] = ungraded(
                 exercise, f"{len(to_run)} files define classes, which is too many: choose one with --file"
             )
@@ -79,7 +79,7 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
             results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name, ended)
     fates = {name: result.grade.get("error") or f"not counted: {_summary(result)}" for name, result in results.items()}
     # A solution may be spread over files. If main.py imports base.py, then base.py is not a second solution.
-    for importer, name in permutations(to_run[:MOST_FILES], 2):
+    for importer, name in permutations(to_run[:MAX_FILES], 2):
         if importer in results and name in results and _builds_on(results[importer], results[name], files[name]):
             del results[name]
             fates[name] = f"imported by {importer}"

@@ -6,7 +6,7 @@ process has ended or been stopped, the keys in the last line show how far it got
 - ``result``: it finished.
 - ``classes``: it was stopped while checking these classes. The solution fails every part.
 - ``statement``: it was stopped while running this statement of the file. A new process tries again and skips the
-  statement, up to ``MOST_SKIPPED`` times.
+  statement, up to ``MAX_SKIPPED_STATEMENTS`` times.
 - Anything else: the file is not graded.
 """
 
@@ -33,7 +33,7 @@ from groupkit.exercises.grading.grading_process import CPU_SECONDS, MEMORY, Job
 from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
 LIMIT: Final = 60.0  # seconds of wall-clock time for each attempt to grade a file
-MOST_SKIPPED: Final = 4  # the maximum number of statements that are skipped because they do not finish
+MAX_SKIPPED_STATEMENTS: Final = 4  # the maximum number of statements that are skipped because they do not finish
 PROCESS_CODE: Final = "from groupkit.exercises.grading.grading_process import work; work()"
 
 
@@ -75,7 +75,7 @@ def grade_file(
             return result
         if "classes" in step:
             return as_result(replace(exercise.failed(why), classes=tuple(step["classes"])), shown)
-        if "statement" not in step or step["statement"] in skipped or len(skipped) == MOST_SKIPPED:
+        if "statement" not in step or step["statement"] in skipped or len(skipped) == MAX_SKIPPED_STATEMENTS:
             return ungraded(exercise, f"{shown}: {why}", shown)
         skipped[step["statement"]] = why
 

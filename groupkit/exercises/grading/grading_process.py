@@ -33,7 +33,7 @@ IDLE_SECONDS: Final = 10.0  # how long a step may wait without doing any work
 # The time allowed for a *scratch* statement: one that contains no class, function or import, or is a top-level ``def``.
 SCRATCH_SECONDS: Final = 3.0
 MEMORY: Final = 2**31  # bytes
-MOST_OTHERS: Final = 5  # the maximum number of other attempts in a file that are also checked
+MAX_OTHER_ATTEMPTS: Final = 5  # the maximum number of other attempts in a file that are also checked
 LEFT_OUT_ADVICE: Final = "Define it with ordinary top-level statements, or run the file yourself"
 
 
@@ -130,7 +130,7 @@ def _better_attempt(exercise: Exercise, grade: Grade, solution: Solution, others
     if grade:  # a ``Grade`` is true if all parts have passed
         return ""
     advice = "Specify which class to grade, or remove the others"
-    if len(others) > MOST_OTHERS:
+    if len(others) > MAX_OTHER_ATTEMPTS:
         return f"{_label(solution)} does not get full marks, and there are {len(others)} other attempts. {advice}"
     for other in others:
         score = _check(exercise, other, seed).score

@@ -25,7 +25,7 @@ from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # the minimum latency of a message, in seconds
-MOST_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes`` inspects
+MAX_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes`` inspects
 ROUND_TRIP: Final = 2 * max(DEFAULT_LATENCY)  # the longest round trip with the default latency, in seconds
 
 
@@ -149,7 +149,7 @@ def _only_writes(search: Search) -> bool:
     models = [check.model for check in search.invariants.of_history if isinstance(check, Linearizable)]
     if not models:
         return False
-    histories = search.judge.shortest_histories(MOST_HISTORIES)
+    histories = search.judge.shortest_histories(MAX_HISTORIES)
     requests = search.limits.requests
     values = [value for _, value in (requests.items() if isinstance(requests, Mapping) else requests)]
     asked = set(map(kind_of_call, [*values, *[operation.input for history in histories for operation in history]]))

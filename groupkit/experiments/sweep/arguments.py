@@ -10,7 +10,7 @@ from typing import Any
 from groupkit.experiments.sweep.runs import RESERVED, Scenario, SweepPlan, name_of, short_text
 from groupkit.internal.arguments import is_whole
 
-MOST_SEEDS = 10_000_000
+MAX_SEEDS = 10_000_000
 
 
 def checked_plan(scenario: Any, over: Any, seeds: Any) -> SweepPlan:
@@ -148,8 +148,8 @@ def _checked_seeds(seeds: Any) -> tuple[int, ...]:
     if is_whole(seeds):
         if seeds < 1:
             raise ValueError(f"seeds={seeds} would run nothing: pass a count of at least 1, or a list of seeds")
-        if seeds > MOST_SEEDS:
-            raise ValueError(f"seeds={seeds} would take too long: pass a count of at most {MOST_SEEDS:,}")
+        if seeds > MAX_SEEDS:
+            raise ValueError(f"seeds={seeds} would take too long: pass a count of at most {MAX_SEEDS:,}")
         return tuple(range(seeds))
     if isinstance(seeds, str | bytes) or not isinstance(seeds, Iterable):
         raise TypeError(f"seeds must be a count or an iterable of seeds, such as 100 or range(100, 200), not {seeds!r}")

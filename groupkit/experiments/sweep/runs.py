@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from groupkit.internal import progress
 from groupkit.internal.signal_errors import check_signals, signals_end_it
-from groupkit.plain import MOST, cut, full_repr
+from groupkit.plain import MAX_TEXT_LENGTH, cut, full_repr
 from groupkit.runtime.diagnostics.pending_errors import pending_errors, raise_first
 from groupkit.runtime.diagnostics.seed_use import SeedUse, seed_use
 from groupkit.runtime.event_loop import pyodide
@@ -273,4 +273,4 @@ def name_of(scenario: Any) -> str:
 
 def short_text(value: Any) -> str:
     """Returns a truncated, single-line ``repr``. A value that was passed by mistake could be an entire DataFrame."""
-    return cut(" ".join(full_repr(value).split()), MOST)
+    return cut(" ".join(full_repr(value).split()), MAX_TEXT_LENGTH)

@@ -18,8 +18,8 @@ from groupkit.pictures.shapes import Area, Label, Shape
 from groupkit.timeline.content.bars.bar import DOWN, FROZEN, Bar
 
 # Pixels
-LEAST_LENGTH: Final = 60
-LEAST_DEPTH: Final = 9
+MIN_LENGTH: Final = 60
+MIN_DEPTH: Final = 9
 NEAR: Final = 4  # Lines that are closer together than this look like a single line.
 SOON: Final = 4  # If a restarted peer relearns its commit index this quickly, the dip is not drawn.
 
@@ -61,7 +61,7 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
             continue
         is_alone = not any(other is not group and other[0].indexes.keys() & lag.indexes.keys() for other in groups)
         # Shading looks muddy where it overlaps another lag or the band of an outage.
-        if is_alone and colours[first:last].count(NO_LEADER) < LEAST_LENGTH / 2:
+        if is_alone and colours[first:last].count(NO_LEADER) < MIN_LENGTH / 2:
             above = canvas.curve(first, canvas.group[first : last + 1])
             shapes.append(Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07))
         shapes.append(line)
@@ -134,13 +134,13 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
         start, end = canvas.times[first], canvas.times[last - 1] + 3 * canvas.time.unit
         # Skip a lag during which writes were lost. That loss is drawn as a red wedge (see ``fall_marks.py``).
         is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)
-        if not is_in_wedge and len(_deep(canvas, lag)) >= LEAST_LENGTH:
+        if not is_in_wedge and len(_deep(canvas, lag)) >= MIN_LENGTH:
             yield lag
 
 
 def _deep(canvas: Canvas, lag: Lag) -> set[int]:
     """Returns the columns in which a lag is far enough below the group's line to be visible."""
-    return {n for n, index in lag.indexes.items() if canvas.index.apart(index, canvas.group[n]) >= LEAST_DEPTH}
+    return {n for n, index in lag.indexes.items() if canvas.index.apart(index, canvas.group[n]) >= MIN_DEPTH}
 
 
 def _run_together(canvas: Canvas, one: Lag, other: Lag) -> bool:

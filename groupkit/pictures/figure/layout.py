@@ -12,7 +12,7 @@ from typing import Final
 from groupkit.pictures.figure.canvas import Canvas
 from groupkit.pictures.figure.commit_lane import commit_lane
 from groupkit.pictures.figure.layers import Layers
-from groupkit.pictures.figure.looks import BAR_HEIGHT, DOT_WIDTH, LEAST_WIDTH, Span, ends
+from groupkit.pictures.figure.looks import BAR_HEIGHT, DOT_WIDTH, MIN_WIDTH, Span, ends
 from groupkit.pictures.figure.row_labels import place_labels
 from groupkit.pictures.figure.row_shapes import Row, lane
 from groupkit.pictures.figure.rows import (
@@ -34,16 +34,17 @@ from groupkit.timeline.content.names import short_name
 
 # Pixels
 ROW: Final = 26.0  # The height of a row: a bar, with its label above it.
-LEAST_LABELLED_ROW: Final = TEXT + BAR_HEIGHT + 2
+MIN_LABELLED_ROW: Final = TEXT + BAR_HEIGHT + 2
 OUTAGES_ROW: Final = 27.0  # The strip above the chart for the labels of outages and the numbers of close-ups.
 SPACE: Final = 9.0  # The gap between the lowest bar and the time axis.
 NAMES_WIDTH: Final = 54.0  # The width of the lane names, to the left of the lanes.
 TALL: Final = 240.0  # A figure that is shorter than this gets no extra rows just to make labels fit.
 
-MOST_FOR_BARS: Final = 0.6  # The largest fraction of the height that the lanes of bars normally take.
-MOST_FOR_LABELS: Final = 0.72  # The limit may be raised this far if the bars would otherwise lose their labels.
-MOST_BESIDE_ROWS: Final = 0.5  # The limit if the middle lane has rows of peers, whose labels also need space.
-MOST_LABELLED_OUTAGES: Final = 6  # If there are more outages than this, only the longest is labelled.
+MAX_BAR_SHARE: Final = 0.6  # The largest fraction of the height that the lanes of bars normally take.
+# The limit may be raised this far if the bars would otherwise lose their labels.
+MAX_BAR_SHARE_FOR_LABELS: Final = 0.72
+MAX_BAR_SHARE_BESIDE_ROWS: Final = 0.5  # The limit if the middle lane has rows of peers, whose labels also need space.
+MAX_LABELLED_OUTAGES: Final = 6  # If there are more outages than this, only the longest is labelled.
 BAND_OPACITY: Final = 0.12  # For the band that marks an outage.
 
 
@@ -52,7 +53,7 @@ class Layout:
 
     The middle lane, which holds the chart, extends from y = ``top`` to y = ``bottom``. ``wanted`` is the total height
     in pixels that all the other lanes would take at full size. They shrink if this is too large a fraction of
-    ``height``; see ``MOST_FOR_BARS`` and the two constants after it.
+    ``height``; see ``MAX_BAR_SHARE`` and the two constants after it.
     """
 
     def __init__(self, content: Content, time: Scale, height: float, measure: Measure) -> None:
@@ -68,9 +69,9 @@ class Layout:
         above = ROW * len(self.leader_rows) + (self._outages_row or 1.5 * SPACE * bool(self.leader_rows))
         below = ROW * len(self._lower) + SPACE * bool(self._lower)
         self.wanted = above + below
-        most = height * (MOST_FOR_BARS if content.commits else MOST_BESIDE_ROWS)
-        labelled = self.wanted * (LEAST_LABELLED_ROW + 0.01) / ROW
-        if content.commits and most < labelled <= height * MOST_FOR_LABELS:
+        most = height * (MAX_BAR_SHARE if content.commits else MAX_BAR_SHARE_BESIDE_ROWS)
+        labelled = self.wanted * (MIN_LABELLED_ROW + 0.01) / ROW
+        if content.commits and most < labelled <= height * MAX_BAR_SHARE_FOR_LABELS:
             most = labelled
         shrink = min(1.0, most / max(1.0, self.wanted))
         self.top, self.bottom, self._pitch = above * shrink, height - below * shrink, ROW * shrink
@@ -127,7 +128,7 @@ class Layout:
         All the layouts must have the same ``height``. Nothing changes if the common range is too small.
         """
         top, bottom = max(other.top for other in others), min(other.bottom for other in others)
-        if bottom - top >= self.height * (1 - MOST_FOR_BARS) / 2:
+        if bottom - top >= self.height * (1 - MAX_BAR_SHARE) / 2:
             self.top, self.bottom = top, bottom
 
     @property
@@ -146,8 +147,8 @@ class Layout:
             for number, row in enumerate(rows, 1):
                 bottom = top + self._pitch * number
                 yield from row.shapes(self.time, bottom)
-                if self._pitch >= LEAST_LABELLED_ROW:
-                    y = bottom - BAR_HEIGHT - min(3, (self._pitch - LEAST_LABELLED_ROW) / 2 + 1) - TEXT / 2
+                if self._pitch >= MIN_LABELLED_ROW:
+                    y = bottom - BAR_HEIGHT - min(3, (self._pitch - MIN_LABELLED_ROW) / 2 + 1) - TEXT / 2
                     if names and row.name:
                         yield Label(row.name, self.time.first - NAMES_WIDTH, y, "quiet", "left", TEXT)
                     yield from row.labels(self.time, y, self.measure)
@@ -157,13 +158,13 @@ class Layout:
         bands = chains(self.content.outages, self.time, 1.0)
         for chain in bands:
             left, right = ends(chain[0]._replace(end=chain[-1].end), self.time)
-            is_easily_missed = right - left <= LEAST_WIDTH and len(bands) <= 24
+            is_easily_missed = right - left <= MIN_WIDTH and len(bands) <= 24
             corners = rectangle(left, self.top, min(right + 1, self.time.last), self.bottom)
             yield Area(corners, "band", BAND_OPACITY * (2 if is_easily_missed else 1))
         if self._outages_row < TEXT + 2:
             return
         outages = [bar.without_causes().seen_between(self.time.low, self.time.high) for chain in bands for bar in chain]
-        if len(outages) > MOST_LABELLED_OUTAGES:
+        if len(outages) > MAX_LABELLED_OUTAGES:
             longest = max(outages, key=lambda bar: bar.end - bar.start)
             title = f"longest {longest.labels[0]}"
             if self.content.is_excerpt:

@@ -36,7 +36,7 @@ from groupkit.timeline.content.bars.bar import (
 from groupkit.timeline.verbs import LINK_SETTINGS
 
 BAR_HEIGHT: Final = 3.5
-LEAST_WIDTH: Final = 2.0  # The minimum width of a bar, so that even an instantaneous event is visible.
+MIN_WIDTH: Final = 2.0  # The minimum width of a bar, so that even an instantaneous event is visible.
 DOT_WIDTH: Final = 6.0  # A bar that is narrower than this is drawn as a dot.
 BAR_GAP: Final = 1.0  # The gap after a bar, which separates it from the next one.
 LABEL_GAP: Final = 8.0  # The minimum gap between two labels.
@@ -168,9 +168,9 @@ def paint_of(bar: Bar, *, is_original: bool) -> Paint:
 
 
 def ends(bar: Bar, time: Scale) -> Span:
-    """Returns the left and right edges of a bar as drawn: clipped to the figure, and at least ``LEAST_WIDTH`` apart."""
-    left = min(time.clipped(bar.start), time.last - LEAST_WIDTH)
+    """Returns the left and right edges of a bar as drawn: clipped to the figure, and at least ``MIN_WIDTH`` apart."""
+    left = min(time.clipped(bar.start), time.last - MIN_WIDTH)
     right = time.clipped(bar.end)
     if bar.end < time.high:
         right -= BAR_GAP
-    return left, max(right, left + LEAST_WIDTH)
+    return left, max(right, left + MIN_WIDTH)

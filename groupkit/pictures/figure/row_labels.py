@@ -19,7 +19,7 @@ from groupkit.pictures.figure.looks import LABEL_GAP, OVERHANG, ROUNDING, Anchor
 from groupkit.pictures.shapes import TEXT, Measure, Scale
 from groupkit.timeline.content.bars.bar import Bar
 
-MOST_LABELLED: Final = 60  # The most bars to label in one row. Each is checked against all the others.
+MAX_LABELLED_BARS: Final = 60  # The most bars to label in one row. Each is checked against all the others.
 BESIDE_NUMBER: Final = 4 * LABEL_GAP  # How far a label may move off its band to avoid the number of a close-up.
 RIGHT_BIAS: Final = 1.0  # Breaks ties: a label that could move equally far either way moves to the right.
 
@@ -40,7 +40,7 @@ class PlacedLabel(NamedTuple):
 
 def place_labels(bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Sequence[Span] = ()) -> list[PlacedLabel]:
     """Returns the labels that fit. They stay clear of the spans in ``avoided``, which hold the numbers of close-ups."""
-    in_turn = sorted(bars, key=lambda bar: (look_of(bar).is_minor, -bar.duration))[:MOST_LABELLED]
+    in_turn = sorted(bars, key=lambda bar: (look_of(bar).is_minor, -bar.duration))[:MAX_LABELLED_BARS]
     row = _LabelRow(in_turn, time, measure, avoided)
 
     for index, bar in enumerate(in_turn):

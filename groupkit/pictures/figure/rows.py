@@ -20,11 +20,11 @@ from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, WAIT
 from groupkit.timeline.content.bars.bursts import as_one, with_bursts
 from groupkit.timeline.content.times import length_text, moment_text
 
-MOST_SINGLE_FAULTS: Final = 12  # If there are more faults than this, bursts are always merged into one bar each.
+MAX_SINGLE_FAULTS: Final = 12  # If there are more faults than this, bursts are always merged into one bar each.
 ROOMY_ROWS: Final = 4  # A tall figure uses up to this many rows of faults just to make their labels fit.
-MOST_ROWS: Final = 5  # The maximum number of rows of faults.
+MAX_ROWS: Final = 5  # The maximum number of rows of faults.
 
-LEAST_BREAK: Final = 2.0  # Losing the majority interrupts a leader's bar only if it lasts at least this many pixels.
+MIN_BREAK: Final = 2.0  # Losing the majority interrupts a leader's bar only if it lasts at least this many pixels.
 WAITS_APART: Final = 36.0  # Client waits can be merged if they are fewer than this many pixels apart.
 MARKS_APART: Final = 8.0  # Likewise for marks.
 LONGEST_JOINED_LABEL: Final = 60  # The maximum number of characters in a label that lists merged marks.
@@ -33,7 +33,7 @@ LONGEST_JOINED_LABEL: Final = 60  # The maximum number of characters in a label 
 # other waits, the client lane is omitted.
 HICCUP_SECONDS: Final = 1.0
 HICCUP_PIXELS: Final = 2 * DOT_WIDTH
-MOST_HIDDEN_HICCUPS: Final = 2
+MAX_HIDDEN_HICCUPS: Final = 2
 
 
 # Any lane
@@ -120,7 +120,7 @@ def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
             continue
 
         before, during, after = last_three
-        if time.apart(kept[before].end, bar.start) < LEAST_BREAK:
+        if time.apart(kept[before].end, bar.start) < MIN_BREAK:
             kept[before] = bar._replace(start=kept[before].start)
             del kept[during], kept[after]
             del own[-2:]
@@ -150,12 +150,12 @@ def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
 def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]]:
     """Returns the rows of the fault lane, using the first of these arrangements that does not need too many rows.
 
-    1. Each fault has its own bar, with space for its best label. This is tried for up to ``MOST_SINGLE_FAULTS`` faults.
+    1. Each fault has its own bar, with space for its best label. This is tried for up to ``MAX_SINGLE_FAULTS`` faults.
     2. The same, except that each *burst* (a series of short faults in quick succession) is merged into one bar.
     3. Bursts are merged, and no space is reserved for labels.
     """
     visible = shown(faults, time)
-    if len(visible) <= MOST_SINGLE_FAULTS:
+    if len(visible) <= MAX_SINGLE_FAULTS:
         rows = _roomy_rows([worded(bar) for bar in visible], time, measure, is_tall)
         if rows is not None:
             return rows
@@ -177,25 +177,25 @@ def _roomy_rows(faults: Sequence[Bar], time: Scale, measure: Measure, is_tall: b
         allowed = max(allowed, ROOMY_ROWS)
 
     rows = packed(faults, time, measure)
-    if len(rows) > min(allowed, MOST_ROWS):
+    if len(rows) > min(allowed, MAX_ROWS):
         return None
     return rows
 
 
 def _tight_rows(faults: Sequence[Bar], time: Scale) -> list[list[Bar]]:
-    """Returns at most ``MOST_ROWS`` rows. Any overflow goes in the last row, in bars such as "3 more faults"."""
+    """Returns at most ``MAX_ROWS`` rows. Any overflow goes in the last row, in bars such as "3 more faults"."""
     rows = packed(faults, time)
-    if len(rows) <= MOST_ROWS:
+    if len(rows) <= MAX_ROWS:
         return rows
 
-    left_over = [bar for row in rows[MOST_ROWS - 1 :] for bar in row]
+    left_over = [bar for row in rows[MAX_ROWS - 1 :] for bar in row]
     last_row = []
     for overlapping in chains(left_over, time, apart=0.0):
         if len(overlapping) == 1:
             last_row += overlapping
         else:
             last_row.append(as_one(overlapping, "more fault"))
-    return [*rows[: MOST_ROWS - 1], last_row]
+    return [*rows[: MAX_ROWS - 1], last_row]
 
 
 def worded(fault: Bar) -> Bar:
@@ -228,7 +228,7 @@ def merged_waits(stuck: Iterable[Bar], time: Scale) -> list[Bar]:
     """
     # The longer wordings of a cause would only repeat what the fault lane shows.
     waits = [bar.with_shortest_cause().seen_between(time.low, time.high) for bar in shown(stuck, time)]
-    if len(waits) <= MOST_HIDDEN_HICCUPS and all(_is_hiccup(wait, time) for wait in waits):
+    if len(waits) <= MAX_HIDDEN_HICCUPS and all(_is_hiccup(wait, time) for wait in waits):
         return []
 
     bars = []

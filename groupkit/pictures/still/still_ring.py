@@ -34,9 +34,9 @@ CENTRE = complex(RING / 2, 176)
 RADIUS, CROWD_RADIUS = 78.0, 106.0  # The ring's radius. With many peers, it needs less space for labels and is larger.
 LINE = 12  # The height of a line of text.
 
-MOST_LINKS = 30  # With more peers than this, links are not drawn.
-MOST_WITH_WORDS, MOST_WITH_VALUES = 12, 9  # With more peers than this, most labels or values are omitted.
-MOST_CLIENTS = 2  # The maximum number of lines about clients.
+MAX_LINKS = 30  # With more peers than this, links are not drawn.
+MAX_PEERS_WITH_LABELS, MAX_PEERS_WITH_VALUES = 12, 9  # With more peers than this, most labels or values are omitted.
+MAX_CLIENTS = 2  # The maximum number of lines about clients.
 CROWN = (-0.9, -1.1 - 0.95j, -0.48 - 0.5j, -1.2j, 0.48 - 0.5j, 1.1 - 0.95j, 0.9)
 
 
@@ -48,7 +48,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     present = present_of(timeline.recorder)
     peers, links = present.peers(), present.state.links
     count, sides = len(peers), _sides(list(peers), links)
-    size = RADIUS if count <= MOST_WITH_WORDS else CROWD_RADIUS
+    size = RADIUS if count <= MAX_PEERS_WITH_LABELS else CROWD_RADIUS
     radius = max(2.5, min(22.0, size * math.sin(math.pi / max(2, count)) * (0.7 if size == RADIUS else 0.85)))
     spots = {}
     for number, name in enumerate(name for side in sides for name in side):
@@ -57,7 +57,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     for first, *_ in sides if len(sides) > 1 else ():  # Draw a wall from the centre before each side.
         outwards = (spots[first] - CENTRE) * cmath.rect(1.3, -math.pi / count)
         elements.append(svg.element(Line([_xy(CENTRE), _xy(CENTRE + outwards)], "amber", 1.8, dashed=True)))
-    for a, b in (pair for side in sides for pair in combinations(side, 2)) if count <= MOST_LINKS else ():
+    for a, b in (pair for side in sides for pair in combinations(side, 2)) if count <= MAX_LINKS else ():
         if "down" not in (peers[a].role, peers[b].role):
             leader = next((peers[name] for name in health.leaders if name in (a, b)), None)
             elements += map(svg.element, _link(links, a, b, spots, leader))
@@ -69,14 +69,14 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
         elements += _peer(peer, spots[name], radius, leads)
         elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
         is_behind = peer.committed < recent  # The same rule as ``isBehind`` in js/ring/ring_labels.js.
-        has_value = has_values and peer.role != "down" and (is_behind or count <= MOST_WITH_VALUES)
+        has_value = has_values and peer.role != "down" and (is_behind or count <= MAX_PEERS_WITH_VALUES)
         if has_value:
             elements += _value(counters.get(name, f"#{peer.committed}"), spots[name], is_behind, leads)
         if inside:
             elements.append(svg.element(_name(name, peer, spots[name] - 0.45j * radius * has_value, radius, leads)))
-    if has_values and count <= MOST_WITH_VALUES:
+    if has_values and count <= MAX_PEERS_WITH_VALUES:
         elements.append(svg.element(Label("counters" if counters else "#: commit index", 60, 50, "quiet")))
-    for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MOST_CLIENTS]):
+    for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MAX_CLIENTS]):
         elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
     return elements
 
@@ -179,7 +179,7 @@ def _words(
     """Yields the labels of a peer. They go below it, or above it if it is in the upper half of the ring."""
     peer, leads = peers[name], name in health.leaders
     lines = [(short_name(name), "ink")] if with_name and (radius >= 4 or leads) else []
-    if len(peers) <= MOST_WITH_WORDS:
+    if len(peers) <= MAX_PEERS_WITH_LABELS:
         lines += _facts(name, peers, health)
     lines = lines[:3]
     outwards = (spot - CENTRE) / RADIUS  # The direction from the centre to the peer. y grows downwards.

@@ -29,7 +29,7 @@ WITHOUT_RULE: Final = {  # For each field of ``Rules``: what happens when that r
     "joint_consensus": "several voters change in one step",
     "newcomers_catch_up": "a new peer is a voter immediately",
 }
-MOST_EXPLAINED: Final = 2  # If more rules are disabled, they are listed without explanations, to save space.
+MAX_EXPLAINED_RULES: Final = 2  # If more rules are disabled, they are listed without explanations, to save space.
 
 
 def settings_line(meta: dict[str, Any], explained: bool = True) -> str:
@@ -37,7 +37,7 @@ def settings_line(meta: dict[str, Any], explained: bool = True) -> str:
     parts, off = [], list(rules_off(meta))
     if meta.get("quorum") == "bonded":
         parts.append(f"bonded quorum ({BONDED})" if explained else "bonded quorum")
-    if explained and len(off) <= MOST_EXPLAINED:
+    if explained and len(off) <= MAX_EXPLAINED_RULES:
         off = [f"{rule} ({WITHOUT_RULE[rule]})" if rule in WITHOUT_RULE else rule for rule in off]
     if off:
         parts.append(f"rules off: {', '.join(off)}")

@@ -16,16 +16,16 @@ from groupkit.timeline.content.chart import LANES, content_of
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.recording import Recording, rules_note
 
-MOST_SENTENCES: Final = 30  # The maximum number of bars and marks that are described.
-MOST_BRANCHES: Final = 4  # If there are more conflicting histories, only the longest are described.
-MOST_FAULTS: Final = 8  # If there are more faults, each burst of faults is described in one sentence.
+MAX_SENTENCES: Final = 30  # The maximum number of bars and marks that are described.
+MAX_BRANCHES: Final = 4  # If there are more conflicting histories, only the longest are described.
+MAX_FAULTS: Final = 8  # If there are more faults, each burst of faults is described in one sentence.
 
 
 def in_words(run: Recording, start: float, end: float) -> str:
     """Describes in sentences what the figure shows from ``start`` to ``end``, in virtual seconds."""
     content = content_of(run, start, end)
     end = max(start, content.now)
-    if len(content.faults) > MOST_FAULTS:
+    if len(content.faults) > MAX_FAULTS:
         content = content._replace(faults=with_bursts(content.faults, start, end))
     content = content._replace(marks=[*without_discards(content.marks), *discards_among(content.marks, start, end)])
     headline = headline_of(run, start, end)
@@ -40,12 +40,12 @@ def in_words(run: Recording, start: float, end: float) -> str:
     if content.commits is not None:
         group = content.commits.group
         sentences.append(f"The commit index goes from {group.values[0]} to {group.values[-1]}")
-        for time, peer, before, after, lost in content.commits.falls[:MOST_SENTENCES]:
+        for time, peer, before, after, lost in content.commits.falls[:MAX_SENTENCES]:
             fall = f"{peer} falls back from index {before}" if peer else "the commit index falls back"
             if lost:
                 fall = f"{lost_labels(lost)[0]}, {fall}"
             timed.append((time, f"At {_time(time)} s: {fall} to {after}"))
-        for branch in sorted(content.commits.branches, key=lambda one: one.start - one.end)[:MOST_BRANCHES]:
+        for branch in sorted(content.commits.branches, key=lambda one: one.start - one.end)[:MAX_BRANCHES]:
             period, peers = f"{_time(branch.start)} to {_time(min(branch.end, end))}", ", ".join(sorted(branch.peers))
             timed.append((branch.start, f"From {period} s: {peers} diverged after index {branch.shared}"))
     sentences += [text for _, text in sorted(timed, key=lambda one: one[0])]
@@ -58,7 +58,7 @@ def in_words(run: Recording, start: float, end: float) -> str:
 
 
 def _most_important(bars: Sequence[Bar]) -> list[Bar]:
-    """Returns up to ``MOST_SENTENCES`` bars, taking the longest remaining bar from each lane in turn.
+    """Returns up to ``MAX_SENTENCES`` bars, taking the longest remaining bar from each lane in turn.
 
     The first violation is always included.
     """
@@ -67,7 +67,7 @@ def _most_important(bars: Sequence[Bar]) -> list[Bar]:
     for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):
         lanes.setdefault(LANES[bar.style], []).append(bar)
     ranked = [(rank, bar) for lane in lanes.values() for rank, bar in enumerate(lane)]
-    return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MOST_SENTENCES]]
+    return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MAX_SENTENCES]]
 
 
 def _sentence(bar: Bar, start: float, end: float) -> str:

@@ -377,7 +377,7 @@ def test_an_exception_in_a_handler():
 
 
 def test_a_long_search_runs_more_handlers_than_one_instant_allows(monkeypatch):
-    monkeypatch.setattr(loop_guard, "MOST_HANDLERS", 50)
+    monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 50)
     assert explore(Paxos, invariants=[agreement], requests=PROPOSALS, progress=False)
 
 

@@ -227,7 +227,7 @@ def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
             self.broadcast("echo")
 
     monkeypatch.setattr(flood, "MANY_MESSAGES", 500)
-    monkeypatch.setattr(flood, "MOST_MESSAGES", 3000)
+    monkeypatch.setattr(flood, "MAX_MESSAGES", 3000)
     result = storm(0, node=Echo, invariants=[], faults=["drift"], deep=deep)
     assert caplog.messages == ["Echo: 500 messages are on their way, mostly 'echo'. Does each cause more?"]
     assert result.unknown

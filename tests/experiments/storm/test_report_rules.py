@@ -208,7 +208,7 @@ def test_shrinking_leaves_the_peers_that_a_failure_needs_and_its_cell_gets_as_fa
 
 
 def test_shrinking_ends_at_its_limit_and_says_so(monkeypatch):
-    monkeypatch.setattr(shrink, "LEAST_WORK", 1)
+    monkeypatch.setattr(shrink, "MIN_WORK", 1)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 0)
     found = storm(0, node=Crowded, peers=5, seconds=2, faults=[], invariants=[])
     assert found.smallest.peers == 4 and "shrinking reached its limit" in str(found)

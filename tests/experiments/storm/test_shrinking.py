@@ -100,7 +100,7 @@ def test_the_bar_of_a_long_search_rises_and_is_full_when_it_closes(shrunk, monke
             shown.append(("closed", self.n))
 
     monkeypatch.setattr(shrink, "BAR_AFTER", 0)
-    monkeypatch.setattr(shrink, "LEAST_WORK", 100_000)
+    monkeypatch.setattr(shrink, "MIN_WORK", 100_000)
     monkeypatch.setattr(shrink, "progress_bar", lambda **options: Bar())
     shrunk(lambda received: 3 in received, 16)
     *rising, last = shown

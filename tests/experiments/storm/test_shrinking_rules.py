@@ -101,7 +101,7 @@ def test_each_action_that_is_left_is_needed():
 
 @pytest.mark.parametrize("setup", [None, no_apps])
 def test_at_any_limit_the_result_is_a_run_without_actions_after_its_failure(setup, monkeypatch):
-    monkeypatch.setattr(shrink, "LEAST_WORK", 0)
+    monkeypatch.setattr(shrink, "MIN_WORK", 0)
     fault = (0.001, "freeze", "a")
     for seed, runs in product(range(30), range(1, 9)):
         monkeypatch.setattr(shrink, "WORK_IN_RUNS", runs)
@@ -198,14 +198,14 @@ def test_the_limit_is_a_number_of_the_longest_runs_and_is_higher_for_a_long_plan
         if tries_are == "refused":
             raise WrongSetup
 
-    monkeypatch.setattr(shrink, "LEAST_WORK", 0)
+    monkeypatch.setattr(shrink, "MIN_WORK", 0)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 3)
     _, tried = shrunk(failed(requests(count)), fails_at, calls=50 if tries_are == "longer" else 0)
     assert len(tried) == 3 * (shrink.LONG_PLAN_WORK_FACTOR if count > shrink.LONG_PLAN_ACTIONS else 1)
 
 
 def test_the_calls_of_clients_count_as_work(monkeypatch):
-    monkeypatch.setattr(shrink, "LEAST_WORK", 5 * 50 * shrink.WORK_PER_CALL)
+    monkeypatch.setattr(shrink, "MIN_WORK", 5 * 50 * shrink.WORK_PER_CALL)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 0)
     assert len(shrunk(failed(requests(10)), lambda plan: False, calls=50)[1]) <= 5
 

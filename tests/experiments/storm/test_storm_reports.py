@@ -173,7 +173,7 @@ def failing():
 
 @pytest.mark.slow
 def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsys):
-    monkeypatch.setattr(shrink, "LEAST_WORK", 0)
+    monkeypatch.setattr(shrink, "MIN_WORK", 0)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 1)
     monkeypatch.setattr(shrink, "BAR_AFTER", 1e9)
     quick = failing()

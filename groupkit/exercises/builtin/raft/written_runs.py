@@ -28,7 +28,7 @@ from groupkit.cluster.errors import CommandError, OutcomeUnknown, Refused
 from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.small_states import saves_own_state
 from groupkit.exercises.builtin.raft.steps import Servers
-from groupkit.exercises.limit import MOST_EVENTS
+from groupkit.exercises.limit import MAX_EVENTS
 from groupkit.exercises.small_cases import LAST_SHARED_NUMBER
 from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 from groupkit.internal.arguments import is_number
@@ -425,7 +425,7 @@ async def many_entries(run: Servers) -> None:
     leader = await run.settled_leader()
     batches = LAST_SHARED_NUMBER // 20 + 1
     for _ in range(batches):
-        if run.limit.events > MOST_EVENTS // 4:  # a correct solution may need many messages per command
+        if run.limit.events > MAX_EVENTS // 4:  # a correct solution may need many messages per command
             raise NotReached(f"a log of {20 * batches} entries")
         run.ask(leader, 20)
         await run.drained(leader)

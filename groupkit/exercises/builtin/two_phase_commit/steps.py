@@ -13,7 +13,7 @@ COORDINATOR: Final = "boss"
 WORKERS: Final = ("a", "b", "c")
 ANSWER_LIMIT: Final = 30.0  # virtual seconds within which a running coordinator must respond to the client
 AT_ONCE: Final = 0.0001  # seconds; far below the latency, so messages in flight normally outlast such a pause
-MOST_MOMENTS: Final = 12  # the maximum number of fault injection times for each list of workers that vote no
+MAX_MOMENTS: Final = 12  # the maximum number of fault injection times for each list of workers that vote no
 
 
 class Atomicity:
@@ -109,7 +109,7 @@ class Transaction(Trial):
     async def without_faults(self, no: Sequence[str]) -> list[float]:
         """Checks that the outcome of a fault-free transaction matches its votes.
 
-        Returns up to ``MOST_MOMENTS`` times at which to inject faults. All but the last are just after a message was
+        Returns up to ``MAX_MOMENTS`` times at which to inject faults. All but the last are just after a message was
         sent or delivered; if there are too many of these, the earliest are kept. The last is 5 seconds, by when the
         transaction is assumed to have ended.
         """
@@ -119,7 +119,7 @@ class Transaction(Trial):
         await self.end()
         times = sorted({time + AT_ONCE for sent, arrival, _ in self._sent() for time in (sent, arrival)})
         after_the_end = 5.0  # virtual seconds
-        return [*times[: MOST_MOMENTS - 1], after_the_end]
+        return [*times[: MAX_MOMENTS - 1], after_the_end]
 
     async def cases(self, *votes: Sequence[str]) -> list[tuple[Sequence[str], float]]:
         """Pairs each list of workers that vote no with each time that ``without_faults`` returns for it."""

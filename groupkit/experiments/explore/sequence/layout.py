@@ -23,7 +23,7 @@ RIGHT: Final = WIDTH - 4
 LINE: Final = 17  # the height of a line of text
 PAD: Final = 4  # the padding beside a label, and above and below a row
 WRAP: Final = 480  # the maximum width of a label, unless its arrow is longer
-LEAST_WRAP: Final = 290
+MIN_WRAP_WIDTH: Final = 290
 COLUMN: Final = 130  # in narrower columns, position does not show whose a label is, so the peer's name is added
 NAMES_AFTER: Final = 440  # the names are repeated after this height, to stay in view on a small screen
 TINT: Final = 0.22  # the opacity of the colour behind values
@@ -146,7 +146,7 @@ class Layout:
     def _words(self, words: Words, with_name: bool) -> None:
         """Adds labels on their peer's lifeline. Near an edge, they wrap earlier to stay close to the lifeline."""
         x, (first, *rest) = self._x[words.peer], words.texts
-        room = min(WRAP, max(LEAST_WRAP, 2 * min(x - LEFT, RIGHT - x)))
+        room = min(WRAP, max(MIN_WRAP_WIDTH, 2 * min(x - LEFT, RIGHT - x)))
         self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.style, room)
 
     def _arrow(self, arrow: Arrow) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 
 COST_IN_STORMS: Final = 3
 FEWEST_ROUNDS: Final = 10
-MOST_ROUNDS: Final = 60
+MAX_ROUNDS: Final = 60
 # The fraction of the budget that each further run costs, for its new cluster and the time after its faults.
 SHARE_PER_RUN: Final = 0.1
 # Measured with the protocols of ``benchmarks/known_mistakes``:
@@ -29,4 +29,4 @@ def share_spent(rounds: int, seconds: float, events: int, actions: int, timer_me
     """
     ordinary = ORDINARY_FIXED_WORK + WORK_PER_TIMER_MESSAGE * timer_messages * ORDINARY_SECONDS / max(seconds, 1.0)
     by_work = (events + WORK_PER_ACTION * actions) / (COST_IN_STORMS * ordinary)
-    return min(max(by_work, rounds / MOST_ROUNDS), rounds / FEWEST_ROUNDS)
+    return min(max(by_work, rounds / MAX_ROUNDS), rounds / FEWEST_ROUNDS)

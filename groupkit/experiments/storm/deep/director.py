@@ -43,8 +43,8 @@ ROUND_SCALES: Final = 4  # how long a round waits for responses, as a multiple o
 ROUNDS_PER_SECOND: Final = 4  # the limit on the average rate of rounds in a storm with ``seconds``
 LEARNING_SECONDS: Final = 30.0  # the longest wait for a response while the time scale is being measured
 LEARNING_EVENTS: Final = 1500  # the maximum number of events during that wait
-MOST_SILENT_ROUNDS: Final = 3  # a run without ``seconds`` ends after this many consecutive silent rounds
-MOST_LATE_MESSAGES: Final = 4  # per kind and round, because a duplicate may cause messages that are duplicated in turn
+MAX_SILENT_ROUNDS: Final = 3  # a run without ``seconds`` ends after this many consecutive silent rounds
+MAX_LATE_MESSAGES: Final = 4  # per kind and round, because a duplicate may cause messages that are duplicated in turn
 LITTLE_ROOM: Final = 10  # with less room than this, ``_ask`` only reads until the round's first response
 READ_SHARE: Final = 0.3  # the probability of a read when no tactic requires one
 FOLLOW_SHARE: Final = 0.6  # the probability that a response triggers another request; see ``Round.follows``
@@ -174,7 +174,7 @@ class DirectedRun:
             was_full, is_full = is_full, self._room() <= 0
             if self._next_time() >= self._last_time:
                 return
-            is_stuck = (was_full and is_full) or self._silent_rounds >= MOST_SILENT_ROUNDS
+            is_stuck = (was_full and is_full) or self._silent_rounds >= MAX_SILENT_ROUNDS
             if director.seconds is None and (is_stuck or self.spent() >= 1):
                 return
             yield tactics
@@ -205,8 +205,8 @@ class DirectedRun:
         self._tactics, self._random = tactics, Random(tactics.seed)
         self._round = _Progress(began=now, events_before=self._world.events, next_poll=now)
         # After a silent round, only repair the faults, so that a stuck protocol can recover. If that does not help
-        # within ``MOST_SILENT_ROUNDS``, inject faults again.
-        if self._silent_rounds % MOST_SILENT_ROUNDS or not with_faults:
+        # within ``MAX_SILENT_ROUNDS``, inject faults again.
+        if self._silent_rounds % MAX_SILENT_ROUNDS or not with_faults:
             self._planned += [(now, *call) for call in self.strikes.repair()]
         else:
             self._planned += self.strikes.begin(tactics, self._last, self._random, now, scale)
@@ -416,7 +416,7 @@ class DirectedRun:
                 self._late_kinds[kind] = self._draw_lateness(kind)
             share, verb = self._late_kinds[kind]
             is_cut = (step.peer in self.strikes.side) != (receiver in self.strikes.side)
-            if self._round.late[kind] < MOST_LATE_MESSAGES and not is_cut and random.random() < share:
+            if self._round.late[kind] < MAX_LATE_MESSAGES and not is_cut and random.random() < share:
                 self._round.late[kind] += 1
                 longest = ROUND_SCALES * self.scale.seconds
                 seconds = self._latency * (longest / self._latency) ** (random.random() ** random.choice((1, 0.3)))

@@ -19,7 +19,7 @@ from random import Random
 from typing import Final
 
 from groupkit.experiments.storm.actions import NewestMessage
-from groupkit.experiments.storm.deep.director import MOST_SILENT_ROUNDS, ROUND_SCALES, DirectedRun
+from groupkit.experiments.storm.deep.director import MAX_SILENT_ROUNDS, ROUND_SCALES, DirectedRun
 from groupkit.experiments.storm.deep.rounds import Round
 from groupkit.experiments.storm.deep.steps import Step
 
@@ -60,7 +60,7 @@ class EchoRun(DirectedRun):
     def rounds(self) -> Iterator[Round]:
         """Yields the director's rounds, regardless of the budget, for as long as the protocol keeps responding."""
         for tactics in self._director.rounds or ():
-            if self._silent_rounds < MOST_SILENT_ROUNDS:
+            if self._silent_rounds < MAX_SILENT_ROUNDS:
                 yield tactics
 
     def begin(self, tactics: Round, with_faults: bool) -> None:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
 MEASURED_WAITS: Final = 3  # the wait for the first response, and two failovers
-LEAST_LATENCIES: Final = 10  # the minimum time scale, in latencies, for a protocol that needs no failover
+MIN_LATENCIES: Final = 10  # the minimum time scale, in latencies, for a protocol that needs no failover
 # A timer that is longer than a failover could be a lease, or merely a client's timeout. Such timers therefore count
 # towards the time scale in only this fraction of storms.
 TIMERS_SHARE: Final = 1 / 3
@@ -27,7 +27,7 @@ class TimeScale:
 
     def __init__(self, latency: float, known: float | None, random: Random) -> None:
         self._keeps_timers = random.random() < TIMERS_SHARE
-        self._least = LEAST_LATENCIES * latency
+        self._least = MIN_LATENCIES * latency
         self._longest_timer = 0.0
         self._waits: list[float] = []
         self.seconds = known or self._least

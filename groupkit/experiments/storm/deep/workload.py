@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue
 
 SAMPLE_SIZE: Final = 30  # how many requests are generated to discover the keys
-MOST_KEYS: Final = 3
-MOST_STATES: Final = 5  # if the model has no ``is_read``, a read is a request that changes none of this many states
-MOST_DRAWS: Final = 20  # attempts to generate a matching request before another one is used instead
+MAX_KEYS: Final = 3
+MAX_STATES: Final = 5  # if the model has no ``is_read``, a read is a request that changes none of this many states
+MAX_DRAWS: Final = 20  # attempts to generate a matching request before another one is used instead
 # The limits on unanswered writes per key. An unanswered write may take effect at any later time, or never. With a
 # user's model, each one can double the number of orderings that the checker has to try. The built-in models of
 # registers and stores provide hints that rule out most of those orderings.
-MOST_OPEN_WRITES: Final = 7
-MOST_OPEN_WRITES_WITH_HINTS: Final = 150
+MAX_OPEN_WRITES: Final = 7
+MAX_OPEN_WRITES_WITH_HINTS: Final = 150
 
 
 class Workload:
@@ -44,7 +44,7 @@ class Workload:
         self._timestamps = timestamps
         self._unused: dict[tuple[bool, Hashable], list[Any]] = defaultdict(list)  # keyed by (is a read, key)
         self._open: Counter[Hashable] = Counter()  # the number of unanswered writes for each key
-        self._most_open = MOST_OPEN_WRITES_WITH_HINTS if model and hints_of(model) else MOST_OPEN_WRITES
+        self._most_open = MAX_OPEN_WRITES_WITH_HINTS if model and hints_of(model) else MAX_OPEN_WRITES
         self.keys: list[Hashable] = [None]
         self.can_read = False  # whether some requests are known to be reads
         self._states: list[Any] = []
@@ -52,7 +52,7 @@ class Workload:
             sample = [make(random, 0.0) for _ in range(SAMPLE_SIZE)]
             self._states = _some_states(model, sample)
             sorts = [self._keep(value) for value in sample]
-            self.keys = [key for key, _ in Counter(key for _, key in sorts).most_common(MOST_KEYS)]
+            self.keys = [key for key, _ in Counter(key for _, key in sorts).most_common(MAX_KEYS)]
             self.can_read = any(reads for reads, _ in sorts)
         self.written = self.keys[0]
 
@@ -67,7 +67,7 @@ class Workload:
         if self._timestamps:
             self._unused.clear()
         wanted = self._unused[reads, key]
-        for _ in range(MOST_DRAWS):
+        for _ in range(MAX_DRAWS):
             if wanted:
                 return wanted.pop(0)
             self._keep(self._make(self._random, time))
@@ -91,7 +91,7 @@ class Workload:
     def room(self) -> int:
         """How many more writes may remain unanswered before the history becomes too hard to check."""
         if self._model is None:
-            return MOST_OPEN_WRITES_WITH_HINTS
+            return MAX_OPEN_WRITES_WITH_HINTS
         return self._most_open - max(self._open.values(), default=0)
 
     def _keep(self, value: Any) -> tuple[bool, Hashable]:
@@ -121,4 +121,4 @@ def _some_states(model: Model, requests: list[Any]) -> list[Any]:
         with suppress(Exception):  # the request is impossible in this state, or the model needs its output
             _, state = model.step(state, value, None)
             states[frozen(state)] = state
-    return list(states.values())[:MOST_STATES]
+    return list(states.values())[:MAX_STATES]

@@ -16,7 +16,7 @@ from groupkit.timeline.sentences import counted
 SHORT_FAULT: Final = 1 / 10  # A shorter bar has no space for its label.
 BURST_PAUSE: Final = 1 / 12  # A longer pause ends a burst.
 FEWEST_IN_BURST: Final = 4
-MOST_LISTED: Final = 4  # The maximum number of faults, or kinds of fault, listed in a shared label.
+MAX_LISTED_FAULTS: Final = 4  # The maximum number of faults, or kinds of fault, listed in a shared label.
 
 
 def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:
@@ -81,7 +81,7 @@ def as_one(faults: Sequence[Bar], noun: str) -> Bar:
 def _listed(faults: Sequence[Bar]) -> tuple[Bar, ...]:
     """Returns one fault for each distinct name, or () if there are too many names to list in a label."""
     by_name = {bar.name: bar for bar in faults}
-    return tuple(by_name.values()) if len(by_name) <= MOST_LISTED else ()
+    return tuple(by_name.values()) if len(by_name) <= MAX_LISTED_FAULTS else ()
 
 
 def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:
@@ -96,6 +96,6 @@ def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:
     labels = []
     if _listed(faults):
         labels.append("; ".join(f"{text} {times:,} times" if times > 1 else text for text, times in phrases.items()))
-    if len(kinds) <= MOST_LISTED:
+    if len(kinds) <= MAX_LISTED_FAULTS:
         labels.append(f"{counted(count, noun, ',')}: {', '.join(kinds)}")
     return [*labels, counted(count, noun, ","), counted(count, "fault", ",")]

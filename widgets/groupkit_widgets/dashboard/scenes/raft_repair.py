@@ -17,7 +17,7 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap, widest_gap
 from groupkit_widgets.dashboard.scenes.repair import Repair
 from groupkit_widgets.dashboard.scenes.repair_steps import RepairSteps, Step
-from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_number, is_empty_entry, named
+from groupkit_widgets.dashboard.scenes.words import MAX_NAMES, Sentence, by_number, is_empty_entry, named
 
 
 def begin_repair(facts: Facts, cause: Comeback, *, since: float, only_committed: bool) -> Repair | None:
@@ -95,7 +95,7 @@ class RaftRepair(Repair):
             followed = self._steps.followed
             late = set(gap.peers).difference(followed)
             done = f"{named(*followed)} now {by_number(followed, 'has', 'have')} the log of {leader}."
-            others = _logs_of(late) if len(late) <= MOST_NAMES else f"the other {len(late)} logs"
+            others = _logs_of(late) if len(late) <= MAX_NAMES else f"the other {len(late)} logs"
             return f"{done} The same steps repair {others}."
         return self._step_of_followed_peers()
 

@@ -17,7 +17,7 @@ from enum import IntEnum
 from groupkit.raft.messages import Append, AppendReply, Snapshot
 from groupkit_widgets.dashboard.scenes.facts import Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap
-from groupkit_widgets.dashboard.scenes.words import MOST_NAMES
+from groupkit_widgets.dashboard.scenes.words import MAX_NAMES
 
 EARLY_FLIGHTS = 0.5  # A peer is early if its first message is sent within this time of the repair's first message.
 
@@ -39,7 +39,7 @@ class RepairSteps:
     def __init__(self, gap: LogGap, flight: float) -> None:
         self.of_peer = dict.fromkeys(gap.peers, Step.CHECK)
         self.early: set[str] = set()
-        self.is_crowd = len(gap.peers) > MOST_NAMES
+        self.is_crowd = len(gap.peers) > MAX_NAMES
         self.snapshot_index = 0  # The last index that a snapshot of this repair covers.
         self.sent_entries = range(0)  # The missing indexes, up to the end of the first message that carries any.
 
