@@ -52,7 +52,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 from groupkit.internal.warning_types import InvariantWarning
 from groupkit.nodes.roles import leader_constant, role_of
 from groupkit.plain import attributes, short_repr
-from groupkit.plain.sameness import same_value
+from groupkit.plain.equality import same_value
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.state import leads
 

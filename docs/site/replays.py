@@ -6,7 +6,7 @@ from IPython.display import HTML, display
 from tqdm.notebook import TqdmHBox
 
 from groupkit_widgets import Replay
-from groupkit_widgets.dashboard import still
+from groupkit_widgets.dashboard import static_image
 from groupkit_widgets.dashboard.live_widget import LiveWidget
 
 
@@ -26,7 +26,7 @@ def show_live(widget):
     network = widget._network_ref()
     timeline = network.timeline
     if any(timeline.recorder is known.recorder for known, _ in places):
-        display(HTML(still.picture(network, widget.parts)))
+        display(HTML(static_image.picture(network, widget.parts)))
     else:
         places.append((timeline, display(HTML(""), display_id=True)))
 

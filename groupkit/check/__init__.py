@@ -29,14 +29,14 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   explanation.py     the text of the attribute ``explanation``
 #   picture.py         the plot of a result, and ``plot_history``
 #   bar_label.py       the label of a bar in that plot
-#   doubts.py          warnings about histories that pass the check but prove little
+#   history_warnings.py          warnings about histories that pass the check but prove little
 #   formats/           ``read_history``, which reads Jepsen histories and tables
 #   monitor.py         the memory limit and progress reports
 #   __main__.py        the ``groupkit check`` command
 
 from groupkit.check.checker import Linearizable, linearizable
-from groupkit.check.doubts import HistoryWarning, ModelWarning
 from groupkit.check.formats import read_history
+from groupkit.check.history_warnings import HistoryWarning, ModelWarning
 from groupkit.check.models import IMPOSSIBLE, CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.picture import plot_history
 from groupkit.check.result import LinearizabilityResult, Undecided

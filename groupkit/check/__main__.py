@@ -10,11 +10,11 @@ from time import monotonic
 from typing import TextIO
 
 from groupkit.check import CounterModel, KeyValueModel, Model, RegisterModel, linearizable
-from groupkit.check.doubts import coarse_times
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import ParsedHistory, model_for
 from groupkit.check.formats.text import MAX_BYTES
+from groupkit.check.history_warnings import coarse_times
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
 from groupkit.check.report import report
 

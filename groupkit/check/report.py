@@ -12,8 +12,8 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.check.doubts import name_of_call
 from groupkit.check.explanation import LINES_SHOWN, counted, headline, start_hint, undecided_keys
+from groupkit.check.history_warnings import name_of_call
 from groupkit.history.operation import Operation
 from groupkit.history.short_text import short_repr, short_text
 from groupkit.internal.report_layout import join_sections, paragraph, table

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from groupkit.check.doubts import doubt, warn_user
 from groupkit.check.explanation import explanation, headline, last_operations
+from groupkit.check.history_warnings import doubt, warn_user
 from groupkit.check.models import Operation
 from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module

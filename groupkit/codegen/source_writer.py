@@ -25,7 +25,7 @@ from typing import Any, Final
 from groupkit.codegen.call_effects import _executed_nodes
 from groupkit.internal.bytecode import globals_read, same_instructions
 from groupkit.plain import PLAIN, class_name, container_text, full_repr
-from groupkit.plain.sameness import same_value
+from groupkit.plain.equality import same_value
 from groupkit.plain.text import is_named_tuple
 from groupkit.plain.user_code import is_library, package_of
 from groupkit.raft.config import Rules

@@ -38,7 +38,7 @@ from inspect import cleandoc, isasyncgenfunction, isawaitable, isgeneratorfuncti
 from textwrap import dedent
 from typing import Any, Final, NamedTuple
 
-from groupkit.cluster.invariants import checked_invariants
+from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
@@ -56,7 +56,7 @@ from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silence
 from groupkit.internal.signal_errors import signals_end_it
 from groupkit.internal.warning_types import InvariantWarning
-from groupkit.nodes.mistakes import likely_mistakes
+from groupkit.nodes.class_checks import likely_mistakes
 from groupkit.nodes.node import Node
 from groupkit.plain import short_repr
 from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadErrors

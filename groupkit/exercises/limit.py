@@ -16,7 +16,7 @@ import math
 from collections.abc import Sequence
 from typing import Any, Final
 
-from groupkit.cluster.invariants import checked_invariants
+from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.internal.arguments import whole
 from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight

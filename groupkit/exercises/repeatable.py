@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from groupkit.experiments.explore.models.global_state import functions_of
 from groupkit.internal.bases import GroupkitError
-from groupkit.nodes.mistakes import NONDETERMINISTIC_MODULES, modules_used
+from groupkit.nodes.class_checks import NONDETERMINISTIC_MODULES, modules_used
 
 WAYS_OUT: Final = NONDETERMINISTIC_MODULES | dict.fromkeys(
     ["numpy", "os", "uuid"], NONDETERMINISTIC_MODULES["random"]

@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple, cast
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.feedback import CASE_TITLE, CaseFacts
 from groupkit.exercises.trial import Mistake, NotReached, Trial
-from groupkit.nodes.mistakes import names_set_in_init
+from groupkit.nodes.class_checks import names_set_in_init
 from groupkit.nodes.node import Node, host_of_new_node
 from groupkit.plain import Names
 from groupkit.sim.world import PeerRandom

@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.errors import SafetyViolated
-from groupkit.cluster.invariants import copied_invariants
+from groupkit.cluster.invariant_checks.invariants import copied_invariants
 from groupkit.cluster.links import Link
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.exercises.limit import Limit

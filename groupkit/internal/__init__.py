@@ -3,7 +3,7 @@
 - ``bases.py`` and ``warning_types.py``: the base classes for errors and warnings, and the warning categories.
 - ``arguments.py``: validates the arguments of public functions.
 - ``wrong_names.py``: "Did you mean ...?" suggestions for names that do not exist.
-- ``borrowed.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
+- ``private_api.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
 - ``bytecode.py``: guesses what a user's function reads and assigns, for use in warnings.
 - ``colours.py``: the light and dark colour themes of the plots and widgets.
 - ``printing.py``: captures what user code prints or logs. ``console.py``: avoids encoding errors on the command line.

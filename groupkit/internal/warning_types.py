@@ -1,6 +1,6 @@
 """groupkit's warning categories, which users can select with ``warnings.filterwarnings(category=...)``.
 
-``groupkit.check`` does not import this module. Its warnings are defined in ``check/doubts.py``.
+``groupkit.check`` does not import this module. Its warnings are defined in ``check/history_warnings.py``.
 """
 
 import warnings

@@ -19,5 +19,5 @@ A *node* is an instance of a user's ``Node`` subclass, and its *host* is the obj
 - ``recording.py``: records the changes in a node, for timelines and plots.
 - ``roles.py``: reads a node's role, whether it is a string, an enum member or a number.
 - ``copies.py``: copies the attributes of a node, for ``peer.node``.
-- ``mistakes.py``: detects common bugs in a user's class.
+- ``class_checks.py``: detects common bugs in a user's class.
 """

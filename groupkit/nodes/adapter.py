@@ -1,7 +1,7 @@
 """``Adapter``, a node that wraps an implementation that was not written for groupkit.
 
 ``host.py`` runs an adapter like any other node. ``folder.py`` manages its files, and
-``cluster/protocols/surroundings.py`` simulates its clock.
+``cluster/protocols/time_and_random.py`` simulates its clock.
 """
 
 from collections.abc import Callable, Iterable

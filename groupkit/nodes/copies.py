@@ -21,8 +21,8 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from groupkit.nodes.node import Node, empty_copy
 from groupkit.plain import attributes, plain_copy, set_state
+from groupkit.plain.aliasing import parts_of
 from groupkit.plain.objects import taken_apart
-from groupkit.plain.ties import parts_of
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost

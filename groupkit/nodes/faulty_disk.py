@@ -19,7 +19,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from groupkit.plain.sameness import same_value
+from groupkit.plain.equality import same_value
 from groupkit.sim.disks import WriteQueue, record_lost_writes
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
+from groupkit.nodes.class_checks import check_message
 from groupkit.nodes.messages import ANSWER, CLIENT_REQUEST, RESERVED, NodeMessage, adapter_message, plain_message
-from groupkit.nodes.mistakes import check_message
 from groupkit.nodes.sent_lists import SentLists
 from groupkit.plain import plain_copy, short_repr
 from groupkit.sim.faults import UnknownPeer

@@ -30,7 +30,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from groupkit.plain import short_repr
-from groupkit.plain.sameness import same_value
+from groupkit.plain.equality import same_value
 
 SECOND_CLIENT: Final = "client (own key)"  # see ``Request``
 

@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import seconds as check_seconds
 from groupkit.nodes.adapter import Callback
+from groupkit.nodes.class_checks import check_arguments, check_timer
 from groupkit.nodes.messages import kept_copy
-from groupkit.nodes.mistakes import check_arguments, check_timer
 from groupkit.plain import plain_copy, stable_repr, without_address
-from groupkit.plain.sameness import exact_text, same_value
+from groupkit.plain.equality import exact_text, same_value
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
@@ -127,7 +127,7 @@ class Timers:
     # -- keys ----------------------------------------------------------------------------------------------------------
 
     def _key_with_arguments(self, name: str, arguments: Arguments, named: Keywords) -> TimerKey:
-        """Returns the key for a method and its arguments. ``plain/sameness.py`` defines when arguments are the same."""
+        """Returns the key for a method and its arguments. ``plain/equality.py`` defines when arguments are the same."""
         given = (arguments, sorted(named.items()))
         if _is_plain(given):
             return (name, *map(exact_text, given))

@@ -4,7 +4,7 @@
   ``groupkit/plot/`` renders them with matplotlib.
 - ``heading.py``: the lines of text above a figure.
 - ``figure/``: lays out the figure of a run as shapes.
-- ``still/``: the static image that a notebook shows when it has no kernel.
+- ``static/``: the static image that a notebook shows when it has no kernel.
 - ``page/``: the JSON data for the browser, and the standalone HTML page.
 - ``js/``, ``bundles/``: the JavaScript that draws in the browser.
 

@@ -35,7 +35,7 @@ class Shown:
     """A placeholder for a value from a file, such as a user's command, whose class has not been loaded.
 
     It prints as the value's ``text``, and two placeholders are equal if their texts are. ``form`` is the JSON data,
-    from which ``revival.py`` can rebuild the value in a program that has the class.
+    from which ``rebuild_commands.py`` can rebuild the value in a program that has the class.
     """
 
     __slots__ = ("form", "text")

@@ -23,7 +23,7 @@ from matplotlib.text import Text
 from matplotlib.transforms import Affine2D
 
 from groupkit.pictures.shapes import Area, Label, Line, Shape, palette
-from groupkit.plot.alternative import describe
+from groupkit.plot.alt_text import describe
 from groupkit.plot.axes import theme_of
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.pixels import unit_width

@@ -18,7 +18,7 @@ from groupkit.pictures.shapes import Scale
 from groupkit.plot.pane_content import Pane
 from groupkit.timeline.content.bars.bar import DISCARD, SPLIT, Bar
 from groupkit.timeline.content.bars.bursts import with_bursts, without_discards
-from groupkit.timeline.content.bars.harm import stuck_bars
+from groupkit.timeline.content.bars.outage_bars import stuck_bars
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

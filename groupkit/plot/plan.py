@@ -25,7 +25,7 @@ from groupkit.plot.request import CloseUpChoice, Request
 from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_since
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import REVERTED, VIOLATION, Bar
-from groupkit.timeline.content.bars.harm import stuck_bars, waits
+from groupkit.timeline.content.bars.outage_bars import stuck_bars, waits
 from groupkit.timeline.content.chart import Content
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.content.times import moment_text

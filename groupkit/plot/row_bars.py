@@ -8,8 +8,8 @@ from itertools import chain
 from groupkit.internal.colours import colour_of_leader, colour_of_term
 from groupkit.pictures.figure.layers import Layers
 from groupkit.pictures.figure.layout import Layout
-from groupkit.pictures.figure.looks import Paint, ends
 from groupkit.pictures.figure.rows import worded
+from groupkit.pictures.figure.styles import Paint, ends
 from groupkit.pictures.shapes import TEXT, Area, Label, Line, Measure, Scale, Shape
 from groupkit.plot.pane_content import Middle, Pane
 from groupkit.plot.state_bars import STATE

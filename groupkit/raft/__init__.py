@@ -22,7 +22,7 @@ Running a peer in the simulated world:
 - ``requests.py``: tracks, forwards and retries the commands and queries that clients submit to a peer
 - ``bonds.py``: connections between peers (*bonds*), with their handshake and failure detector
 - ``machine.py``: ``StateMachine``, and how a peer applies commands to one, snapshots it and restores it
-- ``machine_shares.py``: finds objects that several state machines share, so that a restart does not copy them
+- ``shared_objects.py``: finds objects that several state machines share, so that a restart does not copy them
 - ``faults.py``: the faults that are specific to Raft
 
 The disk:
@@ -35,5 +35,5 @@ Safety checks:
 
 - ``safety.py``: checks the safety properties from the Raft paper; ``violations.py`` reports violations
 - ``machine_comparison.py``: decides when to compare the peers' state machines
-- ``machine_prints.py``, ``fingerprints.py``: decide whether two state machines, or any two values, are equal
+- ``machine_equality.py``, ``fingerprints.py``: decide whether two state machines, or any two values, are equal
 """

@@ -16,7 +16,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.invariant_checks.invariants import UnderWay
 from groupkit.cluster.protocols.given_logs import GivenLogs, GivenPeer
 from groupkit.experiments.explore.arguments import checked_subject, model_of
 from groupkit.experiments.explore.manual.position import Board

@@ -5,7 +5,7 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, fork, plot
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.timeline.content.chart import content_of
 from groupkit_widgets.dashboard.forks import _faults_of_bar
 from tests.helpers import virtual

@@ -23,8 +23,10 @@ async def test_a_client_runs_until_a_later_execution_of_its_cell_starts_one(monk
     for execution in range(30):
         name, by_cell = random.choice("xyz"), random.random() < 0.7  # else by a button or an app
         cell = Cell(name, "cluster.client()", str(execution), copy_context())
-        monkeypatch.setattr("groupkit.cluster.client_replacement.current_cell", lambda cell=cell: cell)
-        monkeypatch.setattr("groupkit.cluster.client_replacement.calling_cell", lambda by_cell=by_cell: by_cell or None)
+        monkeypatch.setattr("groupkit.cluster.notebook.client_replacement.current_cell", lambda cell=cell: cell)
+        monkeypatch.setattr(
+            "groupkit.cluster.notebook.client_replacement.calling_cell", lambda by_cell=by_cell: by_cell or None
+        )
         started[name if by_cell else execution] = [cluster.client().name for _ in range(random.randint(1, 2))]
         assert {client.name for client in cluster.clients} == {name for names in started.values() for name in names}
 

@@ -10,7 +10,7 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Counter
-from groupkit.pictures.still import health_of
+from groupkit.pictures.static import health_of
 from groupkit.timeline.content.health import HURT
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions

@@ -11,7 +11,7 @@ from groupkit.pictures.figure.canvas import Box
 from groupkit.pictures.figure.layout import ROW
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Area, Label
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.pictures.svg import text_width
 from groupkit.timeline.content import chart as content
 from groupkit.timeline.content.bands import bands_of, sentence_of

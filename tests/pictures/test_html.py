@@ -19,7 +19,7 @@ import pytest
 
 from groupkit import Cluster, Timeline, run
 from groupkit.check import Operation, RegisterModel, linearizable
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.pictures.page import html_page, json_data
 from groupkit.plain import Stamp
 from groupkit.raft.messages import VoteReply
@@ -116,8 +116,8 @@ def test_the_page_loads_nothing_and_runs_only_its_own_script(minute: Timeline) -
 def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
     text = html_page.page(minute)
     before_scripts = text[: text.index("<script")]
-    assert still.still(minute) in before_scripts
-    drawn = ET.fromstring(still.still(minute))
+    assert static.still(minute) in before_scripts
+    drawn = ET.fromstring(static.still(minute))
     words = " ".join(drawn.itertext())
     assert "commit index" in words and re.search("[a-e] leads term 2", words) and "split a b | c d e" in words
     assert {"stroke-leader1", "stroke-leader2"} <= {e.get("class") for e in drawn.iter()}, "the line of the commits"
@@ -135,7 +135,7 @@ def test_what_users_name_stays_text(story: Make) -> None:
     assert found.run["meta"]["peers"] == peers
     assert text.lower().count("</script") == 3
     assert "rules off: </title>" in found.text  # as text, that is
-    ET.fromstring(still.still(s.timeline).encode("utf-8", "replace"))
+    ET.fromstring(static.still(s.timeline).encode("utf-8", "replace"))
 
 
 def of_strangers(story: Make, *words: str) -> Any:
@@ -163,7 +163,7 @@ def test_hostile_text_adds_no_element_and_no_attribute(story: Make) -> None:
         judged = linearizable(history, RegisterModel)
         return [
             html_page.page(timeline),
-            still.still(timeline),
+            static.still(timeline),
             *(x._repr_html_() for x in (timeline, violation, judged)),
         ]
 

@@ -9,7 +9,7 @@ import pytest
 
 from groupkit import run
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import LEADS
 from groupkit.timeline.content.chart import content_of

@@ -6,7 +6,7 @@ import pytest
 
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Scale
-from groupkit.pictures.still import client_signs, health_of
+from groupkit.pictures.static import client_signs, health_of
 from groupkit.plot.closeups import choose
 from groupkit.timeline.content.bands import bands_of, sentence_of
 from groupkit.timeline.content.chart import content_of

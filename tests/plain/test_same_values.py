@@ -20,7 +20,7 @@ from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.script import Code
 from groupkit.nodes.durable import Durable
 from groupkit.plain import stable_repr
-from groupkit.plain.sameness import certainly_same, same_value
+from groupkit.plain.equality import certainly_same, same_value
 from tests.plain import values
 from tests.plain.values import Job, Pair, described
 

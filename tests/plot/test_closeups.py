@@ -8,7 +8,7 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, plot
 from groupkit.pictures.shapes import Scale
-from groupkit.plot.alternative import alternative
+from groupkit.plot.alt_text import alternative
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.times import duration_text
 from tests.helpers import virtual

@@ -7,8 +7,8 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, Timeline, fork, replay
-from groupkit.pictures.still import still
-from groupkit.plot.alternative import alternative
+from groupkit.pictures.static import still
+from groupkit.plot.alt_text import alternative
 from groupkit.timeline.content.chart import content_of
 from tests.helpers import virtual
 from tests.timeline.conftest import Story

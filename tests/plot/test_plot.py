@@ -18,7 +18,7 @@ from matplotlib.text import Text
 from groupkit import Cluster, ConsensusConfig, Counter, Node, Timeline, plot
 from groupkit import run as play
 from groupkit.internal.colours import DARK, LIGHT
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.plot import election_chart, log_chart, spacetime
 from groupkit.raft.messages import Append, Vote
 from groupkit.timeline.content.names import short_names
@@ -242,7 +242,7 @@ def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
     ax = s.timeline.plot()
     assert "d, e fall back: 9 → 4" in texts(ax)
     assert [text.get_color() for text in ax.findobj(Text) if "→" in text.get_text()] == [LIGHT.red]
-    assert still.still(s.timeline).count("d, e fall back: 9 → 4</text>") == 1
+    assert static.still(s.timeline).count("d, e fall back: 9 → 4</text>") == 1
 
 
 @pytest.mark.further

@@ -9,7 +9,7 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, run
 from groupkit.pictures.shapes import Label
-from groupkit.plot.alternative import alternative
+from groupkit.plot.alt_text import alternative
 from groupkit.plot.drawing import figure_of_shapes, text_width
 from groupkit.plot.scene import roles_of
 from groupkit.plot.state_bars import ShownStates

@@ -8,9 +8,9 @@ from random import Random
 import pytest
 
 from groupkit import Index, StateMachine
-from groupkit.raft import machine_prints
+from groupkit.raft import machine_equality
 from groupkit.raft.machine import ApplyError, Replica
-from groupkit.raft.machine_prints import differences, fingerprint_of, keep_snapshot
+from groupkit.raft.machine_equality import differences, fingerprint_of, keep_snapshot
 
 
 class EqualToAll(int):
@@ -103,14 +103,14 @@ def test_generated_machines_have_the_same_outcome_without_the_shortcut(monkeypat
     outcomes = [generated_outcome(seed) for seed in range(500)]
     assert 100 < sum(found is None for _, found in outcomes) < 400
 
-    monkeypatch.setattr(machine_prints, "_simple_state", lambda machine: None)
+    monkeypatch.setattr(machine_equality, "_simple_state", lambda machine: None)
     assert outcomes == [generated_outcome(seed) for seed in range(500)]
 
 
 def test_equal_simple_machines_need_one_hash_and_no_pickle(monkeypatch):
     first, second = (replica_of(Plain, {"x": 1, "y": "a", "z": None}) for _ in range(2))
     expected = fingerprint_of(first)
-    monkeypatch.delattr(machine_prints, "fingerprint")
+    monkeypatch.delattr(machine_equality, "fingerprint")
     monkeypatch.delattr(Replica, "snapshot")
 
     keep_snapshot(expected, first)
@@ -120,7 +120,7 @@ def test_equal_simple_machines_need_one_hash_and_no_pickle(monkeypatch):
 def test_keys_in_the_dict_of_attributes_are_compared_as_strictly_as_values():
     first, second = replica_of(Plain, {}), replica_of(Plain, {})
     vars(first.machine)[1] = vars(second.machine)[True] = 0
-    assert not machine_prints.machines_equal(first, second)
+    assert not machine_equality.machines_equal(first, second)
 
 
 def test_an_attribute_that_hides_the_method_snapshot_is_an_error():

@@ -8,9 +8,9 @@ import pytest
 from groupkit import Cluster, Counter, run
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Label
+from groupkit.timeline.content.alt_text import in_words
 from groupkit.timeline.content.bars.bursts import discards_among
 from groupkit.timeline.content.chart import content_of
-from groupkit.timeline.content.words import in_words
 from groupkit_widgets.dashboard import past, updates
 from tests.page import Page
 from tests.plot.drawn import figure_shapes, labels

@@ -12,7 +12,7 @@ from groupkit import Cluster, CommandError, Counter, Node, Timeline, run, textbo
 from groupkit.check import CounterModel, linearizable
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Line
-from groupkit.pictures.still import health_of
+from groupkit.pictures.static import health_of
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.content.bands import bands_of, sentence_of
 from groupkit.timeline.content.chart import content_of

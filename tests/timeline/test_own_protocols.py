@@ -15,7 +15,7 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, Node, NodeWarning, Timeline, plot, run
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.timeline.analysis.state import RunState, summarise
 from groupkit.timeline.protocols import carried, kind_of
 

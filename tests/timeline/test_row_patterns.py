@@ -19,7 +19,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run
 from groupkit.cluster.client_history import operations
 from groupkit.cluster.network import run_of
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.pictures.page import html_page
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.sim.recorder import Row
@@ -283,7 +283,7 @@ def check_readers(timeline: Timeline) -> None:
     sent = [kind for _, kind, *_ in whole_run(timeline)["rows"]]
     for kind in ("state", "log", "committed", "bond", "fault", "violation", "values", "voters"):
         assert sent.count(kind) == kinds.count(kind) + (kind == "state") * kinds.count("leave"), kind
-    assert "<svg" in html_page.page(timeline) and "<rect x=" in still.still(timeline, ring=True, plot=False)
+    assert "<svg" in html_page.page(timeline) and "<rect x=" in static.still(timeline, ring=True, plot=False)
 
     history, committed = operations(rows), frames["commands"].query("outcome == 'committed'")
     assert len(history) >= committed["count"].sum() + kinds.count("answer")

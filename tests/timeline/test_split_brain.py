@@ -13,7 +13,7 @@ from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, te
 from groupkit.pictures.figure.commit_lane import GroupLine
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Line
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.timeline.content.chart import content_of
 from tests.page import JS, node
 from tests.plot.drawn import figure_shapes, labels

@@ -85,7 +85,7 @@ def test_the_frames_of_a_real_run_agree_with_each_other() -> None:
 def test_it_loads_neither_pandas_nor_matplotlib_before_they_are_asked_for() -> None:
     code = (
         "import sys, groupkit.timeline.timeline, groupkit.timeline.sentences, groupkit.timeline.analysis.spans, "
-        "groupkit.timeline.analysis.spans, groupkit.timeline.analysis.state, groupkit.pictures.still; "
+        "groupkit.timeline.analysis.spans, groupkit.timeline.analysis.state, groupkit.pictures.static; "
         "print([m for m in ('pandas', 'numpy', 'matplotlib', 'asyncio') if m in sys.modules])"
     )
     said = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, text=True).stdout

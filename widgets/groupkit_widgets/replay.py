@@ -5,7 +5,7 @@ from __future__ import annotations
 import traitlets
 
 from groupkit import Timeline
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.pictures.page import html_page
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content import one_line
@@ -58,7 +58,7 @@ class Replay(SavedWidget):
                 f"Replay takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}"
             )
         self._description = repr(timeline)
-        self._picture = _text(timeline), still.still(timeline)
+        self._picture = _text(timeline), static.still(timeline)
         super().__init__(_run=html_page.data(timeline), **layout_option(layout))
 
     def __repr__(self) -> str:

@@ -19,10 +19,10 @@ import warnings
 from pathlib import Path
 from typing import Any, Final
 
-from groupkit.check.doubts import HistoryWarning, coarse_times
 from groupkit.check.formats import edn, events, jepsen_log, json_events, table
 from groupkit.check.formats.reading import ParsedHistory
 from groupkit.check.formats.text import MAX_BYTES, read_text
+from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.models import Operation
 from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
 from groupkit.history.short_text import short_repr

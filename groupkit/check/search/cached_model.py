@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable
 from functools import partial
 from typing import Any
 
-from groupkit.check.doubts import ModelWarning
+from groupkit.check.history_warnings import ModelWarning
 from groupkit.check.models import IMPOSSIBLE, NO_HINT, Model, Operation, OperationHint, hints_of, start_of
 from groupkit.check.search.state_contents import SCALARS, StateBefore
 from groupkit.history.operation import model_input

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster import html_tables
+from groupkit.cluster.notebook import html_tables
 from groupkit.cluster.waits import missed_changes
 from groupkit.internal.arguments import is_whole
 from groupkit.internal.formulas import without_formulas

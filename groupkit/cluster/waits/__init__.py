@@ -7,7 +7,8 @@ that do not finish.
 - ``futures.py``: creates the future for a condition, and sets its timeout.
 - ``changes.py``: resolves futures when a host reports a change, and determines the cluster's leader.
 - ``obstacles.py``: detects what is blocking a group, such as a lost majority.
-- ``outlook.py``: decides which of those causes apply to a particular wait, taking background clients into account.
+- ``wait_diagnosis.py``: decides which of those causes apply to a particular wait, taking background clients into
+  account.
 - ``standstill.py``: detects that a group is making no progress, so that a script can fail even if no cause is known.
 - ``missed_changes.py``: explains that the change for which a future waits happened before the call.
 - ``between_cells.py``: remembers a leader that was elected while no notebook cell was running.

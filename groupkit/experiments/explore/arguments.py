@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from groupkit.cluster.invariants import checked_invariants
+from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.cluster.peer import checked_peers
 from groupkit.cluster.protocols.given_logs import peers_and_node
 from groupkit.experiments.explore.liveness.goal import Goal

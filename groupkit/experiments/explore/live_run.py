@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from groupkit.cluster.invariants import UnderWay
+from groupkit.cluster.invariant_checks.invariants import UnderWay
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.liveness.goal import Goal

@@ -15,7 +15,7 @@ from math import inf
 from typing import Final, NamedTuple
 
 from groupkit.check import Linearizable
-from groupkit.check.doubts import kind_of_call, unread_writes
+from groupkit.check.history_warnings import kind_of_call, unread_writes
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Search

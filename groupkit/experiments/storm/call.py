@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.cluster.invariants import checked_invariants
+from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.cluster.protocols.given_logs import peers_and_node
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.arguments import check_arguments, checked_kinds

@@ -24,14 +24,14 @@ from typing import Any, Final, NamedTuple
 from warnings import catch_warnings
 from xml.etree import ElementTree
 
-from groupkit.cluster.invariants import name_of
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import Storm, storm
+from groupkit.experiments.storm.activity_counts import Reached, count_rows, reached_by, total
 from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
 from groupkit.experiments.storm.pass_report import TRY_EXPLORE
-from groupkit.experiments.storm.reached import Reached, count_rows, reached_by, total
 from groupkit.experiments.storm.report import remarks, report, with_variable
 from groupkit.experiments.storm.twins.texts import Coverage
 from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs_history

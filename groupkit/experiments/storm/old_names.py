@@ -7,6 +7,7 @@ that package. Do not add to this list. ``tests/releases/test_stored_storms.py`` 
 
 # ruff: noqa: F401
 from groupkit.experiments.storm.actions import in_time_order
+from groupkit.experiments.storm.activity_counts import reached_by
 from groupkit.experiments.storm.apps import play_watched
 from groupkit.experiments.storm.arguments import check_arguments, checked_kinds
 from groupkit.experiments.storm.clocks import StormClocks
@@ -27,7 +28,6 @@ from groupkit.experiments.storm.plan import (
     with_repairs,
 )
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.reached import reached_by
 from groupkit.experiments.storm.replicas import compare_replicas, shared_state
 from groupkit.experiments.storm.runs import submitted
 from groupkit.experiments.storm.shrink import smallest_run

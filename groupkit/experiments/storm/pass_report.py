@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from groupkit.cluster.invariants import name_of
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.cluster.network import nodes_of
+from groupkit.experiments.storm.activity_counts import count_rows, reached_by, total
 from groupkit.experiments.storm.arguments import without_partial
 from groupkit.experiments.storm.plan import NodePlan, Plan
-from groupkit.experiments.storm.reached import count_rows, reached_by, total
 from groupkit.experiments.storm.report import remarks, settings_text
 from groupkit.internal.report_layout import join_sections, labelled
 from groupkit.plain.user_code import package_of

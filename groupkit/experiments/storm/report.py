@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.cluster.invariants import name_of
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.cluster.network import nodes_of
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.details import Details

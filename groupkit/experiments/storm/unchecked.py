@@ -15,14 +15,14 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.check import Linearizable
-from groupkit.check.doubts import kind_of_call, name_of_call, unread_writes
 from groupkit.check.formats.reading import NAMES
-from groupkit.cluster.invariants import checked_invariants, name_of
+from groupkit.check.history_warnings import kind_of_call, name_of_call, unread_writes
+from groupkit.cluster.invariant_checks.invariants import checked_invariants, name_of
 from groupkit.cluster.network import nodes_of
-from groupkit.cluster.protocols.surroundings import USE_ADAPTER, log_once
+from groupkit.cluster.protocols.time_and_random import USE_ADAPTER, log_once
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.storm.actions import as_actions
-from groupkit.experiments.storm.reached import Reached, reached_by
+from groupkit.experiments.storm.activity_counts import Reached, reached_by
 from groupkit.internal.warning_types import StormWarning as StormWarning
 from groupkit.invariants import RAFT_SAFETY, acts_as_leader, one_leader_a_term
 from groupkit.nodes.roles import node_leads

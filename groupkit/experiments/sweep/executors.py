@@ -31,7 +31,7 @@ from uuid import uuid4
 import cloudpickle
 
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, error_text, name_of, run_jobs, short_text
-from groupkit.internal.borrowed import PrivateNameGuard
+from groupkit.internal.private_api import PrivateNameGuard
 from groupkit.internal.signal_errors import signals_end_it
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 

@@ -7,7 +7,7 @@ package decides which one fits. Start with ``layout.py``, which stacks the lanes
 The lanes of bars:
 
 - ``rows.py`` assigns bars to rows.
-- ``row_shapes.py`` draws a row, and ``row_labels.py`` positions its labels. Both use the styles in ``looks.py``.
+- ``row_shapes.py`` draws a row, and ``row_labels.py`` positions its labels. Both use the styles in ``styles.py``.
 
 The commit index chart:
 

@@ -29,8 +29,8 @@ from groupkit.pictures.figure.history_labels import history_labels
 from groupkit.pictures.figure.lags import lag_shapes
 from groupkit.pictures.figure.layers import Layers
 from groupkit.pictures.figure.line_marks import closeup_number, last_index, original_label, rate_label, violation_mark
-from groupkit.pictures.figure.looks import ends
 from groupkit.pictures.figure.rows import shown
+from groupkit.pictures.figure.styles import ends
 from groupkit.pictures.shapes import Area, Line, Shape, rectangle
 from groupkit.timeline.content.bars.bar import Bar
 from groupkit.timeline.content.chart import Commits, Content

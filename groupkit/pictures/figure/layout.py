@@ -12,7 +12,6 @@ from typing import Final
 from groupkit.pictures.figure.canvas import Canvas
 from groupkit.pictures.figure.commit_lane import commit_lane
 from groupkit.pictures.figure.layers import Layers
-from groupkit.pictures.figure.looks import BAR_HEIGHT, DOT_WIDTH, MIN_WIDTH, Span, ends
 from groupkit.pictures.figure.row_labels import place_labels
 from groupkit.pictures.figure.row_shapes import Row, lane
 from groupkit.pictures.figure.rows import (
@@ -25,6 +24,7 @@ from groupkit.pictures.figure.rows import (
     shown,
     without_short_breaks,
 )
+from groupkit.pictures.figure.styles import BAR_HEIGHT, DOT_WIDTH, MIN_WIDTH, Span, ends
 from groupkit.pictures.shapes import TEXT, Area, Label, Measure, Scale, Shape, rectangle
 from groupkit.timeline.content.bars.bar import DISCARD, FROZEN, MINORITY, NOTE, VIOLATION, Bar
 from groupkit.timeline.content.bars.bursts import discards_among, without_discards

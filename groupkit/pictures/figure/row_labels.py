@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from groupkit.pictures.figure.looks import LABEL_GAP, OVERHANG, ROUNDING, Anchor, Span, ends, look_of
+from groupkit.pictures.figure.styles import LABEL_GAP, OVERHANG, ROUNDING, Anchor, Span, ends, look_of
 from groupkit.pictures.shapes import TEXT, Measure, Scale
 from groupkit.timeline.content.bars.bar import Bar
 

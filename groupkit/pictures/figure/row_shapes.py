@@ -9,8 +9,8 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from groupkit.pictures.figure.looks import BAR_HEIGHT, DOT_WIDTH, Anchor, ends, look_of, paint_of
 from groupkit.pictures.figure.row_labels import place_labels
+from groupkit.pictures.figure.styles import BAR_HEIGHT, DOT_WIDTH, Anchor, ends, look_of, paint_of
 from groupkit.pictures.shapes import TEXT, Area, Label, Measure, Point, Scale, Shape, disc
 from groupkit.timeline.content.bars.bar import Bar
 

@@ -14,7 +14,7 @@ import math
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from groupkit.pictures.figure.looks import DOT_WIDTH, LABEL_GAP, ROUNDING, Span, look_of
+from groupkit.pictures.figure.styles import DOT_WIDTH, LABEL_GAP, ROUNDING, Span, look_of
 from groupkit.pictures.shapes import TEXT, Measure, Scale
 from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, WAITS, WIPE, Bar, filled, filled_since
 from groupkit.timeline.content.bars.bursts import as_one, with_bursts

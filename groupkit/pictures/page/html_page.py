@@ -13,7 +13,7 @@ from typing import Final
 
 from groupkit.internal.arguments import seconds
 from groupkit.internal.garbage import collector_paused
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.pictures.page.card_data import saved_cards
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.content import one_line
@@ -85,7 +85,7 @@ def _without_script(timeline: Recording) -> str:
     rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
     text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (one_line.headline(timeline), timeline.note) if line)
     return (
-        f'{rules}{text}<div class="still">{still.still(timeline)}</div>\n'
+        f'{rules}{text}<div class="still">{static.still(timeline)}</div>\n'
         "<noscript><p>With JavaScript this page plays the run; nothing is loaded for that.</p></noscript>\n"
     )
 

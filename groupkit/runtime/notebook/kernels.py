@@ -44,7 +44,7 @@ from contextvars import copy_context
 from inspect import signature
 from typing import Any, Final
 
-from groupkit.internal.borrowed import PrivateNameGuard
+from groupkit.internal.private_api import PrivateNameGuard
 from groupkit.runtime.notebook.cells import called_by_cell
 from groupkit.runtime.stop_button import StopButton, Stopped
 

@@ -11,7 +11,7 @@ a *moment*, and the state after the last of them is the one that counts.
 of a period, it is reported as the cause.
 
 No row records that a leader is waiting for its disk, or that its messages are being lost. Such a *silence* becomes
-visible only when a timer expires, so the period is backdated to when the silence began (see ``silence.py``).
+visible only when a timer expires, so the period is backdated to when the silence began (see ``contact_loss.py``).
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from typing import TYPE_CHECKING, Final
 from groupkit.sim.places import Latencies
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis import outage_causes as causes
+from groupkit.timeline.analysis.contact_loss import Silence
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark, added_peers
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
 from groupkit.timeline.analysis.outage_causes import Cause, Election, Leader
-from groupkit.timeline.analysis.silence import Silence
 from groupkit.timeline.analysis.state import NOT_LEADING, RunState
 from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.schema import KIND, TIME

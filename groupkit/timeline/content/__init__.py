@@ -7,7 +7,7 @@ The content has two kinds of consumer. The *figure* is the static plot of a run,
 a widget or of a saved HTML file. Start with ``bars/bar.py``.
 
 - ``bars/``: labelled intervals, such as a leadership, a fault or an outage.
-- ``chart.py``: collects the bars and lines for a time window. ``words.py`` writes the alternative text for them.
+- ``chart.py``: collects the bars and lines for a time window. ``alt_text.py`` writes the alternative text for them.
 - ``band.py``: ``Band``, which describes an outage or a client's wait to a page. ``band_facts.py`` builds bands.
   ``bands.py`` caches the bands of a run, and writes a summary of the worst of them.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.

@@ -15,7 +15,7 @@ from typing import Any
 from groupkit.timeline.analysis.outage_causes import sides_text, with_large_sides_counted
 from groupkit.timeline.analysis.outages import Ending
 from groupkit.timeline.content.bars.bar import OUTAGE, STUCK, StartAndEnd
-from groupkit.timeline.content.bars.harm import Grade
+from groupkit.timeline.content.bars.outage_bars import Grade
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Computes the rows of the static image of the ``Leadership`` widget. ``still_roles.py`` draws them.
+"""Computes the rows of the static image of the ``Leadership`` widget. ``static_roles.py`` draws them.
 
 In this module, a *row* is a horizontal strip of the chart, not a recorded event. It consists of *spells*: intervals
 during which a peer has one role. In a large group, peers with similar histories share a row.

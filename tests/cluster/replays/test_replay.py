@@ -33,7 +33,7 @@ from groupkit import (
     replay,
 )
 from groupkit.plain import Shown
-from groupkit.plain.revival import revived
+from groupkit.plain.rebuild_commands import revived
 from tests.helpers import led, others, virtual
 
 

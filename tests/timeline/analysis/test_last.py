@@ -4,7 +4,7 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter, Timeline, replay, run
-from groupkit.pictures.still import health_of
+from groupkit.pictures.static import health_of
 from groupkit.timeline.analysis import excerpts
 from groupkit.timeline.content.bands import sentence_of
 from tests.plot.test_figure import generated

@@ -6,7 +6,7 @@ import pytest
 
 from groupkit import Cluster, Counter
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import health_of
+from groupkit.pictures.static import health_of
 from groupkit.timeline.content.bands import bands_of, newest_bands
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.headline import headline_of

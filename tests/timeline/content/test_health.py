@@ -7,7 +7,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, run
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import health_of, still
+from groupkit.pictures.static import health_of, still
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.health import HealthReader
 from groupkit_widgets.dashboard import updates

@@ -7,8 +7,8 @@ import pytest
 
 from groupkit import Cluster, Counter, run, textbook
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import client_signs
-from groupkit_widgets.dashboard import still
+from groupkit.pictures.static import client_signs
+from groupkit_widgets.dashboard import static_image
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 
@@ -86,8 +86,8 @@ def test_clients_at_one_peer_share_a_sign_and_a_cell_has_one_only_while_it_waits
         assert signs_now(cluster) == [f"request at {leader}: waits 500 ms"]
         cluster.client(peer=leader, timeout=9)
         await cluster.clock.advance(0.7)
-        picture = "".join(ElementTree.fromstring(still.picture(cluster, ("topology",))).itertext())
-        for text in (signs_now(cluster), still.text(cluster), picture):
+        picture = "".join(ElementTree.fromstring(static_image.picture(cluster, ("topology",))).itertext())
+        for text in (signs_now(cluster), static_image.text(cluster), picture):
             assert f"2 clients at {leader}: wait 1.2 s" in text
 
     run(main, seed=1)

@@ -8,7 +8,7 @@ import pytest
 import groupkit
 from groupkit import Cluster, Counter
 from groupkit.pictures.page.outline import start_of_newest
-from groupkit.pictures.still import still
+from groupkit.pictures.static import still
 from groupkit.timeline.content.bars.run_bars import periods_with_bars
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard import live_widget

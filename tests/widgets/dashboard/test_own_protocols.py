@@ -9,7 +9,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
 from groupkit_widgets import Dashboard, Replay
-from groupkit_widgets.dashboard import answers, still
+from groupkit_widgets.dashboard import answers, static_image
 from groupkit_widgets.dashboard.updates import FrameWriter
 
 
@@ -125,10 +125,10 @@ def test_saved_notebooks_have_a_picture_and_a_text():
         cluster["boss"].request("pay")
         await cluster.when().holds(lambda nodes: nodes["a"].state == "prepared")
         cluster.kill("b")
-        assert still.text(cluster).split("\n")[1:4] == [
+        assert static_image.text(cluster).split("\n")[1:4] == [
             "  a: worker, state prepared, seen {boss}", "  b: down", "  boss: up, decision –",
         ]  # fmt: skip
-        texts = [one.text for one in ElementTree.fromstring(still.picture(cluster, Dashboard.parts)).iter()]
+        texts = [one.text for one in ElementTree.fromstring(static_image.picture(cluster, Dashboard.parts)).iter()]
         assert {"worker", "prepared", "Messages"} <= set(texts)
         for widget in (Dashboard(cluster), Replay(cluster.timeline)):
             data, _ = widget._repr_mimebundle_()

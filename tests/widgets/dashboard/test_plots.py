@@ -15,7 +15,7 @@ from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.content.role_rows import role_texts, rows_of
 from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
-from groupkit_widgets.dashboard import past, still
+from groupkit_widgets.dashboard import past, static_image
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 
@@ -34,7 +34,7 @@ def texts_of(shapes):
 
 
 def still_texts(cluster, part):
-    return list(ElementTree.fromstring(still.picture(cluster, (part,))).itertext())
+    return list(ElementTree.fromstring(static_image.picture(cluster, (part,))).itertext())
 
 
 def committed(cluster, name):

@@ -10,8 +10,8 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, textbook
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.still import client_signs
-from groupkit_widgets.dashboard import still, updates
+from groupkit.pictures.static import client_signs
+from groupkit_widgets.dashboard import static_image, updates
 from groupkit_widgets.dashboard.past import ballots_around, messages_around
 from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.updates import FrameWriter
@@ -105,7 +105,7 @@ async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behi
     assert any("=" in line["text"] for line in live["beside"][late]) == (machine is KeyValue)  # nothing is said twice
     assert texts_of(Page({**whole_run(cluster.timeline), "paused": True}).inside) == expected("#1", "#2")
     for past, texts in ((None, texts_of(live)), (cluster.timeline, expected("#1", "#2"))):
-        svg = still.picture(cluster, ("topology",), past)
+        svg = static_image.picture(cluster, ("topology",), past)
         assert sorted(re.findall(r">(#?\d+)</text>", svg)) == sorted(texts.values())
         assert svg.count('<rect class="fill-amber"') == 1
 

@@ -11,9 +11,9 @@ from contextlib import suppress
 
 from groupkit import Network, StateMachine
 from groupkit.plain import attributes
-from groupkit.plain.sameness import certainly_same, same_value
-from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList, JsonObject
+from groupkit.plain.equality import certainly_same, same_value
 from groupkit_widgets.dashboard.machines import machines_of
+from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, JsonList, JsonObject
 
 # The kinds of live rows, which are also keys in a peer's view, and the values that the browser assumes at first.
 FIRST_VALUES: dict[str, object] = {"timer": None, "ballot": None, "progress": {}, "machine": ()}

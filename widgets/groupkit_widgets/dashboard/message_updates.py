@@ -21,7 +21,7 @@ from groupkit import Network
 from groupkit.pictures.page.json_data import fate_as_json, late_as_json, message_as_json
 from groupkit.sim.recorder import Recorder, Row, Sent
 from groupkit.timeline.schema import SENT_AT
-from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList
+from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, JsonList
 
 MESSAGES_AT_ONCE = 200  # If there are more new messages than this, a frame includes only the most recent.
 # A message that takes longer than this can be pointed at with the mouse, so its text is sent along with it.

@@ -6,7 +6,7 @@ A *splice* is a list of pieces that are concatenated to form the new list. ``{"k
 
 from __future__ import annotations
 
-from groupkit_widgets.dashboard.frames import JsonList
+from groupkit_widgets.dashboard.update_schema import JsonList
 
 
 def splice(old: JsonList, new: JsonList) -> JsonList:

@@ -6,9 +6,9 @@ from the beginning. A *page* is a view of the widget in a browser.
 
 - ``widget.py``: the widget, and the messages that it exchanges with the page. Start here.
 - ``view.py``: converts a position to plain data for the page.
-- ``signs.py``: decides how the attributes of a peer are shown.
+- ``symbols.py``: decides how the attributes of a peer are shown.
 - ``diagram.py``: draws the space-time diagram as SVG.
-- ``still.py``: draws the static image for a saved notebook.
+- ``static_image.py``: draws the static image for a saved notebook.
 - ``stepper.js``, ``parts.js`` and ``types.js``: the JavaScript that runs in the page.
 """
 

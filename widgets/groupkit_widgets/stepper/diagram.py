@@ -23,7 +23,7 @@ from groupkit.experiments.explore.manual.position import Position
 from groupkit.experiments.explore.models.model import Action
 from groupkit.internal.colours import LIGHT, Theme, colour_of_leader, ink_on_term
 from groupkit.plain.text import valid_xml
-from groupkit_widgets.stepper.signs import PeerSigns, signs
+from groupkit_widgets.stepper.symbols import PeerSigns, signs
 
 TOP: Final = 6  # The space above the first lane, in pixels, which is needed for a leader's crown.
 AXIS: Final = 14  # The space below the last lane, in pixels.

@@ -10,13 +10,13 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import Any, Final
 
-from groupkit.cluster.invariants import name_of
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Effect, Position
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.notes import overtaken
 from groupkit_widgets.stepper.diagram import Diagram, term_class, token
-from groupkit_widgets.stepper.signs import PeerSigns, signs
+from groupkit_widgets.stepper.symbols import PeerSigns, signs
 
 QUICK_SEARCH: Final = 200  # The number of states that are searched after each step to see if the goal is reachable.
 FEW_CELLS: Final = 6  # If a log is longer than this, the prefix that all peers share is collapsed.

@@ -27,7 +27,7 @@ from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
 from groupkit_widgets.stepper.diagram import colours
-from groupkit_widgets.stepper.still import picture
+from groupkit_widgets.stepper.static_image import picture
 from groupkit_widgets.stepper.view import QUICK_SEARCH, view
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from inspect import signature
 from typing import Any
 
-from groupkit.cluster.invariants import check_condition, name_of
+from groupkit.cluster.invariant_checks.invariants import check_condition, name_of
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.internal.bytecode import returns_nothing
 from groupkit.nodes.node import NodeDown, Nodes

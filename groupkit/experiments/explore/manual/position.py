@@ -19,7 +19,7 @@ from functools import partial
 from itertools import count, product
 from typing import Final, NamedTuple
 
-from groupkit.cluster.invariants import name_of
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
 from groupkit.experiments.explore.liveness.settle import Calm, Ending

@@ -30,7 +30,7 @@ from groupkit.plain import attributes, short_repr
 
 if TYPE_CHECKING:
     from groupkit.check import Operation
-    from groupkit.cluster.invariants import UnderWay
+    from groupkit.cluster.invariant_checks.invariants import UnderWay
     from groupkit.sim import links
 
 Link = tuple[str, str]

@@ -22,7 +22,7 @@ plan, which can be replayed, shrunk and exported like any other plan.
 - ``rounds.py``: the tactics, and the reason for each. Start here.
 - ``plans.py``: the plan before and after the first run, and the extra run that some seeds add.
 - ``director.py``: turns the rounds into actions while the cluster runs.
-- ``echoes.py``: additional tactics for the extra run.
+- ``lease_tactics.py``: additional tactics for the extra run.
 - ``strikes.py``: the faults with which a round begins.
 - ``steps.py``: what the director can observe about the run.
 - ``time_scale.py``: estimates how long the protocol needs for a failover.

@@ -15,7 +15,7 @@ from groupkit.check import Linearizable
 from groupkit.experiments.storm.actions import StormAction
 from groupkit.experiments.storm.clocks import StormClocks
 from groupkit.experiments.storm.deep.director import Director
-from groupkit.experiments.storm.deep.echoes import EchoRun, echo_rounds
+from groupkit.experiments.storm.deep.lease_tactics import EchoRun, echo_rounds
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.faults import ALL_KINDS
 from groupkit.experiments.storm.plan import MakeValue, NodePlan, fitting_kinds, inspect_nodes
@@ -24,7 +24,7 @@ from groupkit.sim.world import Seeds
 # Each latency is a range rather than a constant. With a constant latency, messages would arrive simultaneously, and
 # rounding errors would determine their order.
 LATENCIES: Final = ((0.005, 0.0051), (0.01, 0.0102), (0.005, 0.0075), (0.01, 0.015))
-ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``echoes.py``
+ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``lease_tactics.py``
 LASTING_SHARE: Final = 0.15  # the fraction of seeds that add a run whose last fault persists
 QUICK_SECONDS: Final = 2.0  # shorter runs may end before any timer fires, so they always get that extra run
 

@@ -68,7 +68,7 @@ class Round:
     #   receives the deciding vote.
     # - "step": at a randomly chosen new step of any kind.
     # - "time": at a random time.
-    # - "quiet": see ``echoes.py``.
+    # - "quiet": see ``lease_tactics.py``.
     end: str = "answers"
 
 

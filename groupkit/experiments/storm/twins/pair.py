@@ -27,7 +27,7 @@ from groupkit.plain.differences import first_difference, looks_unclear
 from groupkit.plain.objects import set_state, state_of
 from groupkit.raft.fingerprints import same
 from groupkit.raft.machine import ApplyError, Context, Replica, StateMachine
-from groupkit.raft.machine_prints import machines_equal
+from groupkit.raft.machine_equality import machines_equal
 from groupkit.runtime.apps.time_and_random import TimeAndRandom
 from groupkit.runtime.apps.virtual_time import Clocks
 from groupkit.sim.world import World

@@ -8,7 +8,7 @@ need information that appears only in a label, add a field, and set it where the
 | ``LEADS``, ``MINORITY`` | unique for each peer and term | ``leader_bars.py`` |
 | ``LEADERLESS`` | same as the style | ``leader_bars.py`` |
 | ``DOWN``, ``FAULT`` | the kind of fault, such as "split" | ``fault_bars.py`` |
-| ``OUTAGE``, ``STUCK`` | same as the style | ``harm.py`` |
+| ``OUTAGE``, ``STUCK`` | same as the style | ``outage_bars.py`` |
 | ``REVERTED`` | same as the style | ``reverts.py`` |
 | ``MARK``, ``VIOLATION`` | the kind of the recorded row, such as "join" | ``marks.py``, ``discards.py`` |
 

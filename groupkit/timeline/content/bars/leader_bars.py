@@ -137,7 +137,7 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
     """Returns the leader bars, corrected for outages that were detected late.
 
     If a leader's messages do not arrive, this is detected only when a timer expires, and the outage is then backdated
-    (``analysis/silence.py``). So if a ``LEADS`` bar ends during an outage, the part inside the outage becomes
+    (``analysis/contact_loss.py``). So if a ``LEADS`` bar ends during an outage, the part inside the outage becomes
     ``MINORITY``. For example, ``LEADS`` 0–5 s, ``MINORITY`` 5–6 s and an outage 4–7 s result in ``LEADS`` 0–4 s and
     ``MINORITY`` 4–6 s.
 

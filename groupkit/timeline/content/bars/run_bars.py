@@ -1,8 +1,8 @@
 """Builds the bars for leaders, faults, marks and lost writes from the recorded events (*rows*) of a run.
 
 ``RunBars`` passes each row to the classes that create these bars, which all share one ``Board``. Each row is read only
-once, no matter how often a live widget requests the bars. The bars for outages and stuck clients come from ``harm.py``
-instead.
+once, no matter how often a live widget requests the bars. The bars for outages and stuck clients come from
+``outage_bars.py`` instead.
 
 The browser receives the bars and the periods of ``analysis/periods.py`` as a single numbered list. ``RunBars``
 therefore has its own ``Periods`` object, which writes to the same log as the board.

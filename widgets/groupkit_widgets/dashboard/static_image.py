@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from groupkit import Counter
-from groupkit.pictures import still
+from groupkit.pictures import static
 from groupkit.pictures.page.outline import MAX_CHANGES, start_of_newest
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.protocols import recorded
@@ -23,7 +23,7 @@ SECONDS_SHOWN = 60.0  # The plot covers at least this many of the most recent vi
 MAX_CHANGES_IN_ROWS = 60  # With more faults and elections than this, the peers' rows have no space for labels.
 MAX_PEERS = 26  # The maximum number of peers that the text lists.
 # The charts for ``CommitPlot`` and ``Leadership``, keyed by the ``parts`` of these widgets.
-TALL_CHARTS: dict[tuple[str, ...], still.ChartKind] = {("timeline",): "tall", ("leadership",): "roles"}
+TALL_CHARTS: dict[tuple[str, ...], static.ChartKind] = {("timeline",): "tall", ("leadership",): "roles"}
 
 
 def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = None) -> str:
@@ -38,7 +38,7 @@ def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = No
     since = start_of_chart(timeline, most_changes)
     machines = {} if past else machines_of(network)
     counters = {name: value_text(one.value) for name, one in machines.items() if type(one) is Counter}
-    return still.still(
+    return static.still(
         timeline, ring=ring, plot=not ring or len(parts) > 1, since=since, counters=counters, chart=chart
     )
 
@@ -63,7 +63,7 @@ def text(network: Network, past: Timeline | None = None) -> str:
     lines += [_peer_line(name, peer, "log" in certain) for name, peer in list(peers.items())[:MAX_PEERS]]
     if len(peers) > MAX_PEERS:
         lines.append(f"  … {len(peers) - MAX_PEERS} more")
-    lines += [f"  {sign.text}" for sign in still.client_signs(timeline)]
+    lines += [f"  {sign.text}" for sign in static.client_signs(timeline)]
     lines += [f"  {note}" for note in (rules_note(timeline.meta), timeline.origin) if note]
     lines.append("(the last state)" if ended else "(a static image: the widget is live only in a running notebook)")
     return "\n".join(lines)

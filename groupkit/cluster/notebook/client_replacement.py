@@ -21,8 +21,8 @@ import weakref
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from groupkit.cluster import cleared_outputs
 from groupkit.cluster.client import Client
+from groupkit.cluster.notebook import cleared_outputs
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook.cells import Cell, calling_cell, cell_of, current_cell
 

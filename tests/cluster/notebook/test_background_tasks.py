@@ -9,7 +9,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(not KEEPS_CELLS, reason="this
 REPORT = "a background task failed"
 SETUP = """
 import asyncio, gc, ipywidgets, groupkit
-from groupkit.cluster.background_tasks import GRACE
+from groupkit.cluster.notebook.background_tasks import GRACE
 cluster = groupkit.Cluster(3, seed=7, pace=20)
 group = cluster["b"].group
 await cluster.when().converged()

@@ -11,7 +11,7 @@ from groupkit.internal.colours import DARK, LIGHT, Theme, colour_of_leader
 from groupkit.pictures import svg
 from groupkit.pictures.heading import HeadingLine, headline_lines, text_lines
 from groupkit.pictures.shapes import TEXT, Label, Line, Scale, Shape, fitting, time_text, time_ticks
-from groupkit.pictures.still.still_ring import HEIGHT, RING
+from groupkit.pictures.static.static_ring import HEIGHT, RING
 from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content.headline import Headline

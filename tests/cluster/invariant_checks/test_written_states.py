@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 
 from groupkit import Cluster, KeyValue, Node
-from groupkit.cluster.invariant_reach import is_stateless
+from groupkit.cluster.invariant_checks.invariant_reach import is_stateless
 from groupkit.cluster.network import nodes_of
 from tests.helpers import virtual
 

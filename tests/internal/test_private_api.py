@@ -15,7 +15,7 @@ import warnings
 import pytest
 
 from groupkit import CompatibilityWarning
-from groupkit.internal.borrowed import PrivateNameGuard
+from groupkit.internal.private_api import PrivateNameGuard
 from groupkit.runtime import asyncio_internals
 from tests.front_end import front_end
 from tests.repository import tree

@@ -22,7 +22,7 @@ from groupkit.nodes.adapter import Adapter, owner_of
 from groupkit.nodes.node import Node
 from groupkit.nodes.recording import STANDARD_ATTRIBUTES
 from groupkit.plain import short_repr
-from groupkit.plain.ties import parts_of
+from groupkit.plain.aliasing import parts_of
 
 # The names that subclasses inherit from ``Node``. "part" is reserved for nodes that are composed of other nodes.
 INHERITED_NAMES: Final = {name for name in vars(Node) if not name.startswith(("_", "on_"))} - {"durable", "shows"} | {

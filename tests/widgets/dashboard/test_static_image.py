@@ -6,15 +6,15 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Node, Rules, run
-from groupkit.pictures.still import HEIGHT, RING
-from groupkit.pictures.still import still as still_of
-from groupkit_widgets.dashboard import still
+from groupkit.pictures.static import HEIGHT, RING
+from groupkit.pictures.static import still as still_of
+from groupkit_widgets.dashboard import static_image
 
 ALL = ("controls", "topology", "timeline", "logs", "feed")
 
 
 def drawn(cluster, parts=ALL):
-    svg = still.picture(cluster, parts)
+    svg = static_image.picture(cluster, parts)
     assert len(svg) < 200_000
     return ElementTree.fromstring(svg), svg
 
@@ -31,7 +31,7 @@ def test_it_is_well_formed_at_any_size_and_any_moment(count):
         await cluster.clock.advance(3)
         root, _ = drawn(cluster)
         assert root[0].text.startswith("1 peer, 0 to" if count == 1 else f"{count} peers, 0 to")
-        assert still.text(cluster).startswith("1 peer at" if count == 1 else f"{count} peers at")
+        assert static_image.text(cluster).startswith("1 peer at" if count == 1 else f"{count} peers at")
 
     run(main, seed=1)
 
@@ -72,7 +72,7 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
         assert [look for look, _ in peers].count("fill-term0 stroke-term0") == 1, "one is down"
         assert len(root.findall("{*}path[@class='fill-leader2']")) == 1, "one crown"
         assert f"{leader} is down" in root.itertext()
-        words = still.text(cluster)
+        words = static_image.text(cluster)
         assert f"{new} leads term" in words and f"{leader}: down" in words and f"{new}: leader, term" in words
         assert not drawn(cluster, ("timeline",))[0].findall("{*}path"), "no ring"
 
@@ -123,6 +123,6 @@ def test_rules_that_are_off_are_written_into_the_picture():
     async def main():
         cluster = Cluster(3, rules=Rules().without("one_vote_a_term", "log_up_to_date"))
         said = "rules off: one_vote_a_term, log_up_to_date"
-        assert said in drawn(cluster)[1] and said in still.text(cluster)
+        assert said in drawn(cluster)[1] and said in static_image.text(cluster)
 
     run(main, seed=1)

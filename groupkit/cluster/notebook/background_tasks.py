@@ -29,7 +29,7 @@ from functools import partial
 from typing import Any, Final
 
 from groupkit.cluster.errors import CommandError, GroupTerminated, QueryError
-from groupkit.cluster.widget_callbacks import GRACE
+from groupkit.cluster.notebook.widget_callbacks import GRACE
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook import cells

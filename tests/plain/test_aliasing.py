@@ -6,7 +6,7 @@ from copy import deepcopy
 import numpy as np
 import pytest
 
-from groupkit.plain.ties import cuts_ties
+from groupkit.plain.aliasing import cuts_ties
 
 
 @pytest.mark.parametrize("memory", [bytearray(4), array("B", bytes(4)), np.zeros(4, "B")])

@@ -16,8 +16,8 @@ from operator import is_
 from types import BuiltinMethodType, CellType, FunctionType, MethodType
 from typing import Any, Final
 
+from groupkit.plain.aliasing import parts_of
 from groupkit.plain.objects import set_state, slots_of, state_of
-from groupkit.plain.ties import parts_of
 from groupkit.raft.fingerprints import fingerprint
 
 # Objects of these types are not treated as shared, but the objects that they refer to may be.

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from groupkit.internal.borrowed import PrivateNameGuard
+from groupkit.internal.private_api import PrivateNameGuard
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 # This module relies on ipywidgets internals, which may change. ``with IPYWIDGETS_GUARD`` turns any exception into a

@@ -18,9 +18,9 @@ from contextlib import nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, cast, runtime_checkable
 
-from groupkit.cluster.invariant_reach import is_stateless, shares_state_with
-from groupkit.cluster.invariants import BrokenInvariant, Invariant, UnderWay, find_violation
-from groupkit.cluster.written_states import WrittenStates
+from groupkit.cluster.invariant_checks.invariant_reach import is_stateless, shares_state_with
+from groupkit.cluster.invariant_checks.invariants import BrokenInvariant, Invariant, UnderWay, find_violation
+from groupkit.cluster.invariant_checks.written_states import WrittenStates
 from groupkit.invariants import DECLARED_STATELESS, RAFT_SAFETY
 from groupkit.nodes.host import NodeHost
 from groupkit.nodes.node import Nodes

@@ -11,8 +11,8 @@ what ``when().holds(...)`` waits for. This module has no state. It is used both 
 - A value such as 0 or "text" is not a violation, but causes a warning.
 - If a function accesses a node that is down, an invariant is considered to hold, and a condition is not yet true.
 
-Always call users' functions through ``find_violation`` or ``is_condition_true``. ``check/doubts.py`` looks for this
-module on the call stack, so that it does not warn about a history that is still growing.
+Always call users' functions through ``find_violation`` or ``is_condition_true``. ``check/history_warnings.py`` looks
+for this module on the call stack, so that it does not warn about a history that is still growing.
 """
 
 from __future__ import annotations

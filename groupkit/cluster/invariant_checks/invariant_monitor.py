@@ -21,11 +21,16 @@ from collections.abc import Callable, Sequence
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.cluster.committed_entries import CommittedEntries
-from groupkit.cluster.invariants import BrokenInvariant, Invariant, is_condition_true, name_of
-from groupkit.cluster.raft_memory import RaftMemory
-from groupkit.cluster.watched_invariant import Observed, WatchedInvariant, is_raft_safety, start_watching
-from groupkit.cluster.written_states import WrittenStates
+from groupkit.cluster.invariant_checks.committed_entries import CommittedEntries
+from groupkit.cluster.invariant_checks.invariants import BrokenInvariant, Invariant, is_condition_true, name_of
+from groupkit.cluster.invariant_checks.safety_history import RaftMemory
+from groupkit.cluster.invariant_checks.watched_invariant import (
+    Observed,
+    WatchedInvariant,
+    is_raft_safety,
+    start_watching,
+)
+from groupkit.cluster.invariant_checks.written_states import WrittenStates
 from groupkit.invariants import checks_each_step, committed_entries_equal
 from groupkit.nodes.node import Nodes
 

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit import Cluster, Counter, InvariantWarning, Node, textbook
-from groupkit.cluster.invariants import why_violated
+from groupkit.cluster.invariant_checks.invariants import why_violated
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 from tests.helpers import virtual
 from tests.nodes.spelled_rafts import ENTRIES, ROLES, spelled

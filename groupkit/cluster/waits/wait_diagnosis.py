@@ -23,7 +23,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from groupkit.cluster.client import Client, may_write_to, why_elsewhere
-from groupkit.cluster.earlier_clusters import why_stale
+from groupkit.cluster.notebook.earlier_clusters import why_stale
 from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority, side_of, steady_leader
 from groupkit.raft.protocol import LEADER

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from groupkit.pictures.page.outline import MAX_CHANGES
-from groupkit.pictures.still.still_timeline import timeline_still
+from groupkit.pictures.static.static_timeline import timeline_still
 from groupkit.timeline.content import findings
-from groupkit_widgets.dashboard import past, still
+from groupkit_widgets.dashboard import past, static_image
 from groupkit_widgets.dashboard.view_traits import WHOLE_RUN, Window
 
 if TYPE_CHECKING:
@@ -41,12 +41,12 @@ class WindowStill:
         is_long_and_growing = end >= run.end and run.end - start > LONGEST_GROWING
         shown = findings.Window.of(run) if is_long_and_growing else findings.Window.of(run, start, end)
 
-        most_changes = still.MAX_CHANGES_IN_ROWS if window == WHOLE_RUN else MAX_CHANGES
-        since = max(start, still.start_of_chart(run, most_changes, shown.end))
+        most_changes = static_image.MAX_CHANGES_IN_ROWS if window == WHOLE_RUN else MAX_CHANGES
+        since = max(start, static_image.start_of_chart(run, most_changes, shown.end))
         # The present is not part of a window that ends in the past.
         moment = earlier or (run if end >= run.end else None)
         picture = timeline_still(shown, since, moment=moment, halves=self._halves, title=title)
-        return "\n".join(filter(None, [title, still.text(cluster, earlier)])), picture
+        return "\n".join(filter(None, [title, static_image.text(cluster, earlier)])), picture
 
     def forget(self) -> None:
         """Frees the cached copy of the run."""

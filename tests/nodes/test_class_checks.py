@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Counter, Node, NodeFailed, NodeWarning, RepeatabilityWarning, Rules, UnknownPeer, run
-from groupkit.nodes.mistakes import check_class
+from groupkit.nodes.class_checks import check_class
 from tests.helpers import virtual
 
 
@@ -373,7 +373,7 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
         {"node": lambda: Voter},
         TypeError,
         "node takes a Node class, or a function that makes a new node, not one that returns <class "
-        "'tests.nodes.test_mistakes.Voter'>",
+        "'tests.nodes.test_class_checks.Voter'>",
     ),
     ((3, Voter), {}, TypeError, "Voter is a protocol: write Cluster(3, node=Voter)"),
     ((3,), {"machine": Voter}, TypeError, "Voter is a protocol: write Cluster(3, node=Voter)"),

@@ -131,5 +131,5 @@ def warn_user(text: str) -> None:
     """
     # Stack frame 1 is ``LinearizabilityResult.__bool__``, so ``modules`` starts with the code that tests the result.
     modules = [frame.f_globals.get("__name__", "") for frame, _ in walk_stack(sys._getframe(2))]
-    if not modules[0].startswith("groupkit.") and "groupkit.cluster.invariants" not in modules:
+    if not modules[0].startswith("groupkit.") and "groupkit.cluster.invariant_checks.invariants" not in modules:
         warnings.warn(text, HistoryWarning, stacklevel=3)
