@@ -17,6 +17,7 @@ from groupkit.check.formats.text import MAX_BYTES
 from groupkit.check.history_warnings import coarse_times
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
 from groupkit.check.report import report
+from groupkit.internal.wording import counted
 
 MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "register": RegisterModel,
@@ -164,7 +165,7 @@ def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
     returned = [operation for operation in history.operations if operation.ret is not None]
     calls, unknown = len(history.operations) + len(history.failed), len(history.operations) - len(returned)
     yield (
-        f"Read as {history.format}, for {model!r}: {calls:,} call{'' if calls == 1 else 's'}, {len(returned):,} ok, "
+        f"Read as {history.format}, for {model!r}: {counted(calls, 'call', ',')}, {len(returned):,} ok, "
         f"{len(history.failed):,} failed, {unknown:,} unknown."
     )
     yield from filter(None, [*history.notes, coarse_times(returned)])

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.history.operation import Operation
 from groupkit.history.short_text import short_repr
+from groupkit.internal.wording import counted
 
 if TYPE_CHECKING:
     from groupkit.check.result import LinearizabilityResult
@@ -30,15 +31,15 @@ def explanation(result: LinearizabilityResult) -> str:
 
 def headline(result: LinearizabilityResult, budget_option: str = "budget=") -> str:
     """Returns one sentence with the verdict and what was checked."""
-    in_parts = f" in {counted(result.parts, 'part')}" if result.keyed else ""
-    checked = f"{counted(len(result.history), 'operation')}{in_parts}, {result.model}"
+    in_parts = f" in {counted(result.parts, 'part', ',')}" if result.keyed else ""
+    checked = f"{counted(len(result.history), 'operation', ',')}{in_parts}, {result.model}"
     if result.incomplete:
         return f"Not known whether linearizable ({checked}). {result.incomplete}"
     if result.linearizable is None and result.memory:
         return f"Not known whether linearizable ({checked}){undecided_keys(result)}: the search {result.memory}."
     if result.linearizable is None:
         return (
-            f"Not known whether linearizable ({checked}): the budget ran out after {counted(result.steps, 'step')}"
+            f"Not known whether linearizable ({checked}): the budget ran out after {counted(result.steps, 'step', ',')}"
             f"{undecided_keys(result)}. Give a larger {budget_option}, or none to search until it is certain."
         )
     if result.linearizable:
@@ -97,9 +98,4 @@ def undecided_keys(result: LinearizabilityResult) -> str:
     if not result.keyed:
         return ""
     keys = ", ".join(short_repr(key) for key in result.undecided[:5]) + (", ..." if len(result.undecided) > 5 else "")
-    return f": {len(result.undecided):,} of {counted(result.parts, 'part')} undecided ({keys})"
-
-
-def counted(number: int, noun: str) -> str:
-    """Returns the number with its noun in the singular or the plural."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
+    return f": {len(result.undecided):,} of {counted(result.parts, 'part', ',')} undecided ({keys})"

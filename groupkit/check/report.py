@@ -12,11 +12,12 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.check.explanation import LINES_SHOWN, counted, headline, start_hint, undecided_keys
+from groupkit.check.explanation import LINES_SHOWN, headline, start_hint, undecided_keys
 from groupkit.check.history_warnings import name_of_call
 from groupkit.history.operation import Operation
 from groupkit.history.short_text import short_repr, short_text
 from groupkit.internal.report_layout import join_sections, paragraph, table
+from groupkit.internal.wording import counted
 
 if TYPE_CHECKING:
     from groupkit.check.result import LinearizabilityResult
@@ -134,7 +135,7 @@ def request_rows(
     rows: list[list[str] | str] = [["", "#", *origin, "start", "end", "request", "result", ""]]
     for previous, number, operation in zip([0, *numbers], numbers, operations):
         if omitted := number - previous - 1:
-            rows.append(f"... {counted(omitted, 'request')} omitted")
+            rows.append(f"... {counted(omitted, 'request', ',')} omitted")
         rows.append(
             [
                 ">" if number == failed else "",

@@ -31,7 +31,7 @@ from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.handed_out import classes_in
 from groupkit.internal.console import print_any_text
 from groupkit.internal.whole_files import write_whole
-from groupkit.timeline.sentences import counted
+from groupkit.internal.wording import counted
 
 PROGRAM = "groupkit exercises"
 EXERCISES = f"{', '.join(ALL)}; or your own exercise, such as my.py:lock"
@@ -181,7 +181,7 @@ def _grade_class(arguments: list[str]) -> int:
         if worksheet is not None and course.layout != "moodle":
             parser.error(f"--worksheet is only for Moodle, but the layout is {LAYOUTS[course.layout]}: omit the option")
         count = len(course.submissions)
-        print(f"Layout: {LAYOUTS[course.layout]}, {count} student{'s' * (count != 1)}", flush=True)
+        print(f"Layout: {LAYOUTS[course.layout]}, {counted(count, 'student')}", flush=True)
         grading = class_grading.GradingOptions(options.exercise, options.seed, options.file, options.names)
         marks = class_grading.grade_all(grading, course.submissions)
 

@@ -12,6 +12,7 @@
 - ``signal_errors.py``: makes an exception from a signal handler abort a sweep or a storm, instead of being recorded as
   the result of a run.
 - ``report_layout.py``: wraps the paragraphs and aligns the tables of printed reports.
+- ``wording.py``: joins names into a list, and pluralises nouns.
 - ``formulas.py``: stops MathJax from rendering user text as a formula.
 - ``garbage.py``: pauses the garbage collector.
 - ``whole_files.py``: writes files atomically.

@@ -22,9 +22,10 @@ from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.peer import MAX_PEERS
+from groupkit.internal.wording import listed
 from groupkit.plain import short_repr
 from groupkit.situation.rows import Row, Table, row_of
-from groupkit.situation.terms import common, listed
+from groupkit.situation.terms import common
 
 MAX_READINGS: Final = 8
 BRACKETS: Final = re.compile(r"[\[(] *(\d+(?:[ ,;]+\d+)*) *[\])]")  # [1,1] [1,2]

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING
 from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.experiments.explore.manual.stepping import Opening, Story
 from groupkit.internal.formulas import without_formulas
+from groupkit.internal.wording import listed
 from groupkit.situation.picture import Panel, draw, image
 from groupkit.situation.play import Play
-from groupkit.situation.terms import Logs, Turn, listed, log_text
+from groupkit.situation.terms import Logs, Turn, log_text
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -46,7 +46,8 @@ from itertools import accumulate, combinations, product
 from operator import or_
 from typing import Final, NamedTuple
 
-from groupkit.situation.terms import VOTING_RULE, Log, OutOfTime, Turn, common, end, listed, log_text, voters_of
+from groupkit.internal.wording import listed
+from groupkit.situation.terms import VOTING_RULE, Log, OutOfTime, Turn, common, end, log_text, voters_of
 
 Sets = tuple[int, ...]  # for each peer, the bitmask of the logs that it may have
 LATER_TERMS: Final = 2  # if the current term is not given, a "no" covers this many terms after the newest entry

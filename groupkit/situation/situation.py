@@ -25,6 +25,7 @@ from groupkit.internal.arguments import seconds as checked_seconds
 from groupkit.internal.formulas import without_formulas
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.warning_types import ExploreWarning, ReadingWarning
+from groupkit.internal.wording import listed
 from groupkit.plain import class_name, short_repr
 from groupkit.sim.world import Seeds
 from groupkit.situation.answer import Answer
@@ -45,7 +46,6 @@ from groupkit.situation.terms import (
     Turn,
     contradiction,
     has,
-    listed,
     log_text,
     voters_of,
 )

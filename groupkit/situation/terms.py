@@ -10,7 +10,7 @@ from the first entry that the user specified. Section numbers refer to the Raft 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from groupkit.internal.bases import GroupkitError
@@ -61,12 +61,6 @@ def voters_of(candidate: str, logs: Logs) -> tuple[str, ...]:
 def log_text(log: Log | None) -> str:
     """Returns a log as people write it: "1 1 3"."""
     return "?" if log is None else " ".join("_" if term == GAP else str(term) for term in log)
-
-
-def listed(names: Iterable[str]) -> str:
-    """Returns the names as text: "a, b and c"."""
-    *some, last = names
-    return f"{', '.join(some)} and {last}" if some else last
 
 
 def contradiction(logs: Logs) -> str:

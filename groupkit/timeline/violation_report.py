@@ -8,11 +8,12 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.internal.colours import ALARM
+from groupkit.internal.wording import counted
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import CLOSER_LOOK
 from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.schema import PEER, TIME, rows_of_kind
-from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, counted, reason_code, sentence
+from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, sentence
 
 if TYPE_CHECKING:
     from groupkit.timeline.violation import Violation

@@ -47,7 +47,9 @@ def test_the_simulated_world_knows_no_protocol():
 
 @pytest.mark.habit
 def test_check_stands_alone_on_the_standard_library():
-    shared = [f"groupkit.internal.{name}." for name in ("bases", "formulas", "interruptible", "report_layout")]
+    shared = [
+        f"groupkit.internal.{name}." for name in ("bases", "formulas", "interruptible", "report_layout", "wording")
+    ]
     strangers = [
         (file, name)
         for file, name in imports_of(ALONE.replace(".", "/"))

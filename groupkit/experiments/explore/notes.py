@@ -20,9 +20,9 @@ from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import MAX_STEPS
+from groupkit.internal.wording import counted
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.sim.links import DEFAULT_LATENCY
-from groupkit.timeline.sentences import counted
 
 INSTANT: Final = 1e-9  # the minimum latency of a message, in seconds
 MAX_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes`` inspects

@@ -15,6 +15,7 @@ from groupkit.experiments.explore.notes import limits_text
 from groupkit.experiments.explore.sequence import picture
 from groupkit.experiments.explore.sequence.values import LONGEST
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
+from groupkit.internal.wording import counted
 from groupkit.plain import cut, short_repr
 
 if TYPE_CHECKING:
@@ -100,10 +101,10 @@ def _settings(result: Exploration) -> list[str]:
     """Returns what the verdict "holds" assumes, and the limits and the size of the search."""
     assumptions = result.assumptions[1:] if result else ()  # the first one states the limits
     assumed = [f"assumed: {line}" for line in assumptions if line not in result.notes]
-    searched = f"searched: {result.states:,} state{'s' * (result.states != 1)}"
+    searched = f"searched: {counted(result.states, 'state', ',')}"
     facts = result._facts
     if facts.walks is not None:
-        searched += f" (all up to step {facts.depth}) and {facts.walks:,} random walk{'s' * (facts.walks != 1)}"
+        searched += f" (all up to step {facts.depth}) and {counted(facts.walks, 'random walk', ',')}"
     searched += f" in {result.seconds:.1f} s"
     return [*assumed, f"limits: {limits_text(result._model, result._limits)}", searched]
 

@@ -42,12 +42,12 @@ from groupkit.internal.printing import silence
 from groupkit.internal.report_layout import join_sections, labelled
 from groupkit.internal.warning_types import StormWarning
 from groupkit.internal.whole_files import write_whole
+from groupkit.internal.wording import counted
 from groupkit.machines import Counter, KeyValue, Register
 from groupkit.nodes.adapter import Adapter
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.runtime.notebook.interrupts import catch_interrupts
-from groupkit.timeline.sentences import counted
 
 # The arguments of ``storm`` that are taken from the user's file.
 FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")

@@ -25,11 +25,11 @@ from groupkit.experiments.storm.secrets import masked, without_secrets
 from groupkit.experiments.storm.trace import location_of
 from groupkit.experiments.storm.twins.trials import Step
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
+from groupkit.internal.wording import counted
 from groupkit.invariants import DECLARED_STATELESS
 from groupkit.plain import short_repr
 from groupkit.plain.user_code import package_of, under_test
 from groupkit.runtime.notebook.interrupts import in_notebook
-from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm

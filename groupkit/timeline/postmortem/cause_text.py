@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import mechanisms
-from groupkit.timeline.analysis.outage_causes import listed
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text, vote_text

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
+from groupkit.internal.wording import counted
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.analysis.downtime import impact, mechanisms
@@ -16,7 +17,7 @@ from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text
 from groupkit.timeline.postmortem.words import code, time_text, with_names_marked
-from groupkit.timeline.sentences import counted, lost_text
+from groupkit.timeline.sentences import lost_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.attempts import Failure

@@ -9,17 +9,17 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from groupkit.internal.wording import counted, listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import mechanisms, timeouts
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
 from groupkit.timeline.analysis.downtime.rounds import Round
 from groupkit.timeline.analysis.links import link_names
-from groupkit.timeline.analysis.outage_causes import MAX_NAMES, listed
+from groupkit.timeline.analysis.outage_causes import MAX_NAMES
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import cause_text, fault_text, mechanism_text, timer_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, time_text, were
-from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import CUTTING, DISABLING
 
 MAX_EXAMPLES: Final = 2  # The most failed rounds that a phase describes in full, each with a different reason.

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
+from groupkit.internal.wording import listed
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase, joined
-from groupkit.timeline.analysis.outage_causes import listed
 from groupkit.timeline.postmortem import phase_text
 from groupkit.timeline.postmortem.card import Step
 from groupkit.timeline.postmortem.words import sentences, time_text

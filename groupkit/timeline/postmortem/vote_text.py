@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.analysis.downtime.mechanisms import round_trips
 from groupkit.timeline.analysis.downtime.votes import Vote
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text
 from groupkit.timeline.postmortem.mechanism_text import rule_off
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text, were
-from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.connectivity import View

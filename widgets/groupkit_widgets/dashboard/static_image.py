@@ -6,12 +6,12 @@ import math
 from typing import TYPE_CHECKING
 
 from groupkit import Counter
+from groupkit.internal.wording import counted
 from groupkit.pictures import static
 from groupkit.pictures.page.outline import MAX_CHANGES, start_of_newest
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
-from groupkit.timeline.sentences import counted
 from groupkit.timeline.short_texts import value_text
 from groupkit_widgets.dashboard.machines import machines_of
 

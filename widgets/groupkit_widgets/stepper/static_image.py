@@ -9,7 +9,7 @@ from typing import Final
 from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Position
 from groupkit.internal.colours import DARK, LIGHT
-from groupkit.timeline.sentences import counted
+from groupkit.internal.wording import counted
 from groupkit_widgets.stepper.diagram import TOP, Diagram, colours, escape
 from groupkit_widgets.stepper.view import QUICK_SEARCH
 

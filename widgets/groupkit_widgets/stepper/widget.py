@@ -22,7 +22,7 @@ import traitlets
 
 from groupkit.experiments.explore.manual.stepping import Stepping, _Glance, _Paused
 from groupkit.internal.colours import DARK, LIGHT
-from groupkit.timeline.sentences import counted
+from groupkit.internal.wording import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget

@@ -54,6 +54,7 @@ from groupkit.experiments.explore.liveness.timed import (
 )
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Left, Option, Past, Space, State
+from groupkit.internal.wording import listed
 
 MAX_EVENTS_NAMED: Final = 6  # how many of a trap's events are listed in the result
 MIN_STATES_TRIED: Final = 1_000  # the minimum budget of states for reaching the goal from one state
@@ -228,7 +229,7 @@ class Calm:
         """Completes ``ending``, which leads to the stuck ``state``, with the waiting peers and repeating events."""
         goal, judge, model = self._goal, self._judge, self._space.model
         names = goal.waiting(judge.nodes(state), judge.extra_arguments(state, goal.wanted), list(model.peers))
-        who = f"{names[0]} waits" if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]} wait"
+        who = f"{names[0]} waits" if len(names) == 1 else f"{listed(names)} wait"
         why = f"{goal.name} can no longer be reached: {who}"
         if trap is None and state in self.traps:
             trap = Trap(state, again=[step for member in self.traps[state] for step, _ in self.stuck[member]])

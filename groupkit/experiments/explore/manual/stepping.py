@@ -44,10 +44,10 @@ from groupkit.internal.arguments import seconds as checked_seconds
 from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silence
 from groupkit.internal.warning_types import ExploreWarning
+from groupkit.internal.wording import counted
 from groupkit.nodes.node import Nodes
 from groupkit.plain import attributes, short_repr
 from groupkit.raft.config import Rules
-from groupkit.timeline.sentences import counted
 from groupkit.timeline.timeline import Timeline
 
 GLANCE: Final = 1.0  # the total CPU seconds that ``_look_ahead`` may spend on one position

@@ -10,9 +10,9 @@ from groupkit.experiments.storm.arguments import without_partial
 from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.twins.pair import Kind, MakeMachine
 from groupkit.experiments.storm.twins.verdict import Finding
+from groupkit.internal.wording import counted
 from groupkit.plain import short_repr
 from groupkit.plain.objects import ITEMS
-from groupkit.timeline.sentences import counted
 
 DETERMINISTIC: Final = "must not use random numbers, the time, or a class attribute or global variable that changes"
 EQUAL_SNAPSHOTS: Final = (

@@ -9,8 +9,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.content.bars.bar import DISCARD, FAULT, MARK, Bar
-from groupkit.timeline.sentences import counted
 
 # The first two constants are fractions of the figure's time range.
 SHORT_FAULT: Final = 1 / 10  # A shorter bar has no space for its label.

@@ -12,10 +12,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.content.bars.bar import DISCARD, MARK, Bar
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name
-from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row

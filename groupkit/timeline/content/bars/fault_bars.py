@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from groupkit.internal.wording import counted
 from groupkit.sim.verbs import Pair
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.links import link_names
@@ -32,7 +33,7 @@ from groupkit.timeline.content.bars.bar import (
 )
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name, short_names
-from groupkit.timeline.sentences import counted, setting_value_text
+from groupkit.timeline.sentences import setting_value_text
 from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
 
 # Subjects of faults that cut links, except those that target one peer.

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.content.bars.bar import MARK, VIOLATION, Bar
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name, short_names
 from groupkit.timeline.schema import KIND, TIME
-from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row

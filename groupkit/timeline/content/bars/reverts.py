@@ -14,10 +14,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.content.bars.bar import REVERTED, Bar
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.times import moment_text
-from groupkit.timeline.sentences import counted, loss_reason, lost_text
+from groupkit.timeline.sentences import loss_reason, lost_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.losses import Loss

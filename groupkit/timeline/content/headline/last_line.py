@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from groupkit.timeline.analysis.outage_causes import listed, named_peers
+from groupkit.internal.wording import counted, listed
+from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.findings.ending import Ending, Leaders
 from groupkit.timeline.content.headline.faults import remaining_text
 from groupkit.timeline.content.headline.text import edge_text
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import is_builtin_raft
-from groupkit.timeline.sentences import counted
 
 SAFE: Final = "No acknowledged write was lost"
 MAX_LISTED_RULES: Final = 2  # If more Raft rules are disabled, they are counted instead of listed.

@@ -11,12 +11,13 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from groupkit.internal.wording import counted
 from groupkit.raft.messages import Vote, VoteReply
 from groupkit.sim.links import in_flight
 from groupkit.sim.recorder import Row
 from groupkit.timeline.analysis.majority import reachable
 from groupkit.timeline.analysis.timers import TIMED_OUT
-from groupkit.timeline.sentences import counted, reason_code
+from groupkit.timeline.sentences import reason_code
 from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
 from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, majority_of, named

@@ -5,8 +5,8 @@ If the winner has appended an empty entry, the clock then nearly stops for one m
 
 from __future__ import annotations
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.protocols import kind_of
-from groupkit.timeline.sentences import counted
 from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.log_gap import gap_out_of_reach
