@@ -39,7 +39,7 @@ def without_address(text: str) -> str:
 
 
 def short_str(error: BaseException) -> str:
-    """Returns an exception's message, truncated to ``MAX_TEXT_LENGTH`` characters, or its type's name if it has no message."""
+    """Returns an exception's message, truncated to ``MAX_TEXT_LENGTH``, or its type's name if it has none."""
     try:
         text = str(error)
     except Exception:

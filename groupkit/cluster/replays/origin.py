@@ -190,7 +190,7 @@ class ForkNotes:
         self._name(what, f"{what} at {now:.3f} s: {why}.", f"More calls have become impossible from {now:.3f} s on.")
 
     def _name(self, what: str, text: str, more: str, *, log: bool = True) -> None:
-        """Add ``text`` once for each ``what``. After ``MAX_NAMED_CALLS`` such sentences, add ``more`` once and then stop."""
+        """Add ``text`` once for each ``what``. After ``MAX_NAMED_CALLS`` such sentences, add ``more`` and stop."""
         if what not in self._named and len(self._named) <= MAX_NAMED_CALLS:
             self._named.add(what)
             add_origin(self._recorder, more if len(self._named) > MAX_NAMED_CALLS else text, log=log)

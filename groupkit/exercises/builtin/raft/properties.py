@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from groupkit.exercises.trial import Mistake
+from groupkit.internal.wording import listed
 from groupkit.plain import short_repr
 
 Entry = tuple[Any, ...]  # (term, command)
@@ -17,8 +18,7 @@ Entry = tuple[Any, ...]  # (term, command)
 
 def names_of(names: Iterable[Any]) -> str:
     """Formats the names as a sorted list, such as "a, b and c"."""
-    *some, last = sorted(names)
-    return f"{', '.join(some)} and {last}" if some else str(last)
+    return listed(map(str, sorted(names)))
 
 
 def _entry_text(entry: Entry) -> str:
