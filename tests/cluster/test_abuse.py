@@ -62,7 +62,7 @@ CALLS: dict[str, Callable[[Cluster], Any]] = {
 
 
 @pytest.mark.parametrize("what", CALLS)
-def test_a_machine_that_calls_back_into_the_group_is_refused_with_the_way_out(what: str) -> None:
+def test_a_machine_that_calls_back_into_the_group_is_refused_with_the_hint(what: str) -> None:
     said: list[str] = []
     clusters: list[Cluster] = []
 

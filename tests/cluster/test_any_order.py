@@ -138,7 +138,7 @@ class AnyOrder(RuleBasedStateMachine):
 
 
 @pytest.mark.slow
-def test_whatever_is_done_in_any_order_nothing_falls_and_the_healed_group_is_one() -> None:
+def test_random_calls_violate_nothing_and_the_healed_group_converges() -> None:
     run_state_machine_as_test(  # type: ignore[no-untyped-call]
         AnyOrder,
         settings=settings(max_examples=40, stateful_step_count=40, derandomize=True, deadline=None, database=None),

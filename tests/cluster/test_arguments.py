@@ -49,7 +49,7 @@ class Watching(Counter):
         ([str(n) for n in range(101)], ValueError, "at most 100 peers, not 101"),
     ],
 )  # fmt: skip
-def test_peers(peers: Any, error: type[Exception], text: str) -> None:
+def test_invalid_peers_are_refused(peers: Any, error: type[Exception], text: str) -> None:
     with pytest.raises(error, match=text):
         Cluster(peers)
 
@@ -81,7 +81,7 @@ def test_peers(peers: Any, error: type[Exception], text: str) -> None:
         ({"storage": lambda name: MemoryLog}, TypeError, r"not the class MemoryLog: write MemoryLog\(\.\.\.\)"),
     ],
 )  # fmt: skip
-def test_options_of_a_cluster(options: dict[str, Any], error: type[Exception], text: str) -> None:
+def test_invalid_cluster_options_are_refused(options: dict[str, Any], error: type[Exception], text: str) -> None:
     with pytest.raises(error, match=text):
         Cluster(3, **options)
 
@@ -141,7 +141,7 @@ def test_times_are_finite_and_not_negative(bad: Any) -> None:
         assert repr(bad) in str(caught.value)
 
 
-def test_at_knows_its_verbs() -> None:
+def test_at_refuses_unknown_verbs() -> None:
     cluster = Cluster(3)
     with pytest.raises(
         ValueError, match=r"at\(\.\.\.\) got the unknown verb 'explode'; the valid verbs are kill, restart, freeze"
@@ -180,7 +180,7 @@ def test_functions_are_checked_at_the_call(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["loss", "duplicate", "reorder"])
 @pytest.mark.parametrize("bad", [-0.1, 1.1, math.nan, "1", True, None])
-def test_fractions(name: str, bad: Any) -> None:
+def test_link_probabilities_outside_0_to_1_are_refused(name: str, bad: Any) -> None:
     link = Cluster(3).link("a", "b")
     with pytest.raises((ValueError, TypeError), match=f"{name} is a fraction from 0 to 1, not") as caught:
         setattr(link, name, bad)
@@ -342,7 +342,7 @@ def test_the_builder_says_what_it_needs() -> None:
         network.peer("bob").groups().with_key(key).with_consensus_config(config).join()
 
 
-def test_a_machine_of_ones_own_needs_apply_and_query() -> None:
+def test_a_custom_machine_needs_apply_and_query() -> None:
     with pytest.raises(NotImplementedError, match=r"StateMachine needs a method apply\(self, command, ctx\)"):
         StateMachine().apply("x", None)  # type: ignore[arg-type]
     with pytest.raises(NotImplementedError, match=r"needs a method query\(self, query\)"):
@@ -381,7 +381,7 @@ class Refund:
 
 
 @pytest.mark.parametrize("value", [Order(item="tea", due="2026-01-02"), Refund("tea")], ids=["pydantic", "attrs"])
-def test_the_way_out_for_a_command_of_a_library_works(value):
+def test_the_hint_for_a_command_of_a_library_works(value):
     with pytest.raises(TypeError, match=r"the command\[0\] is not plain data") as refused:
         checked([value])
     there, back = re.search(r"send (.*) in its place, and make .*? with (\S*\))", str(refused.value)).groups()

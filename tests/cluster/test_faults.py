@@ -22,9 +22,7 @@ def recorded(cluster: Cluster) -> list[tuple[Any, ...]]:
     [("kill", ("a",)), ("freeze", ("a",)), ("cut", ("a", "b")), ("cut", ("a", "b", True)), ("isolate", ("a",)),
      ("partition", ({"a"}, {"b", "c"})), ("drift", ("a", 2.0))],
 )  # fmt: skip
-def test_doing_twice_what_is_done_already_is_harmless_and_not_written_down(
-    verb: str, arguments: tuple[Any, ...]
-) -> None:
+def test_repeating_a_fault_has_no_effect_and_is_not_recorded(verb: str, arguments: tuple[Any, ...]) -> None:
     cluster = Cluster(3)
     getattr(cluster, verb)(*arguments)
     assert len(recorded(cluster)) == 1 and recorded(cluster)[0][0] == verb
@@ -36,7 +34,7 @@ def test_doing_twice_what_is_done_already_is_harmless_and_not_written_down(
     ("verb", "arguments"),
     [("restart", ("a",)), ("thaw", ("a",)), ("heal", ()), ("heal", ("a", "b")), ("drift", ("a", 1.0))],
 )
-def test_mending_what_is_whole_is_harmless_and_not_written_down(verb: str, arguments: tuple[Any, ...]) -> None:
+def test_a_repair_without_a_fault_has_no_effect_and_is_not_recorded(verb: str, arguments: tuple[Any, ...]) -> None:
     cluster = Cluster(3)
     getattr(cluster, verb)(*arguments)
     assert recorded(cluster) == []
@@ -77,7 +75,7 @@ class Ping(Node):
 
 
 @pytest.mark.parametrize("options", [{"machine": Counter}, {"node": Ping}], ids=["raft", "node"])
-def test_a_cut_loses_messages_that_are_on_their_way(options: dict[str, Any]) -> None:
+def test_a_cut_loses_messages_that_are_in_flight(options: dict[str, Any]) -> None:
     async def main() -> None:
         async with Cluster(2, seed=1, latency=(0.2, 0.2), **options) as cluster:
             while not cluster.in_flight():
@@ -110,7 +108,7 @@ def test_a_frozen_peer_does_nothing(options: dict[str, Any]) -> None:
 
 
 @virtual
-async def test_at_does_the_same_later() -> None:
+async def test_a_scheduled_fault_acts_like_an_immediate_one() -> None:
     cluster, leader = await led()
     one, other = others(cluster, leader)
     began = cluster.clock.now
@@ -212,7 +210,7 @@ async def test_a_partition_is_journalled_in_the_order_of_names() -> None:
 
 
 @virtual
-async def test_heal_leaves_what_link_set() -> None:
+async def test_heal_keeps_the_settings_of_links() -> None:
     cluster, _ = await led()
     link = cluster.link("a", "b")
     link.loss, link.latency = 0.25, (0.1, 0.2)
@@ -224,7 +222,7 @@ async def test_heal_leaves_what_link_set() -> None:
 
 
 @virtual
-async def test_latency_is_what_messages_take() -> None:
+async def test_messages_are_delayed_by_the_latency() -> None:
     cluster, leader = await led(latency=0.5)
     before = cluster.clock.now
     await cluster[leader].group.execute(INC())
@@ -284,7 +282,7 @@ async def test_a_frozen_peer_is_silent_and_gets_everything_afterwards() -> None:
 
 
 @virtual
-async def test_a_fast_clock_stands_for_election_earlier() -> None:
+async def test_a_fast_clock_starts_an_election_earlier() -> None:
     cluster, leader = await led(latency=0.001)
     fast, slow = others(cluster, leader)
     cluster.drift(fast, 3.0)
@@ -343,7 +341,7 @@ async def test_post_does_a_verb_from_anywhere() -> None:
 
 
 @virtual
-async def test_a_link_can_be_set_later_too_and_the_run_is_played_again() -> None:
+async def test_a_link_can_be_set_later_too_and_the_run_is_replayed() -> None:
     cluster, _ = await led()
     cluster.at(1.0, "link", "a", "b", "loss", 0.5)
     cluster.at(1.5, "link", "a", "b", "latency", 0.1)
@@ -354,7 +352,7 @@ async def test_a_link_can_be_set_later_too_and_the_run_is_played_again() -> None
         cluster.at(1.0, "link", "a", "b", "los", 0.5)
 
 
-def test_a_rule_that_begins_later_cannot_be_played_again_either() -> None:
+def test_a_rule_that_begins_later_cannot_be_replayed_either() -> None:
     cluster = Cluster(3)
     cluster.at(1.0, "drop", lambda message: False)
     assert cluster.recorder.inputs[-1][2:] == ("at", 1.0, "drop", "<lambda>"), "a recording holds data, not code"

@@ -33,7 +33,7 @@ SAME = {  # a first try, and the calls that it stands for
 
 @pytest.mark.parametrize("tried", SAME)
 @virtual
-async def test_it_does_what_the_longer_calls_do(tried: str) -> None:
+async def test_a_shorthand_call_gives_the_same_run_as_its_long_form(tried: str) -> None:
     digests = []
     for code in (tried, SAME[tried]):
         cluster, _ = await led(5)

@@ -61,7 +61,7 @@ async def test_a_timeout_ends_the_wait_whatever_the_command(name: str) -> None:
 
 @pytest.mark.parametrize("name", HOSTILE)
 @virtual
-async def test_such_a_command_is_lost_recorded_saved_and_reported(name: str, tmp_path: Any) -> None:
+async def test_a_lost_command_with_hostile_text_is_recorded_saved_and_reported(name: str, tmp_path: Any) -> None:
     cluster, leader = await led(3, machine=NoOp)
     rest = others(cluster, leader)
     cluster.partition({leader}, set(rest))

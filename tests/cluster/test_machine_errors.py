@@ -273,7 +273,7 @@ def test_a_cell_shows_the_exception_once(tmp_path):
 
 
 @pytest.mark.parametrize("way", ["the last of many", "returned by a task", "as the cause"])
-def test_further_ways_in_which_the_main_task_gets_it(way):
+def test_the_main_task_can_receive_a_machine_error_in_other_ways(way):
     async def wrapped(call):
         raise RuntimeError from await awaited(call)
 
@@ -319,7 +319,7 @@ def test_a_replay_and_a_fork_do_not_report_it_again(caplog):
     assert not caplog.messages and not overlooked()
 
 
-def test_a_storm_has_it_only_in_its_result(caplog):
+def test_a_storm_reports_a_machine_error_only_in_its_result(caplog):
     assert "unlucky" in storm(0, peers=3, seconds=2, machine=Fragile, commands=lambda _: INC(13), shrink=False).harm
     assert not caplog.messages and not overlooked()
 

@@ -29,7 +29,7 @@ def fate(cluster: Cluster, number: int) -> tuple[str, float]:
 
 
 @virtual
-async def test_a_message_on_its_way_can_be_read() -> None:
+async def test_a_message_in_flight_can_be_read() -> None:
     cluster, leader, message = await sending()
     assert message.src == leader and message.dst in others(cluster, leader) and message.term == 1
     assert message.sent == cluster.clock.now and 0.01 <= message.arrival - message.sent <= 0.015
@@ -43,7 +43,7 @@ async def test_a_message_on_its_way_can_be_read() -> None:
 
 
 @virtual
-async def test_what_is_dropped_never_arrives() -> None:
+async def test_a_dropped_message_never_arrives() -> None:
     cluster, _, message = await sending()
     await cluster.clock.advance(0.005)
     cluster.drop_message(message.number)
@@ -57,7 +57,7 @@ async def test_what_is_dropped_never_arrives() -> None:
 
 
 @virtual
-async def test_what_is_delayed_arrives_later_and_may_be_overtaken() -> None:
+async def test_a_delayed_message_arrives_later_and_may_be_overtaken() -> None:
     cluster, leader, message = await sending()
     cluster.delay_message(message, 0.3)
     cluster.delay_message(message, 0.2)
@@ -74,7 +74,7 @@ async def test_what_is_delayed_arrives_later_and_may_be_overtaken() -> None:
 
 
 @virtual
-async def test_what_is_doubled_arrives_twice_and_does_no_harm() -> None:
+async def test_a_duplicated_message_arrives_twice_and_does_no_harm() -> None:
     cluster, _, message = await sending()
     cluster.duplicate_message(message.number)
     cluster.duplicate_message(message.number, after=0.2)
@@ -103,7 +103,7 @@ async def test_a_copy_can_be_dropped_and_delayed_too() -> None:
 
 
 @virtual
-async def test_numbers_are_those_of_the_frame() -> None:
+async def test_message_numbers_match_the_messages_dataframe() -> None:
     cluster, _, _ = await sending()
     frame = cluster.timeline.messages()
     flying = frame[frame.fate == "on its way"]
@@ -177,7 +177,7 @@ def test_wrong_arguments_are_refused_now_also_when_meant_for_later(
 
 
 @virtual
-async def test_later_a_message_must_still_be_on_its_way() -> None:
+async def test_a_scheduled_message_fault_needs_the_message_to_be_in_flight() -> None:
     cluster, _, message = await sending()
     with pytest.raises(TypeError, match=r"delay_message\(message, seconds\): missing a required argument: 'seconds'"):
         cluster.at(0.001, "delay_message", message)
@@ -197,7 +197,7 @@ async def test_later_a_message_must_still_be_on_its_way() -> None:
 
 
 @virtual
-async def test_post_takes_them_and_forgives_what_has_arrived_meanwhile() -> None:
+async def test_a_posted_message_fault_ignores_a_message_that_has_arrived() -> None:
     cluster, _, message = await sending()
     cluster.post("drop_message", message)
     cluster.post("drop_message", message.number)
@@ -209,7 +209,7 @@ async def test_post_takes_them_and_forgives_what_has_arrived_meanwhile() -> None
 
 
 @virtual
-async def test_they_are_refused_from_another_thread_and_from_inside_an_event() -> None:
+async def test_message_faults_are_refused_from_other_threads_and_inside_events() -> None:
     cluster, leader, message = await sending()
     refused: list[str] = []
 
@@ -250,7 +250,7 @@ async def test_a_network_of_several_groups_has_one_count_of_messages() -> None:
 
 
 @virtual
-async def test_an_append_of_a_protocol_of_ones_own_is_no_heartbeat() -> None:
+async def test_an_append_of_a_custom_protocol_is_no_heartbeat() -> None:
     class Log(Node):
         def on_start(self) -> None:
             self.broadcast("append", item=1)

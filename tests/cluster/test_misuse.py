@@ -25,7 +25,7 @@ async def _cell(awaited: Awaitable[Any]) -> Any:
 
 
 @virtual
-async def test_a_wait_says_what_it_is() -> None:
+async def test_a_wait_describes_its_condition() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     index = group.execute(INC())
@@ -43,7 +43,7 @@ async def test_a_wait_says_what_it_is() -> None:
 
 
 @virtual
-async def test_who_is_interrupted_or_times_out_learns_what_it_waited_for() -> None:
+async def test_an_interrupt_or_timeout_names_the_awaited_condition() -> None:
     cluster, _ = await led()
     cluster.clock.pause()
     task = asyncio.create_task(_cell(cluster.when().leader_changed()))
@@ -83,7 +83,7 @@ def test_waiting_while_the_clock_is_paused_gives_one_hint_a_pause(caplog: pytest
 
 
 @virtual
-async def test_what_cannot_be_awaited_itself_says_what_can() -> None:
+async def test_awaiting_a_non_awaitable_object_suggests_what_to_await() -> None:
     cluster, _ = await led()
     group = cluster["b"].group
     for asked, offers in (
@@ -97,7 +97,7 @@ async def test_what_cannot_be_awaited_itself_says_what_can() -> None:
 
 
 @virtual
-async def test_what_only_a_group_has_is_at_the_group() -> None:
+async def test_errors_for_group_attributes_point_to_the_group() -> None:
     cluster, _ = await led()
     with pytest.raises(AttributeError, match=r"no attribute 'execute': it is peer\.group\.execute"):
         cluster["a"].execute(INC())
@@ -132,7 +132,7 @@ async def test_errors_name_what_the_clock_or_the_timeline_has_and_setting_a_pace
 
 
 @virtual
-async def test_a_question_that_has_no_answer_is_refused() -> None:
+async def test_assigning_to_a_method_or_an_unknown_attribute_is_refused() -> None:
     cluster, leader = await led()
     for thing in (cluster, cluster[leader].group):
         kind = type(thing).__name__
@@ -150,7 +150,7 @@ async def test_a_thread_that_run_has_made_gets_the_hint_for_threads() -> None:
 
 
 @virtual
-async def test_no_picture_of_an_object_has_an_address() -> None:
+async def test_no_repr_contains_a_memory_address() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     shown = [
@@ -167,7 +167,7 @@ async def test_no_picture_of_an_object_has_an_address() -> None:
 
 
 @virtual
-async def test_what_lives_is_not_copied_and_what_is_recorded_is() -> None:
+async def test_timelines_can_be_copied_but_live_handles_cannot() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     for living in (cluster, cluster["a"], group, group.bonds(), group.when(), cluster.clock, cluster.link("a", "b")):
@@ -202,7 +202,7 @@ async def test_close_closes_at_the_call() -> None:
 
 
 @virtual
-async def test_another_thread_gets_a_way_out_that_works() -> None:
+async def test_another_thread_gets_a_hint_that_works() -> None:
     cluster, leader = await led()
 
     def said(call: object) -> str:

@@ -14,7 +14,7 @@ import groupkit
 from groupkit import Cluster, ConsensusConfig, Counter, IndexRange, Register, Timeline, replay, run
 
 
-def test_numbers_of_numpy_are_numbers(tmp_path: Path) -> None:
+def test_numpy_numbers_are_accepted_as_arguments(tmp_path: Path) -> None:
     async def main() -> Timeline:
         config = ConsensusConfig(
             heartbeat_interval=np.int64(1), election_timeout=np.float32(2.5), max_missed_heartbeats=np.int8(9)
@@ -65,7 +65,7 @@ def test_a_counter_counts_in_plain_numbers() -> None:
 
 
 @pytest.mark.parametrize("wrong", ["yes", 1, None])
-def test_what_is_true_or_false_is_no_text(wrong: object) -> None:
+def test_boolean_arguments_refuse_other_types(wrong: object) -> None:
     cluster = Cluster(3)
     reported = len(cluster.recorder.rows)
     for call in (lambda: cluster.restart("a", wipe=wrong), lambda: cluster.at(1, "restart", "a", wrong)):

@@ -37,7 +37,7 @@ def test_a_link_has_the_latency_of_its_peers_or_else_of_their_places() -> None:
 
 
 @virtual
-async def test_a_commit_takes_as_long_as_the_majority_is_away() -> None:
+async def test_commit_latency_depends_on_the_distance_to_the_majority() -> None:
     cluster = Cluster(3, machine=Counter, places={"east": ["a"], "west": ["b", "c"]}, latency={("east", "west"): 0.2})
     await cluster.when().leader_elected()
     for peer in cluster:
@@ -104,7 +104,7 @@ class Echo(Node):
 
 
 @virtual
-async def test_protocols_of_ones_own_have_places_too() -> None:
+async def test_custom_protocols_have_places_too() -> None:
     cluster = Cluster(5, node=Echo, places=PLACES, latency=LATENCY)
     assert cluster["a"].node.latency == (0.001, 0.07), "from the fastest to the slowest link"
     await cluster.clock.advance(1)
@@ -158,7 +158,7 @@ async def test_protocols_of_ones_own_have_places_too() -> None:
         ),
     ],
 )
-def test_mistakes_are_refused_by_name(options: dict[str, Any], text: str) -> None:
+def test_mistakes_are_refused_clearly(options: dict[str, Any], text: str) -> None:
     for kind in ({}, {"node": Echo}):
         with pytest.raises((TypeError, ValueError)) as refused:
             Cluster(5, **{"places": PLACES, **options, **kind})

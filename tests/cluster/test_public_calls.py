@@ -153,7 +153,7 @@ async def once(folder: Any, door: Door, name: str, junk: Any) -> None:
 @pytest.mark.parametrize(
     ("door", "name"), [pytest.param(d, n, id=f"{d.label}-{n}") for d in DOORS for n in d.names]
 )  # fmt: skip
-def test_junk_is_taken_or_refused_by_name_and_nothing_is_lost(
+def test_junk_arguments_are_accepted_or_clearly_refused_and_lose_no_data(
     door: Door, name: str, times: int, tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)  # some junk is the name of a file
@@ -180,6 +180,6 @@ def test_junk_is_taken_or_refused_by_name_and_nothing_is_lost(
     [("Group.execute", "timeout", 1e308), ("Cluster.at", "seconds_from_now", 1e308), ("explore", "ignore", "zoe"),
      ("Group.execute", "command", loop_in_itself()), ("plot.spacetime", "messages", 2.5)],
 )  # fmt: skip
-def test_rare_junk(label, name, junk, tmp_path):
+def test_rare_invalid_arguments_are_handled_cleanly(label, name, junk, tmp_path):
     (door,) = [door for door in DOORS if door.label == label]
     run(lambda: once(tmp_path, door, name, junk), seed=1)

@@ -53,7 +53,7 @@ async def test_after_any_faults_all_is_as_it_was_built_and_the_run_replays(optio
 
 
 @virtual
-async def test_without_faults_it_records_nothing():
+async def test_recover_without_faults_records_nothing():
     cluster = Cluster(3)
     await cluster.when().converged()
     before = len(cluster.recorder.rows), len(cluster.recorder.inputs)
@@ -72,7 +72,7 @@ async def test_a_network_without_a_record_recovers_and_its_drop_rules_end():
 
 
 @virtual
-async def test_it_can_be_planned_and_posted_like_a_verb():
+async def test_recover_can_be_scheduled_and_posted():
     cluster = Cluster(3)
     built = settings(cluster)
     for verb in ("recover", cluster.recover):

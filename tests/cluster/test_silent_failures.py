@@ -77,7 +77,7 @@ def by_checker(nodes: Any, history: Any) -> Any:
 
 
 @pytest.mark.parametrize("invariant", [by_numpy, by_checker])
-def test_other_kinds_of_false_are_violations(invariant: Any) -> None:
+def test_other_falsy_results_of_an_invariant_are_violations(invariant: Any) -> None:
     values = [("put", "x", 1), ("get", "x")]
     found = storm(0, node=Forgets, invariants=[invariant], requests=lambda random: random.choice(values))
     assert f"{invariant.__name__} violated" in found.harm
@@ -87,7 +87,7 @@ def test_other_kinds_of_false_are_violations(invariant: Any) -> None:
 
 @pytest.mark.parametrize("kind", [iter, list, tuple, set])
 @virtual
-async def test_a_forgotten_all_is_refused(kind: Any) -> None:
+async def test_an_invariant_that_forgets_to_call_all_is_refused(kind: Any) -> None:
     def each(nodes: Any) -> Any:
         return kind(node.asked for node in nodes)
 
@@ -147,7 +147,7 @@ def test_storms_find_a_mistake_in_the_first_milliseconds() -> None:
     assert storm(found.plan.seed, seconds=10, **given)
 
 
-def test_the_short_storm_blames_no_sound_protocol() -> None:
+def test_the_short_storm_passes_correct_protocols() -> None:
     class Slow(Forgets):
         def on_client_request(self, request: Any, value: Any) -> None:
             self.asked = self.now > 1

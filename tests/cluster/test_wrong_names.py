@@ -88,7 +88,7 @@ async def test_the_error_names_the_right_call(tried, error, named, tmp_path, mon
 
 
 @virtual
-async def test_a_slip_in_any_name_is_answered_with_that_name():
+async def test_a_typo_in_any_name_suggests_the_correct_name():
     cluster, _ = await led()
     draw = random.Random(1)
     for thing in handles(cluster):

@@ -53,7 +53,7 @@ def test_5_2_a_vote_counts_once_however_often_it_arrives() -> None:
     assert nodes["a"].role == CANDIDATE
 
 
-def test_5_2_votes_of_another_term_or_question_do_not_count() -> None:
+def test_5_2_votes_from_another_term_or_election_phase_do_not_count() -> None:
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     nodes["a"].receive("b", VoteReply(1, True, True, "a pre-vote"))
@@ -61,7 +61,7 @@ def test_5_2_votes_of_another_term_or_question_do_not_count() -> None:
     assert nodes["a"].role == CANDIDATE
 
 
-def test_5_2_granting_a_vote_restarts_the_election_clock_and_goes_to_the_disk() -> None:
+def test_5_2_granting_a_vote_restarts_the_election_timer_and_goes_to_the_disk() -> None:
     nodes = Nodes("abc")
     nodes["a"].dirty = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
@@ -108,7 +108,7 @@ def test_5_2_a_candidate_that_was_refused_by_too_many_gives_up_at_once() -> None
     assert nodes["a"].vote == "a", "its vote of this term is spent"
 
 
-def test_5_2_a_follower_that_hears_its_leader_does_not_stand() -> None:
+def test_5_2_a_follower_that_hears_its_leader_starts_no_election() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].dirty = 0

@@ -19,7 +19,7 @@ TIMES = ["heartbeat_interval", "heartbeat_jitter", "election_timeout", "election
          "forward_timeout", "query_timeout"]  # fmt: skip
 
 
-def test_defaults_are_mosaiks() -> None:
+def test_defaults_match_those_of_mosaik() -> None:
     config = ConsensusConfig()
     assert [getattr(config, name) for name in TIMES] == [0.5, 0.15, 2.0, 0.5, 3.0, 2.0, 2.0]
     assert (config.max_missed_heartbeats, config.quorum, config.voters) == (10, Quorum.BONDED, None)
@@ -28,7 +28,7 @@ def test_defaults_are_mosaiks() -> None:
 
 @pytest.mark.parametrize("name", TIMES)
 @pytest.mark.parametrize("bad", [-1, -0.1, math.nan, math.inf, "2", True, None])
-def test_bad_times_are_refused_by_name(name: str, bad: Any) -> None:
+def test_bad_times_are_refused_clearly(name: str, bad: Any) -> None:
     with pytest.raises((ValueError, TypeError), match=name) as caught:
         ConsensusConfig(**{name: bad})
     assert repr(bad) in str(caught.value)
@@ -43,7 +43,7 @@ def test_the_election_timeout_is_above_the_heartbeat_interval(timeout: float, in
 
 
 @pytest.mark.parametrize("bad", [0, -1, 1.5, True, "3"])
-def test_counts_begin_at_one(bad: Any) -> None:
+def test_integer_settings_below_one_are_refused(bad: Any) -> None:
     for name in ("max_missed_heartbeats", "snapshot_every"):
         with pytest.raises((ValueError, TypeError), match=f"{name} must be an integer of at least 1"):
             ConsensusConfig(**{name: bad})
@@ -51,13 +51,13 @@ def test_counts_begin_at_one(bad: Any) -> None:
 
 @pytest.mark.parametrize("name", ["heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"])
 @pytest.mark.parametrize("bad", [5e-324, 1e-300, 9.9e-7])
-def test_time_does_not_crawl_through_intervals_below_a_microsecond(name: str, bad: float) -> None:
+def test_intervals_below_a_microsecond_are_refused(name: str, bad: float) -> None:
     with pytest.raises(ValueError, match=rf"{name} must be at least 1e-06 s \(a microsecond\), not {bad!r}"):
         ConsensusConfig(**{name: bad})
     assert ConsensusConfig(heartbeat_interval=1e-6, forward_timeout=1e-6).heartbeat_range == (5e-7, 1e-6)
 
 
-def test_a_number_that_no_float_holds_is_refused_by_name() -> None:
+def test_a_number_that_no_float_holds_is_refused_clearly() -> None:
     for name in ("heartbeat_interval", "election_timeout_jitter", "bootstrap_delay"):
         with pytest.raises(ValueError, match=rf"{name} is a finite number of seconds.*, not 1000"):
             ConsensusConfig(**{name: 10**400})
@@ -65,7 +65,7 @@ def test_a_number_that_no_float_holds_is_refused_by_name() -> None:
         ConsensusConfig(election_timeout=1.7e308, election_timeout_jitter=1.7e308)
 
 
-def test_voters_are_names() -> None:
+def test_voters_must_be_distinct_non_empty_names() -> None:
     assert ConsensusConfig(voters=["b", "a"]).voters == ("a", "b")  # type: ignore[arg-type]
     for bad, text in [("ab", "not the string 'ab'"), (("a", "a"), "'a' more than once"), ((), "is empty"),
                       (("",), "empty name"), (3, "not 3")]:  # fmt: skip

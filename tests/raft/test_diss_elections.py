@@ -47,7 +47,7 @@ def test_9_6_an_isolated_peer_does_not_raise_its_term() -> None:
     assert {n.term for n in nodes.values()} == {1}
 
 
-def test_9_6_who_hears_a_leader_refuses_the_pre_vote() -> None:
+def test_9_6_a_peer_that_hears_a_leader_refuses_the_pre_vote() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].receive("c", PreVote(2, 0, 0))
@@ -78,7 +78,7 @@ def test_9_6_without_the_rule_an_isolated_peer_raises_its_term() -> None:
     assert nodes["c"].term == 3
 
 
-def test_4_2_3_who_hears_a_leader_ignores_a_vote_request_of_a_higher_term() -> None:
+def test_4_2_3_a_peer_that_hears_a_leader_ignores_a_vote_request_of_a_higher_term() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].receive("c", Vote(9, 9, 9))
@@ -89,7 +89,7 @@ def test_4_2_3_who_hears_a_leader_ignores_a_vote_request_of_a_higher_term() -> N
     assert (nodes["b"].term, nodes["b"].vote) == (9, "c"), "an election timeout later the lease is over"
 
 
-def test_4_2_3_the_leader_itself_ignores_it_too() -> None:
+def test_4_2_3_a_leader_ignores_a_vote_request_of_a_higher_term() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["a"].receive("c", Vote(9, 9, 9))
@@ -106,14 +106,14 @@ def test_3_10_timeout_now_goes_past_pre_vote_and_leases() -> None:
     assert {n.leader for n in nodes.values()} == {"b"}
 
 
-def test_3_10_a_leader_does_not_stand_against_itself() -> None:
+def test_3_10_a_leader_ignores_timeout_now() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["a"].timeout_now("test")
     assert (nodes["a"].role, nodes["a"].term) == (LEADER, 1)
 
 
-def test_6_2_a_leader_without_its_quorum_forgets_itself() -> None:
+def test_6_2_a_leader_without_a_quorum_steps_down() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["a"].on_quorum_timeout()
@@ -140,7 +140,7 @@ def test_6_2_a_single_voter_commits_alone() -> None:
     assert nodes["a"].role == LEADER and nodes["a"].dirty & QUORUM_TIMER
 
 
-def test_6_2_without_the_rule_a_lonely_leader_stays() -> None:
+def test_6_2_without_check_quorum_an_isolated_leader_stays_in_office() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("check_quorum"))
     nodes.elect("a")
     nodes["a"].on_quorum_timeout()

@@ -95,6 +95,6 @@ class Closed(StateMachine):
         return (n for n in range(3))
 
 
-def test_a_machine_that_cannot_be_kept_is_refused_at_the_door() -> None:
+def test_a_machine_whose_state_cannot_be_stored_is_refused_immediately() -> None:
     with pytest.raises(TypeError, match=r"Closed.snapshot\(\) cannot be kept .*: let it return plain data"):
         Cluster(1, machine=Closed)

@@ -99,11 +99,11 @@ def test_different_states_have_two_fingerprints(name: str) -> None:
     assert fingerprint(one)[0] != fingerprint(other)[0]
 
 
-def test_what_cannot_be_taken_apart_is_compared_by_its_type() -> None:
+def test_opaque_objects_can_be_fingerprinted() -> None:
     assert fingerprint([iter([1]), lambda: 1])[1] > 0
 
 
-def test_many_objects_that_know_each_other_take_no_longer_than_there_are_links() -> None:
+def test_fingerprinting_a_dense_object_graph_scales_with_its_references() -> None:
     crowd = [Account(str(number)) for number in range(60)]
     for one in crowd:
         one.balance = crowd
@@ -152,14 +152,14 @@ async def restarted(machine: Any, path: Any, every: int | None, command: Any) ->
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
-async def test_objects_are_no_violation_after_a_snapshot_or_a_restart(every: int | None, tmp_path: Any) -> None:
+async def test_objects_cause_no_violation_after_a_snapshot_or_a_restart(every: int | None, tmp_path: Any) -> None:
     assert await restarted(Bank, tmp_path, every, lambda number: "always the same text") == []
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
-async def test_a_nan_in_a_command_is_no_violation(every: int | None, tmp_path: Any) -> None:
+async def test_a_nan_in_a_command_is_not_a_violation(every: int | None, tmp_path: Any) -> None:
     assert await restarted(Bank, tmp_path, every, lambda number: (number, Reading(float("nan")), [NAN])) == []
     (tmp_path / "more").mkdir()
     assert await restarted(Bank, tmp_path / "more", every, lambda number: (number, NAN)) == []
@@ -184,7 +184,7 @@ class Stamped(StateMachine):
 
 
 @virtual
-async def test_an_index_that_is_restored_as_a_plain_number_is_no_violation() -> None:
+async def test_an_index_that_is_restored_as_a_plain_number_is_not_a_violation() -> None:
     cluster = Cluster(3, machine=Stamped, config=ConsensusConfig(snapshot_every=2))
     await cluster["a"].group.execute_many(["x", "y", "z"])
     cluster.kill("a")

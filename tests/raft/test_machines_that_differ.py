@@ -73,7 +73,7 @@ async def test_a_strict_cluster_raises_it_without_being_asked(then):
 
 
 @virtual
-async def test_a_run_whose_violation_a_look_has_found_is_saved_and_repeated(tmp_path):
+async def test_a_violation_found_by_an_inspection_is_saved_and_replayed(tmp_path):
     cluster, group = await led(100)
     await group.execute_many(["right", "wrong", "right"])
     await cluster.when().converged()

@@ -38,7 +38,7 @@ async def restart_all(cluster, commands):
 
 
 @pytest.mark.parametrize("machine", [Hall, partial(Hall, 5), lambda: Hall(6)])
-def test_attributes_remain_tied(machine):
+def test_aliased_attributes_stay_aliased_after_a_restart(machine):
     async def main():
         async with Cluster(3, machine=machine, seed=1) as cluster:
             await restart_all(cluster, range(4))
@@ -78,7 +78,7 @@ class Tied(StateMachine):
 
 
 @pytest.mark.parametrize("tie", TIES)
-def test_a_function_is_called_again_only_if_a_copy_would_cut_a_tie(tie):
+def test_a_factory_is_called_again_only_if_copying_would_break_an_alias(tie):
     made = []
 
     async def main():
@@ -90,7 +90,7 @@ def test_a_function_is_called_again_only_if_a_copy_would_cut_a_tie(tie):
     assert len(made) == (7 if tie in ("closure", "default", "partial of a method") else 3)
 
 
-def test_a_pool_that_has_no_machine_for_the_ties_of_a_restart_gets_a_warning():
+def test_a_restart_warns_if_a_pool_has_no_machine_to_preserve_aliases():
     async def main():
         await restart_all(Cluster(3, machine=[Hall() for _ in range(3)].pop, seed=1), [0])
 

@@ -50,7 +50,7 @@ async def test_a_leader_without_a_committed_entry_is_named() -> None:
 
 
 @virtual
-async def test_with_all_rules_a_quiet_life_violates_nothing() -> None:
+async def test_a_quiet_run_with_all_rules_has_no_violation() -> None:
     cluster, leader = await led(5)
     await cluster[leader].group.execute_many([INC()] * 50)
     cluster.kill(leader)
@@ -61,7 +61,7 @@ async def test_with_all_rules_a_quiet_life_violates_nothing() -> None:
 
 
 @virtual
-async def test_a_snapshot_one_index_ahead_is_no_violation() -> None:
+async def test_a_snapshot_one_index_ahead_is_not_a_violation() -> None:
     """What it swallowed is not in the log: the checker must not look there."""
     cluster, leader = await led(3, config=ConsensusConfig(snapshot_every=1))
     far = others(cluster, leader)[0]

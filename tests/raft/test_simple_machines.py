@@ -79,7 +79,7 @@ def compared(first, second):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_machines_are_equal_exactly_if_their_values_stand_in_one_row(kind):
+def test_machines_are_equal_exactly_if_their_values_are_equivalent(kind):
     for row, other_row in product(ROWS, repeat=2):
         for value, other in product(row, other_row):
             _, found = compared(replica_of(kind, {"x": value}), replica_of(kind, {"x": other}))

@@ -33,7 +33,7 @@ def faults(cluster: Cluster) -> list[str]:
     return [row[3] for row in cluster.recorder.rows if row[1] == "fault" and row[3] != "kill"]
 
 
-def test_aligned_timers_run_out_together_and_not_before_their_time() -> None:
+def test_aligned_timers_expire_together_and_not_before_their_time() -> None:
     cluster = orphaned()
     before = timers(cluster)
     cluster.align_timers()
@@ -63,7 +63,7 @@ def test_spread_timers_are_evenly_apart_and_keep_their_order() -> None:
     assert faults(cluster) == ["spread_timers"], "twice is once"
 
 
-def test_whose_timer_does_not_run_is_left_alone() -> None:
+def test_a_peer_without_a_running_timer_is_unaffected() -> None:
     cluster = orphaned(5)
     one, other, *rest = (p.id for p in cluster if p.alive)
     cluster.freeze(one)
@@ -103,7 +103,7 @@ def test_a_reluctant_peer_and_a_slow_clock_are_aligned_with_the_others() -> None
     assert len(set(dues)) == 1 and dues[0] >= max(lapses)
 
 
-def test_to_look_at_timers_and_to_set_them_draws_nothing() -> None:
+def test_reading_and_setting_timers_uses_no_random_numbers() -> None:
     plain, set_ = orphaned(), orphaned()
     set_.spread_timers()
     set_.align_timers()
@@ -136,7 +136,7 @@ def test_groups_of_one_network_are_aligned_each_for_itself() -> None:
     assert [[name for name, _ in row] for row in reported] == [["a", "b"], ["c", "d"]]
 
 
-def test_all_links_take_as_long_as_was_said() -> None:
+def test_set_latency_applies_to_all_links() -> None:
     cluster = Cluster(3, machine=Counter)
     cluster.link("a", "b").latency = 1.0
     cluster.link("b", "c").loss = 0.5

@@ -36,7 +36,7 @@ async def played(text: str) -> str:
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_a_run_is_as_its_transcript_says(path: Path) -> None:
+def test_a_run_matches_its_transcript(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     assert run(played, text) == text, __doc__
 

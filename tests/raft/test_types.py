@@ -32,14 +32,14 @@ def test_counts_behave_as_plain_ints(kind: Any, a: int, b: int) -> None:
 
 @pytest.mark.parametrize("kind", [Index, Term])
 @pytest.mark.parametrize("bad", [-1, 2**64, True, False, 1.0, "1", None])
-def test_bad_counts_are_refused_by_name(kind: Any, bad: Any) -> None:
+def test_bad_counts_are_refused_clearly(kind: Any, bad: Any) -> None:
     error = ValueError if type(bad) is int else TypeError
     with pytest.raises(error, match=kind.__name__) as caught:
         kind(bad)
     assert repr(bad) in str(caught.value)
 
 
-def test_zero_and_one() -> None:
+def test_indexes_and_terms_have_zero_and_one_and_saturate_at_their_limits() -> None:
     assert (Index.zero(), Index.one(), Term.zero(), Term.one()) == (0, 1, 0, 1)
     assert Index.zero().prev() == 0 and Index(LARGEST).next() == LARGEST
 
@@ -79,13 +79,13 @@ def test_ranges_include_both_ends(a: int, b: int) -> None:
         span.start = 3  # type: ignore[misc]
 
 
-def test_into_pandas_they_go_as_plain_ints() -> None:
+def test_indexes_and_terms_become_plain_ints_in_pandas() -> None:
     frame = pd.DataFrame({"index": [Index(1), Index(2)], "term": [Term(3), Term(4)]})
     assert [str(kind) for kind in frame.dtypes] == ["int64", "int64"]
     assert frame["index"].sum() == 3
 
 
-def test_names() -> None:
+def test_peer_ids_act_as_strings_and_group_ids_can_be_shortened() -> None:
     assert PeerId("a") == "a" and repr(PeerId("a")) == "PeerId('a')" and sorted([PeerId("b"), "a"]) == ["a", "b"]
     assert GroupId("ab" * 32).short() == "ababababab"
 
@@ -104,7 +104,7 @@ def test_a_key_needs_a_text(bad: Any, error: type[Exception]) -> None:
         GroupKey.from_secret(bad)
 
 
-def test_choices_take_their_text_too() -> None:
+def test_enum_arguments_also_accept_strings() -> None:
     assert choice(Consistency, "weak") is Consistency.WEAK
     assert choice(Quorum, "BONDED") is Quorum.BONDED
     assert choice(Quorum, Quorum.MEMBERS) is Quorum.MEMBERS

@@ -21,7 +21,7 @@ def sending(**options: Any) -> tuple[Cluster, World]:
     return cluster, world
 
 
-def test_those_that_arrive_first_come_first() -> None:
+def test_messages_in_flight_are_ordered_by_arrival() -> None:
     _, world = sending()
     flying = links.in_flight(world)
     assert len(flying) == 2 and [m.arrival for m in flying] == sorted(m.arrival for m in flying)
@@ -51,7 +51,7 @@ def test_the_heap_stays_in_order_whatever_is_taken_out_of_it(record: bool) -> No
     assert times == sorted(times)
 
 
-def test_what_waited_for_a_frozen_peer_has_arrived() -> None:
+def test_a_message_held_for_a_frozen_peer_is_no_longer_in_flight() -> None:
     cluster, world = sending()
     first = links.in_flight(world)[0]
     cluster.freeze(first.dst)
@@ -63,7 +63,7 @@ def test_what_waited_for_a_frozen_peer_has_arrived() -> None:
         cluster.drop_message(first)
 
 
-def test_greetings_are_messages_too() -> None:
+def test_handshake_messages_are_listed_as_in_flight() -> None:
     cluster, world = sending()
     cluster.kill("a")
     world.run(20.0, 10_000)
@@ -78,7 +78,7 @@ def test_greetings_are_messages_too() -> None:
     assert hello.dst in cluster["a"].group.bonds() or hello.src in cluster["a"].group.bonds(), "it tries again"
 
 
-def test_a_timer_that_is_set_later_lets_the_early_event_pass() -> None:
+def test_a_postponed_election_timer_does_not_fire_at_its_old_deadline() -> None:
     cluster, world = sending()
     world.run(3.0, 10_000)
     alone, *others = sorted(cluster, key=lambda peer: peer.group.is_leader())  # a follower that nobody writes to

@@ -58,7 +58,7 @@ def test_when_they_end_all_their_faults_are_ended_and_recorded(seed: int) -> Non
     run(main)
 
 
-def test_what_somebody_else_broke_stays_broken() -> None:
+def test_random_faults_do_not_repair_manual_faults() -> None:
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=3)
         cluster.cut("a", "b")
@@ -86,7 +86,7 @@ def test_another_seed_takes_the_place_of_the_first_and_the_same_one_changes_noth
     run(main)
 
 
-def test_what_is_no_seed_is_refused_at_the_door() -> None:
+def test_an_invalid_seed_is_refused_immediately() -> None:
     cluster = Cluster(3, seed=3)
     with pytest.raises(TypeError, match="seed must be an integer, not 'x'"):
         cluster.random_faults("x")  # type: ignore[arg-type]
@@ -97,7 +97,7 @@ def test_what_is_no_seed_is_refused_at_the_door() -> None:
     assert faults(cluster) == [] and cluster.recorder.inputs == []
 
 
-def test_a_run_with_random_faults_plays_again() -> None:
+def test_a_run_with_random_faults_replays() -> None:
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=6)
         cluster.at(2.0, "random_faults", 9)
@@ -110,12 +110,12 @@ def test_a_run_with_random_faults_plays_again() -> None:
 
 
 @pytest.mark.parametrize("peers", [1, 2, 7])
-def test_groups_of_any_size(peers: int) -> None:
+def test_random_faults_work_in_groups_of_any_size(peers: int) -> None:
     cluster = run(lambda: stormy(5, peers=peers))
     assert faults(cluster) and not cluster.violations
 
 
-def test_the_draws_do_not_depend_on_what_they_find() -> None:
+def test_killing_one_peer_does_not_change_the_random_faults_of_the_others() -> None:
     """Who is down already is passed over, and the rest comes all the same."""
 
     async def main(kill: bool) -> list[tuple[object, ...]]:

@@ -14,7 +14,7 @@ from groupkit.sim.process import Process
 from groupkit.sim.world import Seeds, World
 
 
-def test_events_run_in_order_of_time_then_of_their_making() -> None:
+def test_events_run_in_order_of_time_and_then_of_scheduling() -> None:
     world, seen = World(), []
     for time, name in [(2.0, "c"), (1.0, "a"), (1.0, "b"), (3.0, "d")]:
         world.at(time, lambda name=name: seen.append((world.now, name)))
@@ -38,7 +38,7 @@ def test_the_clock_moves_before_the_action_runs_and_actions_may_plan_more() -> N
     assert seen == [1.0, 1.5, 2.0, 2.5, 3.0] and world.next_time() == float("inf")
 
 
-def test_nothing_runs_after_an_event_that_woke_somebody() -> None:
+def test_the_world_stops_after_an_event_that_wakes_a_task() -> None:
     world, seen = World(), []
 
     def wake() -> None:
@@ -99,7 +99,7 @@ def _sent(world: World, count: int) -> list[tuple[float, Any]]:
     return arrived
 
 
-def test_a_plain_wire_keeps_order_and_latency() -> None:
+def test_a_plain_link_keeps_order_and_latency() -> None:
     arrived = _sent(World(latency=(0.1, 0.2)), 500)
     assert [n for _, n in arrived] == list(range(500))
     assert all(0.1 <= time <= 0.2 for time, _ in arrived)
@@ -119,13 +119,13 @@ def test_loss_duplication_and_reordering_are_fractions_of_the_messages() -> None
 
 
 @pytest.mark.parametrize(("name", "count"), [("loss", 0), ("duplicate", 20), ("reorder", 10)])
-def test_a_fraction_of_1_is_every_message(name: str, count: int) -> None:
+def test_a_probability_of_1_affects_every_message(name: str, count: int) -> None:
     world = World()
     setattr(world.link("a", "b"), name, 1.0)
     assert len(_sent(world, 10)) == count
 
 
-def test_a_cut_wire_carries_nothing_in_that_direction_only() -> None:
+def test_a_cut_link_carries_nothing_in_that_direction_only() -> None:
     world = World()
     world.link("a", "b").cut = "cut"
     assert _sent(world, 5) == []
@@ -142,6 +142,6 @@ def test_a_parcel_shows_what_a_message_says() -> None:
     assert Parcel("a", "b", Append(3, 5, 2, ((3, "x", None),), 4, 9)).kind == "append"
 
 
-def test_a_process_begins_alive_and_in_step() -> None:
+def test_a_new_process_is_alive_and_has_no_clock_drift() -> None:
     process = Process("a")
     assert (process.alive, process.frozen, process.rate, process.boots) == (True, False, 1.0, 1)

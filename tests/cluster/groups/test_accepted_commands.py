@@ -82,7 +82,7 @@ async def test_check_command_refuses_with_its_own_words() -> None:
 
 
 @virtual
-async def test_a_check_that_answers_instead_of_raising_is_named() -> None:
+async def test_a_check_command_that_returns_a_value_is_reported() -> None:
     class Wrong(Anything):
         def check_command(self, command: Any) -> Any:
             return isinstance(command, Deposit)
@@ -120,7 +120,7 @@ def test_commands_that_are_no_classes_are_refused_when_the_cluster_is_made(wrong
 
 
 @virtual
-async def test_an_attribute_of_an_object_called_commands_is_its_own_business() -> None:
+async def test_an_instance_attribute_named_commands_does_not_restrict_commands() -> None:
     class History(StateMachine):
         def __init__(self) -> None:
             self.commands: Any = []  # type: ignore[misc]
@@ -193,7 +193,7 @@ async def test_a_command_on_a_disk_is_applied_whatever_the_machine_takes_now(tmp
 
 
 @virtual
-async def test_a_replay_refuses_it_too() -> None:
+async def test_a_replay_refuses_a_command_that_its_machine_does_not_accept() -> None:
     cluster, leader = await led(3, machine=Anything)
     await cluster[leader].group.execute(3)
     with pytest.raises(TypeError, match=r"^Bank does not take 3; it takes Deposit and Transfer$"):
@@ -217,7 +217,7 @@ async def test_no_command_of_a_ready_made_machine_stops_a_peer() -> None:
 
 
 @virtual
-async def test_what_can_be_no_key_is_refused() -> None:
+async def test_an_invalid_key_is_refused() -> None:
     cluster, leader = await led(3, machine=KeyValue)
     group = cluster[leader].group
     for make in (lambda key: KeyValue.Put(key, 1), lambda key: KeyValue.Append(key, 1), KeyValue.Delete):
@@ -227,7 +227,7 @@ async def test_what_can_be_no_key_is_refused() -> None:
             group.execute(make(float("nan")))
 
 
-def test_what_cannot_be_joined_leaves_the_key_as_it_was() -> None:
+def test_an_impossible_append_or_increment_leaves_the_value_unchanged() -> None:
     table, counter = KeyValue(), Counter()
     for command in (KeyValue.Put("k", 1), KeyValue.Append("k", "x"), KeyValue.Append("k", 2)):
         table.apply(command, Context())

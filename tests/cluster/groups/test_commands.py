@@ -122,7 +122,7 @@ async def test_a_forwarded_command_survives_a_change_of_leader_and_is_applied_on
 
 
 @virtual
-async def test_offline_was_never_submitted() -> None:
+async def test_offline_means_that_the_command_was_never_submitted() -> None:
     cluster, leader = await led()
     cluster.kill(leader)
     with pytest.raises(Offline, match=f"was never submitted: {leader} is down. Trying again is safe") as caught:
@@ -143,7 +143,7 @@ async def test_offline_after_no_leader_was_found() -> None:
 
 
 @virtual
-async def test_command_lost_is_certainly_overwritten() -> None:
+async def test_command_lost_means_that_the_entry_was_overwritten() -> None:
     cluster, leader = await led()
     former = cluster[leader].group
     cluster.isolate(leader)
@@ -158,7 +158,7 @@ async def test_command_lost_is_certainly_overwritten() -> None:
 
 
 @virtual
-async def test_lost_behind_the_end_of_the_log_that_won() -> None:
+async def test_commands_beyond_the_end_of_the_winning_log_are_reported_as_lost() -> None:
     """Certainly overwritten is CommandLost, also where the new history is shorter than the old one."""
     cluster, leader = await led()
     former = cluster[leader].group
@@ -182,7 +182,7 @@ async def test_a_strong_query_waits_for_an_election_as_a_command_does() -> None:
 
 
 @virtual
-async def test_reaching_the_index_is_not_enough() -> None:
+async def test_execute_fails_if_another_command_commits_at_its_index() -> None:
     """Another command committed at that index: execute must not take it for its own."""
     cluster, leader = await led()
     former = cluster[leader].group
@@ -221,7 +221,7 @@ async def test_timeouts_say_offline_or_unknown() -> None:
 
 
 @virtual
-async def test_a_timeout_that_was_not_needed_is_not_written_down() -> None:
+async def test_a_timeout_that_was_not_needed_is_not_recorded() -> None:
     cluster, leader = await led()
     waits = [cluster[name].group.execute(INC(), timeout=1) for name in (leader, others(cluster, leader)[0])]
     await asyncio.gather(*waits)
@@ -260,7 +260,7 @@ async def test_a_long_batch_of_which_a_part_survived_says_which_are_lost() -> No
 
 
 @virtual
-async def test_what_a_frozen_peer_is_given_waits_for_the_thaw() -> None:
+async def test_commands_to_a_frozen_peer_wait_for_the_thaw() -> None:
     cluster, leader = await led()
     frozen = cluster[leader].group
     cluster.freeze(leader)
@@ -275,7 +275,7 @@ async def test_what_a_frozen_peer_is_given_waits_for_the_thaw() -> None:
 
 
 @virtual
-async def test_killing_a_frozen_peer_ends_what_it_was_given() -> None:
+async def test_killing_a_frozen_peer_fails_its_pending_commands() -> None:
     cluster, leader = await led()
     cluster.freeze(leader)
     command, query = cluster[leader].group.execute(INC()), cluster[leader].group.query(Counter.Value())

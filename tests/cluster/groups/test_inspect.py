@@ -25,7 +25,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_a_healthy_group_at_a_glance() -> None:
+async def test_a_healthy_group_reports_its_state() -> None:
     cluster, leader = await led()
     await cluster[leader].group.execute(INC())
     await cluster.when().converged()
@@ -130,7 +130,7 @@ async def test_bonds_are_live_and_in_order() -> None:
 
 
 @virtual
-async def test_a_cut_bond_falls_after_its_missed_heartbeats_and_comes_back_by_itself() -> None:
+async def test_a_cut_bond_closes_after_its_missed_heartbeats_and_comes_back_by_itself() -> None:
     cluster, _ = await led()
     one, other = cluster["a"].group, cluster["b"].group
     bond = one.bonds().get("b")
@@ -203,7 +203,7 @@ async def test_a_cluster_shows_itself_after_a_peer_has_left() -> None:
 
 
 @virtual
-async def test_peers_are_names_peers_or_groups() -> None:
+async def test_a_peer_can_be_passed_as_a_name_a_peer_or_a_group() -> None:
     cluster, _ = await led()
     assert cluster[cluster["a"]] is cluster["a"] and cluster[PeerId("a")] == cluster["a"] and len(cluster) == 3
     assert [peer.id for peer in cluster] == ["a", "b", "c"] and "a" in cluster and "zoe" not in cluster
@@ -223,7 +223,7 @@ async def test_names_of_large_clusters_sort_as_they_were_made() -> None:
 
 
 @virtual
-async def test_what_is_closed_says_so() -> None:
+async def test_closed_objects_say_that_they_are_closed() -> None:
     """A look never waits and never lies; a handle that has ended does not promise to come back."""
     cluster, leader = await led(3)
     group = cluster[leader].group

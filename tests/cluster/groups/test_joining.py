@@ -21,7 +21,7 @@ from tests.raft.bonded.helpers import KEY, PATIENCE, co_members, items, join, jo
 
 
 @virtual
-async def test_given_every_step_when_written_in_the_order_one_would_say_it_then_the_peer_is_in() -> None:
+async def test_given_all_builder_steps_in_their_natural_order_then_the_peer_joins() -> None:
     network = Network(seed=7)
     group = (
         network.peer("alice")
@@ -49,7 +49,7 @@ async def test_given_only_a_key_when_joined_then_it_runs_a_noop_of_any_command()
 
 
 @virtual
-async def test_given_no_key_when_joined_then_it_is_refused_with_the_way_out() -> None:
+async def test_given_no_key_when_joined_then_it_is_refused_with_the_hint() -> None:
     with pytest.raises(ValueError, match=r"with_key\(GroupKey.from_secret"):
         Network(seed=1).peer("alice").groups().join()
 
@@ -126,7 +126,7 @@ async def test_given_a_follower_when_it_leaves_then_the_others_know_at_once_and_
 
 
 @virtual
-async def test_given_a_leader_with_a_command_on_its_way_when_it_leaves_then_that_is_not_acknowledged() -> None:
+async def test_given_a_leader_with_a_command_in_flight_when_it_leaves_then_that_is_not_acknowledged() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     leader = leader_of(groups)
@@ -167,7 +167,7 @@ async def test_given_a_follower_that_left_and_joined_again_then_its_new_commands
 
 
 @virtual
-async def test_given_a_peer_cut_off_when_it_leaves_unheard_then_its_bonds_fall_by_missed_heartbeats() -> None:
+async def test_given_a_peer_cut_off_when_it_leaves_unheard_then_its_bonds_close_by_missed_heartbeats() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     network.isolate("c")

@@ -106,7 +106,7 @@ async def test_a_transfer_to_a_peer_that_cannot_win_ends_and_commands_go_on() ->
 
 
 @virtual
-async def test_wrong_changes_are_refused_by_name() -> None:
+async def test_wrong_changes_are_refused_clearly() -> None:
     cluster, _ = await led(2)
     group = cluster["a"].group
     with pytest.raises(UnknownPeer, match="'zoe'"):
@@ -199,7 +199,7 @@ async def test_a_cluster_on_disks_of_an_earlier_run_has_the_voters_of_that_run(t
 
 
 @virtual
-async def test_the_run_can_be_saved_and_played_again(tmp_path: Path) -> None:
+async def test_the_run_can_be_saved_and_replayed(tmp_path: Path) -> None:
     cluster, _ = await led(3, storage=lambda name: MemoryLog())
     cluster.add_peer("x")
     await cluster["a"].group.change_voters(add=["x"], remove=["b"])

@@ -33,7 +33,7 @@ async def test_compare_and_set_says_whether_it_swapped() -> None:
 
 
 @virtual
-async def test_a_result_belongs_to_the_caller() -> None:
+async def test_mutating_a_result_does_not_change_the_state_machine() -> None:
     class Names(StateMachine):
         def __init__(self) -> None:
             self.names: list[Any] = []

@@ -27,7 +27,7 @@ class Pays(Node):
 
 
 @virtual
-async def test_money_is_at_a_node_or_in_a_message_whichever_disks_are_slow():
+async def test_a_conservation_invariant_holds_whichever_disks_are_slow():
     def no_money_is_lost(nodes, messages):
         return sum(node.money for node in nodes) + len(messages) == 300
 
@@ -93,6 +93,6 @@ async def test_a_declared_invariant_sees_peers_that_always_write(check):
 
 
 @pytest.mark.parametrize("wrong", [Declared().__call__, 3, len, lambda nodes: True])
-def test_what_cannot_be_declared_is_refused(wrong):
+def test_stateless_refuses_invalid_targets(wrong):
     with pytest.raises(TypeError, match="write @stateless above the definition of a function or a class"):
         stateless(wrong)

@@ -90,7 +90,7 @@ def test_a_failure_during_another_cell_is_shown_once(front, awaitable):
         "fail(KeyError(), asyncio.sleep(0))",  # it has nothing to do with groupkit
     ],
 )
-def test_these_failures_are_not_shown(front, coroutine):
+def test_exempt_task_failures_print_nothing_below_the_cell(front, coroutine):
     cell = front.finish(front.start(f"task = asyncio.create_task({coroutine})"))
     assert front.run(LET_FAIL) == "" and front.run(AWAIT)
     assert front.text(cell) == ""

@@ -147,7 +147,7 @@ def repetitions(lines, place, row, faults):
 @SEEDS
 @PROTOCOLS
 @virtual
-async def test_without_a_fault_is_the_script_without_that_line(seeds, node):
+async def test_omitting_a_fault_equals_the_script_without_that_line(seeds, node):
     for seed in seeds:
         lines = script(seed)
         recording = await played(lines, seed, node)
@@ -171,7 +171,7 @@ async def test_without_a_fault_is_the_script_without_that_line(seeds, node):
     ids=["rules", "config"],
 )
 @virtual
-async def test_other_settings_are_a_cluster_built_with_them(seeds, other):
+async def test_a_fork_with_other_settings_equals_a_cluster_built_with_them(seeds, other):
     for seed in seeds[::2]:
         recording = await played(script(seed), seed)
         forked = fork(recording, [None, 7.5][seed % 4 // 2], **other)
@@ -207,7 +207,7 @@ class Coin(Node):
         self.side = self.random.choice(["heads", "tails"])
 
 
-def test_a_coin_is_open_before_its_toss_and_decided_after_it():
+def test_a_new_seed_changes_only_random_draws_after_the_fork_point():
     recording = run(lambda: finished(Cluster(1, node=Coin), 3))
 
     async def future(seed, at):
@@ -244,7 +244,7 @@ async def test_of_equal_faults_in_one_moment_the_given_one_is_left_out():
 
 
 @virtual
-async def test_without_all_the_commands_go_on_and_no_fault_comes():
+async def test_a_fork_without_any_faults_still_repeats_the_commands():
     cluster, leader = await led(5)
     cluster.random_faults(3)
     cluster.at(100, "kill", leader)
@@ -260,7 +260,7 @@ async def test_without_all_the_commands_go_on_and_no_fault_comes():
 
 
 @virtual
-async def test_a_call_to_a_peer_that_was_down_comes_where_it_is_up():
+async def test_requests_to_a_dead_peer_succeed_in_a_fork_without_the_kill():
     cluster, leader = await led(3)
     down = others(cluster, leader)[0]
     cluster.kill(down)
@@ -408,7 +408,7 @@ async def test_runs_of_earlier_releases_can_be_forked(release):
 
 @pytest.mark.parametrize("seed", range(8))
 @virtual
-async def test_timers_show_who_stands_first(seed):
+async def test_timers_show_which_peer_starts_an_election_first(seed):
     cluster, leader = await led(5, seed=seed)
     await cluster.clock.sleep(1)
     cluster.kill(leader)

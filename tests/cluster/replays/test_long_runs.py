@@ -24,7 +24,7 @@ def long_run(keep_rows=100, keep_messages=100, **arguments):
 
 
 @pytest.mark.parametrize("again", [replay, fork])
-def test_changed_code_is_still_found_in_what_is_left(again):
+def test_a_replay_of_a_trimmed_recording_still_detects_changed_code(again):
     class Slower(textbook.Raft):
         heartbeat = 0.06
 

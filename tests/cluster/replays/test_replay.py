@@ -62,7 +62,7 @@ class Wall(StateMachine):
 
 
 @virtual
-async def test_every_kind_of_input_is_played_again(tmp_path: Path) -> None:
+async def test_every_kind_of_input_is_replayed(tmp_path: Path) -> None:
     cluster, leader = await led(5, machine=KeyValue, config=ConsensusConfig(snapshot_every=7))
     one, other, third, fourth = (cluster[name].group for name in others(cluster, leader))
     cluster.link(one.peer_id(), other.peer_id()).latency = (0.02, 0.03)
@@ -92,7 +92,7 @@ async def test_every_kind_of_input_is_played_again(tmp_path: Path) -> None:
 
 
 @virtual
-async def test_a_machine_of_ones_own_is_played_again_out_of_a_file_with_its_commands(tmp_path: Path) -> None:
+async def test_a_custom_machine_is_replayed_out_of_a_file_with_its_commands(tmp_path: Path) -> None:
     cluster, leader = await led(machine=Wall)
     for command in (
         Paint("door", frozenset({Colour.RED, Colour.BLUE})),
@@ -198,7 +198,7 @@ async def test_a_machine_that_depends_on_more_than_its_commands_is_found_out() -
 
 
 @virtual
-async def test_what_cannot_be_played_again_is_refused_by_what_to_do() -> None:
+async def test_an_impossible_replay_is_refused_with_a_hint() -> None:
     cluster, _ = await led()
     for until in (cluster.clock.now + 0.001, 99):
         with pytest.raises(
@@ -222,7 +222,7 @@ async def test_what_cannot_be_played_again_is_refused_by_what_to_do() -> None:
 
 
 @virtual
-async def test_a_run_that_began_with_a_full_disk_cannot_be_played_again(tmp_path: Path) -> None:
+async def test_a_run_that_began_with_a_full_disk_cannot_be_replayed(tmp_path: Path) -> None:
     from groupkit import SqliteLog
 
     def disk(name: str) -> SqliteLog:
@@ -301,7 +301,7 @@ async def voted(**options: Any) -> Any:
 
 
 @virtual
-async def test_a_protocol_of_ones_own_is_played_again_live_and_out_of_a_file(tmp_path: Path) -> None:
+async def test_a_custom_protocol_is_replayed_live_and_out_of_a_file(tmp_path: Path) -> None:
     cluster = await voted(peers=3, node=Votes)
     timeline = cluster.timeline
     assert len(cluster.violations) == 1
@@ -391,7 +391,7 @@ async def test_a_run_whose_members_changed() -> None:
 
 
 @virtual
-async def test_a_saved_run_without_a_machine_is_played_again(tmp_path: Path) -> None:
+async def test_a_saved_run_without_a_machine_is_replayed(tmp_path: Path) -> None:
     cluster = Cluster(3)
     await cluster["a"].group.execute("anything")
     cluster.timeline.save(tmp_path / "run.json")

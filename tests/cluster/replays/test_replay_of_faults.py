@@ -46,7 +46,7 @@ async def meddled(seed: int, **options: Any) -> Cluster:
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(6))
-def test_it_plays_again_to_any_moment_and_ends_equal(seed: int, tmp_path: Path) -> None:
+def test_a_run_with_faults_replays_to_any_time_with_the_same_result(seed: int, tmp_path: Path) -> None:
     @virtual
     async def test() -> None:
         cluster = await meddled(seed, quorum="bonded" if seed == 5 else "members")
@@ -92,7 +92,7 @@ async def test_that_a_message_was_delayed_is_the_first_difference_not_that_it_wa
     assert str(found).startswith(f"from {found.time:.6g} s on the first run has '")
 
 
-def test_a_replay_is_of_a_timeline() -> None:
+def test_replay_requires_a_timeline() -> None:
     """A cluster is refused by name, with the way out, and so is what is no run at all."""
     for wrong in (Cluster(3), "run.jsonl.gz", None):
         with pytest.raises(TypeError, match=r"replay takes a Timeline, such as cluster\.timeline or Timeline\.load"):

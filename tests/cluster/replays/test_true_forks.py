@@ -202,7 +202,7 @@ async def story(write, fault, peer="b"):
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]
 )
 @virtual
-async def test_with_any_client_a_fork_is_true_or_says_once_that_it_may_not_be(write, fault, peer, caplog):
+async def test_with_any_client_a_fork_is_faithful_or_says_once_that_it_may_not_be(write, fault, peer, caplog):
     faulty, healthy = await story(write, fault, peer), await story(write, None, peer)
     removed, added = fork(faulty, without=faulty.faults()), fork(healthy, 4.1)
     assert not added.timeline.caveat
@@ -298,7 +298,7 @@ async def test_faults_that_followed_a_wait_are_said_to_keep_their_times():
 
 
 @virtual
-async def test_save_writes_what_the_name_says_or_refuses(tmp_path):
+async def test_save_uses_the_format_of_the_file_name_or_refuses(tmp_path):
     timeline = await finished(Cluster(1), 1)
     timeline.save(tmp_path / "run.html")
     assert (tmp_path / "run.html").read_text(encoding="utf-8").lower().startswith("<!doctype html")

@@ -110,7 +110,7 @@ def generated(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(8))
-def test_pauses_change_no_answer(kernel, seed):
+def test_pausing_between_cells_does_not_change_the_result_of_a_wait(kernel, seed):
     cells, leaders = generated(seed), set()
     for slowly in (False, True):
         kernel.begin(seed)
@@ -122,7 +122,7 @@ def test_pauses_change_no_answer(kernel, seed):
 
 
 @pytest.mark.in_ci
-def test_one_line_says_when_it_happened(notebook):
+def test_a_change_between_cells_prints_its_time(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     said = notebook.run("new = await cluster[peer].group.when().leader_changed()")
@@ -143,7 +143,7 @@ print(f"leader_changed() on {peer}: {new} became the leader at {time:.3f} s, {ag
         f"cluster.at(1, 'kill', first); new = await {CLUSTER}",
     ],
 )
-def test_a_cell_that_causes_a_change_gets_that_one(notebook, cell):
+def test_a_cell_that_causes_a_change_waits_for_that_change(notebook, cell):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     notebook.run("first = cluster.leader(); other = peer if first == other else other")
@@ -157,14 +157,14 @@ def test_a_change_while_a_cell_ran_or_before_another_fault_is_missed(notebook):
     assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
 
 
-def test_a_click_is_a_later_fault(notebook):
+def test_a_click_on_kill_supersedes_a_change_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     notebook.click_kill()
     assert notebook.run(f"await {CLUSTER} == cluster.leader()") == "True"
 
 
-def test_apps_and_tasks_in_the_background_neither_get_it_nor_take_it_away(notebook):
+def test_background_tasks_neither_see_nor_consume_a_change_between_cells(notebook):
     notebook.run("""
 seen = []
 async def watch(when):
@@ -178,14 +178,14 @@ await asyncio.sleep(0)""")
     assert notebook.run(f"new = await {CLUSTER}; task.cancel(); seen == [new]").endswith("before this call\nTrue")
 
 
-def test_each_peer_gets_it(notebook):
+def test_each_peer_reports_a_leader_change_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     waits = "[one.group.when().leader_changed(timeout=1) for one in cluster if one.alive]"
     assert notebook.run(f"await asyncio.gather(*{waits}) == [cluster.leader()] * 6").endswith("True")
 
 
-def test_a_protocol_of_ones_own_and_a_run_that_is_not_recorded(kernel):
+def test_a_custom_protocol_and_a_run_that_is_not_recorded(kernel):
     for protocol in ("node=textbook.Raft", "record=False"):
         kernel.begin(protocol=protocol)
         got = kernel.outcomes(["cluster.kill(old)", f"await outcome({CLUSTER})"], slowly=True)

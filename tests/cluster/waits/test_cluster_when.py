@@ -31,7 +31,7 @@ async def test_the_leader_of_the_cluster_is_that_of_the_highest_term() -> None:
 
 
 @virtual
-async def test_leader_changed_is_edge() -> None:
+async def test_leader_changed_is_edge_triggered() -> None:
     cluster, leader = await led()
     changed = cluster.when().leader_changed()
     await cluster.clock.advance(10)
@@ -51,7 +51,7 @@ async def test_no_majority_no_leader() -> None:
 
 
 @virtual
-async def test_converged_is_level_and_means_equal_committed() -> None:
+async def test_converged_is_level_triggered_and_means_equal_committed() -> None:
     cluster, leader = await led()
     assert cluster.when().converged().done()
     await cluster[leader].group.execute(INC())
@@ -84,7 +84,7 @@ async def test_converged_waits_for_two_sides_to_agree_again() -> None:
 
 
 @virtual
-async def test_a_timeout_says_how_everybody_stands() -> None:
+async def test_a_timeout_reports_the_state_of_each_peer() -> None:
     cluster = Cluster(2, config=ConsensusConfig(election_timeout=50))
     with pytest.raises(TimeoutError) as caught:
         await cluster.when().leader_elected(timeout=1)

@@ -85,7 +85,7 @@ async def test_a_late_wait_has_missed_a_change_if_an_early_one_ends(seed: int) -
                 assert f"write change = {code.format('')} first" in str(wait.exception())
 
 
-def test_the_error_of_a_script_says_it_in_place_of_the_settled_group() -> None:
+def test_the_error_in_a_script_reports_the_missed_change() -> None:
     async def main() -> None:
         cluster, leader = await led()
         await cluster[leader].group.execute(INC())

@@ -12,7 +12,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_leader_elected_is_level() -> None:
+async def test_leader_elected_is_level_triggered() -> None:
     cluster = Cluster(3)
     group = cluster["a"].group
     early = group.when().leader_elected()
@@ -36,7 +36,7 @@ async def test_leader_elected_waits_while_this_peer_is_down() -> None:
 
 
 @virtual
-async def test_leader_changed_is_edge() -> None:
+async def test_leader_changed_is_edge_triggered() -> None:
     cluster, leader = await led()
     watcher = others(cluster, leader)[0]
     changed = cluster[watcher].group.when().leader_changed()
@@ -55,7 +55,7 @@ async def test_leader_changed_from_no_leader_takes_the_first() -> None:
 
 
 @virtual
-async def test_leader_changed_none_never_counts() -> None:
+async def test_losing_and_regaining_the_same_leader_is_not_a_leader_change() -> None:
     cluster, leader = await led()
     watcher = cluster[others(cluster, leader)[0]]
     changed = watcher.group.when().leader_changed()
@@ -85,7 +85,7 @@ async def test_leader_changed_sees_a_leadership_that_came_and_went_between_call_
 
 
 @virtual
-async def test_leader_is_is_level() -> None:
+async def test_leader_is_is_level_triggered() -> None:
     cluster, leader = await led()
     group = cluster["a"].group
     assert group.when().leader_is(leader).done()
@@ -106,7 +106,7 @@ async def test_leader_is_of_an_unknown_peer_is_refused_at_the_call() -> None:
 
 
 @virtual
-async def test_is_leader_is_level() -> None:
+async def test_is_leader_is_level_triggered() -> None:
     cluster, leader = await led()
     assert cluster[leader].group.when().is_leader().done()
     other = others(cluster, leader)[0]
@@ -117,7 +117,7 @@ async def test_is_leader_is_level() -> None:
 
 
 @virtual
-async def test_is_follower_is_level() -> None:
+async def test_is_follower_is_level_triggered() -> None:
     cluster, leader = await led()
     assert cluster[others(cluster, leader)[0]].group.when().is_follower().done()
     wait = cluster[leader].group.when().is_follower()
@@ -150,7 +150,7 @@ async def test_an_observer_is_not_a_follower() -> None:
 
 
 @virtual
-async def test_online_and_offline_are_level() -> None:
+async def test_online_and_offline_are_level_triggered() -> None:
     cluster, leader = await led()
     group = cluster[others(cluster, leader)[0]].group
     assert group.is_online() and group.when().online().done()
@@ -287,7 +287,7 @@ async def test_leaving_ends_what_is_pending_on_that_handle_only() -> None:
 
 
 @virtual
-async def test_a_kill_ends_nothing() -> None:
+async def test_a_kill_does_not_end_pending_waits() -> None:
     cluster, leader = await led()
     victim = cluster[others(cluster, leader)[0]].group
     committed, elected, log = (

@@ -138,7 +138,7 @@ async def test_given_a_view_of_bonds_then_it_is_live_and_iteration_walks_over_a_
 
 
 @virtual
-async def test_given_a_cut_when_heartbeats_are_missed_then_both_sides_fall_and_a_heal_makes_a_new_bond() -> None:
+async def test_given_a_cut_when_heartbeats_are_missed_then_both_sides_close_and_a_heal_makes_a_new_bond() -> None:
     network = Network(seed=1)
     groups = await joined(network, "ab")
     old = groups[0].bonds().get("b")
@@ -181,7 +181,7 @@ async def test_given_a_short_cut_when_it_is_healed_in_time_then_the_bond_lives_o
 
 
 @virtual
-async def test_given_one_deaf_direction_when_heartbeats_are_missed_then_both_sides_fall() -> None:
+async def test_given_one_deaf_direction_when_heartbeats_are_missed_then_both_sides_close() -> None:
     network = Network(seed=1)
     groups = await joined(network, "ab")
     network.cut("a", "b", one_way=True)
@@ -209,7 +209,7 @@ async def test_given_a_killed_peer_when_it_comes_back_before_anybody_missed_it_t
 
 
 @virtual
-async def test_given_a_peer_that_stays_down_when_its_heartbeats_are_missed_then_its_bonds_fall() -> None:
+async def test_given_a_peer_that_stays_down_when_its_heartbeats_are_missed_then_its_bonds_close() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     network.kill("c")
@@ -229,7 +229,7 @@ async def test_given_max_missed_heartbeats_and_interval_then_they_say_how_long_a
 
 
 @virtual
-async def test_given_heartbeats_without_jitter_when_a_wire_is_cut_then_the_bond_falls_all_the_same() -> None:
+async def test_given_heartbeats_without_jitter_when_a_link_is_cut_then_the_bond_closes_all_the_same() -> None:
     for interval in (0.1, 0.3, 0.313, 0.7):  # seconds; as floats, sums of them do not always come out even
         network = Network(seed=1)
         config = ConsensusConfig(heartbeat_interval=interval, heartbeat_jitter=0.0, max_missed_heartbeats=7)
@@ -242,7 +242,7 @@ async def test_given_heartbeats_without_jitter_when_a_wire_is_cut_then_the_bond_
 
 
 @virtual
-async def test_given_a_lossy_wire_then_bonds_and_group_hold() -> None:
+async def test_given_a_lossy_link_then_bonds_and_group_hold() -> None:
     network = Network(seed=8)
     for x, y in (("a", "b"), ("b", "a"), ("a", "c"), ("c", "a"), ("b", "c"), ("c", "b")):
         network.link(network.peer(x), network.peer(y)).loss = 0.3

@@ -186,6 +186,6 @@ def test_given_a_cluster_that_was_refused_for_a_disk_then_the_others_are_free_ag
 
 
 @pytest.mark.parametrize("wrong", [3, None, b"x.db", True])
-def test_given_no_path_then_it_is_named(wrong: object) -> None:
+def test_given_a_value_that_is_not_a_path_then_the_error_shows_it(wrong: object) -> None:
     with pytest.raises(TypeError, match=f"SqliteLog takes the path of a file, not {wrong!r}"):
         SqliteLog(wrong)  # type: ignore[arg-type]

@@ -122,7 +122,7 @@ def test_random_generators_are_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("place", ["command", "packed", "data", "latest", "index_term"])
-def test_a_call_is_refused_wherever_it_stands(place: str, tmp_path: Path) -> None:
+def test_a_pickled_function_call_is_refused_in_any_field(place: str, tmp_path: Path) -> None:
     class Stamped(Calls):
         def __int__(self) -> int:
             return 1
@@ -156,7 +156,7 @@ def test_a_call_is_refused_wherever_it_stands(place: str, tmp_path: Path) -> Non
         np.load,
     ],
 )
-def test_what_is_no_data_is_refused(value: Any) -> None:
+def test_pickles_that_are_not_plain_data_are_refused(value: Any) -> None:
     with pytest.raises(NotData):
         check_pickle(to_bytes(value))
 

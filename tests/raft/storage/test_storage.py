@@ -60,7 +60,7 @@ def test_a_snapshot_of_another_history_leaves_no_entry_of_the_former_one() -> No
     assert disk.read() == (2, None, 2, [], other)
 
 
-def test_every_life_has_a_number_above_all_former_ones() -> None:
+def test_each_start_gets_a_higher_number_than_all_earlier_starts() -> None:
     disk = MemoryLog()
     assert [disk.begin(least) for least in (0, 0, 5, 2)] == [1, 2, 6, 7]
 
