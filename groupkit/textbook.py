@@ -1,8 +1,7 @@
 """Raft as a single class, written to be read alongside the paper. Numbers in parentheses refer to its sections.
 
-    >>> from groupkit import Cluster
-    >>> from groupkit.textbook import Raft
-    >>> cluster = Cluster(5, node=Raft, seed=1)
+    >>> from groupkit import Cluster, textbook
+    >>> cluster = Cluster(5, node=textbook.Raft, seed=1)
     >>> await cluster.when().leader_elected()
     PeerId('a')
 

@@ -11,9 +11,11 @@ STORED = {release: json.loads((folder_of(release) / "facts.json").read_text(enco
 
 # Since 0.16, the label of an outage or a wait that a figure cuts says "in all". Each item is (view, old, new).
 STUCK = "stuck 4 s: its peer a was isolated", "stuck 4 s in all: its peer a was isolated"
+FROZEN = "d frozen in office", "leader d frozen"  # reworded in 0.17
 CORRECTED_LABELS = {
+    "faults": [("opened", *FROZEN), ("zoomed", *FROZEN)] * 2,
     "fork": [("opened", *STUCK), ("zoomed", *STUCK)],
-    "two_runs": [("opened", "outage 2.0 s", "outage 2.0 s in all")],
+    "two_runs": [("opened", "outage 2.0 s", "outage 2.0 s in all"), ("opened", *FROZEN), ("zoomed", *FROZEN)],
 }
 
 

@@ -57,7 +57,6 @@ async def test_only_the_message_of_a_handlers_error_may_differ(repeat):
             repeat(run, node=failing_node(*other, message))
 
 
-@pytest.mark.filterwarnings("ignore:.*has stopped")  # the state machines fail on purpose
 @pytest.mark.parametrize("repeat", [replay, fork, partial(fork, at=5, config=ConsensusConfig(election_timeout=9))])
 @virtual
 async def test_only_the_message_of_a_state_machines_error_may_differ(repeat):

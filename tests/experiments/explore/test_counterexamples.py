@@ -82,9 +82,7 @@ def test_the_figure_has_calls_answers_and_a_stub_for_the_copy():
     assert -0.5 < places["write 7"][1] < 0 and 0.5 < places["read"][1] < 1
     assert 0 < places["'ok'"][1] < 0.5 and places["0"][1] > 1
     assert 0 < places["copy"][1] < 0.5
-    assert {"call of a client", "answer to it", "still on its way"} <= {
-        text.get_text() for text in ax.get_legend().texts
-    }
+    assert {"client request", "response", "still in flight"} <= {text.get_text() for text in ax.get_legend().texts}
 
 
 def test_holds_says_that_a_crash_loses_no_message():
