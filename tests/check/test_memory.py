@@ -24,7 +24,8 @@ class Queue:
 calls = [check.Operation(n, 0, 1, n) for n in range(1, 72)] + [check.Operation(0, 2, 3, 0, "never put")]
 used, process = [], psutil.Process()
 for _ in range(3):
-    print(check.linearizable(calls, Queue, max_memory=2e7, progress=lambda _: used.append(process.memory_info().rss)))
+    result = check.linearizable(calls, Queue, max_memory=2e7, progress=lambda _: used.append(process.memory_info().rss))
+    print(result.explanation)
 print(max(used) - used[0])
 """
 

@@ -97,7 +97,7 @@ def _lost_contact(analysis: Analysis, leader: str) -> Iterator[str]:
     view = analysis.views.at(outage.start)
     voters = view.electorates[leader].voters & view.electorates[leader].reachable
     if pause:
-        yield f"the leader {code(leader)} sent no heartbeats for {duration_text(pause)}"
+        yield f"the leader {code(leader)} sent no heartbeats for {duration_text(pause)} of this outage"
     else:
         yield f"the leader {code(leader)} lost contact with its majority"
         yield vote_text.missing_voters(evidence, view, leader)
