@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, GroupkitError, Node, ReplayDiverged, Timeline, fork, replay
+from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from tests.helpers import INC, virtual
 
 
@@ -69,6 +70,7 @@ async def test_only_the_message_of_a_state_machines_error_may_differ(repeat):
     assert origin.count("ValueError('old')") == origin.count("ValueError('new')") == 1
     with pytest.raises(ReplayDiverged):
         repeat(run, machine=failing_machine(TypeError("old")))
+    oversights.reset()  # the state machines have failed on purpose
 
 
 class Settings(Node):
