@@ -11,7 +11,7 @@ from groupkit.experiments.storm.secrets import HIDDEN, has_secret_key, masked
 class Details:
     """What a report says about a failure, as plain text, so that it can be pickled and outlives the cluster.
 
-    The sentences are masked here, and wrapped by the report. ``tables`` are already laid out, so whoever builds them
+    The sentences are masked here, and wrapped by the report. ``tables`` are already laid out, so the caller
     must mask each value first. Users store pickles of this class, so give each new field a default.
     """
 
