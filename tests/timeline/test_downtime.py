@@ -106,9 +106,8 @@ def test_the_sentences_agree_with_the_other_dataframes(seed):
     refusals = {(vote.voter, vote.candidate, vote.reason) for vote in timeline.votes().itertuples()}
     verbs = {"down": "kill", "killed": "kill", "frozen": "freeze", "isolated": "isolate"}
     for row in timeline.downtime().itertuples():
-        since = row.start - (
-            3 if row.phase in ("election", "failed_election") else EPSILON
-        )  # A round can begin earlier.
+        # A round can begin before its phase.
+        since = row.start - (3 if row.phase in ("election", "failed_election") else EPSILON)
         nearby = {(one.peer, one.verb) for one in faults if one.start <= row.end + 3 and one.end >= since}
         for names, state in re.findall(rf"{NAMES} (?:was|were) (down|killed|frozen|isolated)", row.why):
             assert all((peer, verbs[state]) in nearby for peer in peers_in(names)), row
@@ -186,16 +185,19 @@ def test_a_card_names_each_fault_without_which_a_fork_recovers_much_sooner():
                 (end,) = [one.end for one in other.timeline.outages().itertuples() if one.start == outage.start]
                 if end < outage.end - 0.5:  # A smaller difference can come from the jitter of the timers.
                     assert any(f"{fault.time:.2f}" in bar.when for bar in card_at(timeline, fault.time).faults)
-                    found.append((fault, " ".join(timeline.explain(outage).phases.why)))
+                    old_leader = timeline.leadership().query("start <= @outage.start").leader.iloc[-1]
+                    found.append((fault, old_leader, " ".join(timeline.explain(outage).phases.why)))
         return found
 
-    found = [one for seed in seeds(40) for one in run(lambda seed=seed: decisive_faults(seed))]
+    cases = sorted({*seeds(40), 147})  # In 147, a cut defeats one of several pre-votes that fail for the same reason.
+    found = [one for seed in cases for one in run(lambda seed=seed: decisive_faults(seed))]
     assert len(found) >= 5
     unnamed = []
-    for fault, text in found:
+    for fault, old_leader, text in found:
         patterns = [words[fault.verb], rf"\b{fault.peer}\b"] if fault.verb in words else ["partition"]
         if not any(all(re.search(one, clause) for one in patterns) for clause in re.split(r"[.;] ", text)):
+            assert fault.peer == old_leader, (fault, text)
             unnamed.append((fault.verb, fault.peer, fault.time, text))
-    # Each fault has a bar, but a step can name it only if its effect was recorded. For example, nothing shows that a
-    # frozen leader would otherwise have regained its majority.
+    # Only a further fault of the old leader may be missing from the steps, because its effect need not be recorded.
+    # For example, nothing shows that a frozen leader would otherwise have regained its majority.
     assert len(unnamed) <= 0.1 * len(found), f"{len(unnamed)} of {len(found)}: {unnamed}"

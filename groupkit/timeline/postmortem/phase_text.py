@@ -105,7 +105,8 @@ def _timeout(analysis: Analysis, phase: Phase) -> Iterator[str]:
     connected = [one for one in early if one.candidate in analysis.views.at(one.start).connected]
     if len(connected) > 1:
         yield f"meanwhile, {vote_text.failure_count(connected)}"
-        yield from _examples(analysis, connected)
+        # The rounds that came closest to winning show best which missing votes mattered.
+        yield from _examples(analysis, sorted(connected, key=_votes_granted, reverse=True))
     elif connected and connected[0].result != "leadership_lost":
         yield f"meanwhile, {vote_text.failure(analysis.evidence, connected[0])}"
     yield from _cut_off(analysis, early)
@@ -208,20 +209,16 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):
         is_relevant = fault in mentioned or fault.end >= phase.end - TIME_TOLERANCE
-        if (
-            is_relevant
-            and phase.start < fault.end <= phase.end + TIME_TOLERANCE
-            and not evidence.faults.was_replaced(fault)
-        ):
+        ends_in_phase = phase.start < fault.end <= phase.end + TIME_TOLERANCE
+        if is_relevant and ends_in_phase and not evidence.faults.was_replaced(fault):
             repaired[min(fault.end, phase.end)].append(fault)
 
     events = defaultdict(list, {time: fault_text.repairs(faults, evidence.peers) for time, faults in repaired.items()})
     events[phase.end] += _changes_at_end(analysis, phase)
     following = timeouts.next_round(analysis, phase)
     for leader in analysis.step_downs(phase):
-        has_awaited_timer = (
-            following is not None and following.candidate == leader.leader
-        )  # ``timer_text`` covers this.
+        # If the group waited for this peer's timer, ``timer_text`` already says when it stepped down.
+        has_awaited_timer = following is not None and following.candidate == leader.leader
         if phase.kind == "old_leader" or (phase.kind == "timeout" and not has_awaited_timer):
             events[leader.end].append(f"{code(leader.leader)} stepped down")
     for time, clauses in sorted(events.items()):

@@ -68,9 +68,8 @@ def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
         drift = drift_of(evidence, timer)
         yield from mechanism_text.describe(evidence, Mechanisms(drift))
         length = timer.due - timer.start
-        if (
-            not drift and length > max(evidence.timeouts, default=length) + TIME_TOLERANCE
-        ):  # For example, it is reluctant to lead.
+        # A peer can set a longer timer than the settings allow, for example if it is reluctant to lead.
+        if not drift and length > max(evidence.timeouts, default=length) + TIME_TOLERANCE:
             yield f"{code(timer.peer)}'s timer had been set to {time_text(length)}"
 
     all_held = timeouts.held_timers(analysis, phase)
