@@ -47,22 +47,27 @@ def table(
     Unless ``wrap`` is false, a long cell in the last column continues on the following lines.
     """
     rows = list(rows)
-    widths = {
-        index: max((len(cell) for cell in column if len(cell) <= MAX_COLUMN_WIDTH), default=0)
-        for index, column in enumerate(zip(*rows, strict=True))
-        if any(column)
-    }
+    columns = zip(*rows, strict=True)
+    widths = {index: _column_width(column) for index, column in enumerate(columns) if any(column)}
     if not widths:
         return []
     lines = []
     for row in rows:
-        *leading, last = (row[i].rjust(width) if i in right else row[i].ljust(width) for i, width in widths.items())
+        cells = []
+        for index, width in widths.items():
+            align = str.rjust if index in right else str.ljust
+            cells.append(align(row[index], width))
+        *leading, last = cells
         prefix = indent + "".join(cell + COLUMN_GAP for cell in leading)
         if wrap and last.strip() and len(prefix) + MIN_WRAP_WIDTH <= REPORT_WIDTH:
             lines += paragraph(last.rstrip(), prefix, " " * len(prefix))
         else:
             lines.append((prefix + last).rstrip())
     return lines
+
+
+def _column_width(cells: Iterable[str]) -> int:
+    return max((len(cell) for cell in cells if len(cell) <= MAX_COLUMN_WIDTH), default=0)
 
 
 def labelled(pairs: Iterable[tuple[str, str]], indent: str = "  ") -> list[str]:
