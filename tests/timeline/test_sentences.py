@@ -9,12 +9,15 @@ from typing import Any
 
 import pytest
 
-from groupkit import Cluster, Counter, KeyValue, Register, run
+from groupkit import Cluster, Counter, KeyValue, Register, Timeline, run
+from groupkit.pictures.page.json_data import message_as_json
 from groupkit.plain import Names, Voters
 from groupkit.plain.encoding import decode, encode
 from groupkit.timeline.schema import NODE_ROWS, ROWS
 from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
 from groupkit.timeline.short_texts import command_text, text_and_voters
+from groupkit_widgets.dashboard import answers
+from tests.seeds import seeds
 
 REASON = "its log (term 1, index 3) is behind mine (term 1, index 5)"
 CODE = ("log_behind", 1, 3, 1, 5)
@@ -212,3 +215,28 @@ def test_a_leader_that_refuses_a_vote_does_not_hear_from_itself():
     assert "a would not vote for c: it is the leader" in timeline.events().text.tolist()
     replies = timeline.messages(details=True).query("src == 'a' and reason == 'leader_alive'")
     assert set(replies.why) == {"it is the leader"}
+
+
+@pytest.mark.parametrize("seed", seeds(2))
+def test_the_label_of_a_refusal_says_whether_its_sender_is_the_leader(seed, tmp_path):
+    async def main():
+        cluster = Cluster(3, seed=seed, latency=0.05)
+        leader = await cluster.when().leader_elected()
+        await cluster.clock.advance(1)
+        follower, candidate = (peer.id for peer in cluster if peer.id != leader)
+        cluster.drop(lambda message: message.dst == candidate and message.kind != "vote_reply")
+        for _ in range(100):
+            await cluster.clock.advance(0.04)
+            if replies := [message for message in cluster.in_flight() if message.kind == "vote_reply"]:
+                break
+        reasons = {reply.src: reply.brief.partition(": ")[2] for reply in replies}
+        assert reasons == {leader: "it is the leader", follower: f"it hears from leader {leader}"}
+
+        cluster.timeline.save(tmp_path / "run.jsonl")
+        stored = Timeline.load(tmp_path / "run.jsonl").recorder
+        for reply in replies:
+            assert answers.message(cluster, reply.number)["lines"][0] == reply.brief
+            (record,) = [record for record in stored.messages if record[0] == reply.number]
+            assert reply.brief in message_as_json(record, stored, brief=True)
+
+    run(main)
