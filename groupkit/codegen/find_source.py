@@ -56,8 +56,11 @@ class MainModule:
 
     def _cells(self) -> list[str]:
         """Returns the source of each cell that IPython has run, or that of the script as a single cell."""
+        cells = self.variables.get("In")  # A script can use this name for something else.
+        if isinstance(cells, list) and cells and all(isinstance(cell, str) for cell in cells):
+            return list(cells)
         file = str(self.variables.get("__file__", ""))
-        return list(self.variables.get("In", ())) or ["".join(linecache.getlines(file))]
+        return ["".join(linecache.getlines(file))]
 
     def _read(self, cell: str) -> None:
         """Adds the statements of a cell that have started running. For a ``%%time`` cell, its body is used."""

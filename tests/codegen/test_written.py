@@ -176,3 +176,14 @@ def test_an_object_is_written_with_its_starred_arguments() -> None:
 def test_lambdas_of_one_line_keep_their_own_defaults() -> None:
     limits = [lambda n, most=1: n <= most, lambda n, most=2: n <= most]
     assert written(limits) == "[lambda n, most=1: n <= most, lambda n, most=2: n <= most]"
+
+
+@pytest.mark.parametrize("definition", ["class In: pass", "In = 3", "In = 'a'", "In = [1]"])
+def test_a_script_may_use_the_name_of_ipythons_history(definition, tmp_path, monkeypatch):
+    script = tmp_path / "script.py"
+    script.write_text(f"{definition}\nx = 1\n", encoding="utf-8")
+    main = ModuleType("__main__")
+    main.__file__ = str(script)
+    exec(script.read_text(encoding="utf-8"), vars(main))
+    monkeypatch.setitem(sys.modules, "__main__", main)
+    assert set(MainModule().positions) == {"In", "x"}
