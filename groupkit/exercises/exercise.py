@@ -43,7 +43,7 @@ from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
 from groupkit.exercises.feedback import CaseFacts, Feedback
-from groupkit.exercises.grade import NOT_GRADED, Grade, Part
+from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
 from groupkit.exercises.small_cases import NoVerdict, SmallCases
@@ -362,7 +362,7 @@ class Exercise:
             return result
         reading = f"Read {part.source}." if part.source else ""
         text = f"{result.text}\n{reading}" if reading else result.text
-        return replace(result, text=text, _feedback=Feedback(text, tuple(wrong_cases), run_text, reading))
+        return with_feedback(result, Feedback(text, tuple(wrong_cases), run_text, reading))
 
     async def _check_runs(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
         """Executes the runs of one part, and stops at the first one that finds a bug."""

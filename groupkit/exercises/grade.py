@@ -28,8 +28,21 @@ class NotGraded(GroupkitError):
     """Raised by ``Grade.points`` if the check could not determine a mark. The message explains why."""
 
 
+class _FeedbackSlot:
+    """Keeps the facts that a part displays in a slot, so that ``vars``, ``asdict`` and pandas do not export them."""
+
+    __slots__ = ("_feedback",)
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**vars(self), "_feedback": getattr(self, "_feedback", None)}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        for name, value in state.items():
+            object.__setattr__(self, name, value)  # A part is frozen.
+
+
 @dataclass(frozen=True, repr=False)
-class Part:
+class Part(_FeedbackSlot):
     """The result of one part of an exercise, as found in ``Grade.parts``.
 
     Attributes
@@ -53,7 +66,6 @@ class Part:
     text: str
     cluster: Cluster | None = field(default=None, compare=False)
     missed: tuple[str, ...] = ()
-    _feedback: Feedback | None = field(default=None, compare=False, kw_only=True)
 
     @property
     def timeline(self) -> Timeline:
@@ -99,8 +111,15 @@ class Part:
         return "\n".join([f"{'passed' if self.passed else 'FAILED'}  {self.name}", *self._displayed().lines()])
 
     def _displayed(self) -> Feedback:
-        """Returns the feedback to display. A part from an older pickle, or whose text was replaced, shows its text."""
-        return self._feedback if self._feedback and self._feedback.text == self.text else Feedback(self.text)
+        """Returns the feedback to display. A part from an older pickle, or from ``replace``, shows its text."""
+        return getattr(self, "_feedback", None) or Feedback(self.text)
+
+
+def with_feedback(part: Part, feedback: Feedback) -> Part:
+    """Returns a copy of ``part`` that has the text of ``feedback``, and displays its facts."""
+    copy = replace(part, text=feedback.text)
+    object.__setattr__(copy, "_feedback", feedback)
+    return copy
 
 
 @dataclass(frozen=True, repr=False)

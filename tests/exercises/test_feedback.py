@@ -1,6 +1,7 @@
 """The displayed feedback of a failed part."""
 
-from dataclasses import replace
+import pickle
+from dataclasses import asdict, astuple, replace
 from itertools import islice
 from random import Random
 
@@ -10,6 +11,7 @@ from groupkit import Node, check, exercises
 from groupkit.exercises import Grade, Part
 from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
 from groupkit.exercises.feedback import CaseFacts, Feedback
+from groupkit.exercises.grade import with_feedback
 from groupkit.textbook import Raft
 
 
@@ -43,7 +45,7 @@ def test_a_student_who_copies_the_state_and_the_call_gets_the_reported_results(s
 
 def part_with_facts(value="x"):
     facts = CaseFacts(value, value, value, value, state=(value,))
-    return Part("rule", False, "stored", _feedback=Feedback("stored", (facts,), value, value))
+    return with_feedback(Part("rule", False, ""), Feedback("stored", (facts,), value, value))
 
 
 def test_equality_ignores_the_facts():
@@ -53,7 +55,7 @@ def test_equality_ignores_the_facts():
 def test_the_text_is_shown_if_it_was_replaced_or_if_the_facts_are_missing():
     part = part_with_facts()
     assert str(replace(part, text="See me.")) == "FAILED  rule\n        See me."
-    del vars(part)["_feedback"]  # as in an older pickle
+    object.__delattr__(part, "_feedback")  # as in an older pickle
     assert str(part) == "FAILED  rule\n        stored"
 
 
@@ -74,3 +76,17 @@ def test_the_text_for_a_returned_result_does_not_depend_on_its_display():
     result = check.linearizable([check.Operation("a", 0, 1, ("read",), 1)], check.RegisterModel)
     exercise = exercises.Exercise("mine", "", "", parts=[exercises.Section("part", "", [lambda run: result])])
     assert result.explanation[:150] in exercise.check(Mine).parts[0].text
+
+
+def test_a_part_is_exported_with_only_its_documented_attributes():
+    part = part_with_facts()
+    assert list(vars(part)) == list(asdict(part)) == ["name", "passed", "text", "cluster", "missed"]
+    assert Part(*astuple(part)) == part
+
+
+@pytest.mark.parametrize("protocol", [0, pickle.HIGHEST_PROTOCOL])
+def test_a_pickled_part_keeps_its_facts(protocol):
+    part = part_with_facts()
+    loaded = pickle.loads(pickle.dumps(part, protocol))
+    assert vars(loaded) == vars(part)
+    assert str(loaded) == str(part) != str(Part("rule", False, "stored"))
