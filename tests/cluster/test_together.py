@@ -261,8 +261,15 @@ def frames_warn_of_what_they_lack(case, cluster, plain, folder):
         frame, warns = warned(getattr(cluster.timeline, name))
         lacks = bool(dropped.rows or (dropped.messages and name in ("messages", "timers")))
         assert warns == bool(frame.attrs["note"]) == lacks, name
-        if not lacks:
-            pd.testing.assert_frame_equal(frame, getattr(plain.timeline, name)(), obj=name)
+        if lacks:
+            continue
+        expected = getattr(plain.timeline, name)()
+        if name == "downtime" and dropped.messages:  # Each row says whether the messages of its outage were dropped.
+            incomplete = frame.outage[frame.why.str.contains("lacks messages")]
+            first_message = cluster.timeline.recorder.sent[0][1]
+            assert (plain.timeline.outages().start[incomplete] < first_message).all()
+            frame, expected = (rows[~rows.outage.isin(incomplete)].reset_index(drop=True) for rows in (frame, expected))
+        pd.testing.assert_frame_equal(frame, expected, obj=name)
 
 
 def the_history_gets_no_wrong_verdict(case, cluster, plain, folder):

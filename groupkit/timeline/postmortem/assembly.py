@@ -10,7 +10,7 @@ from groupkit.timeline.analysis.downtime.evidence import Evidence
 from groupkit.timeline.analysis.outages import Outage, attempts_of, needs_leader, outages_of, outages_since
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.times import duration_text
-from groupkit.timeline.postmortem import cause_text, client_text
+from groupkit.timeline.postmortem import cause_text, client_text, phase_text
 from groupkit.timeline.postmortem.card import Card, Note
 from groupkit.timeline.postmortem.fault_bars import fault_bars
 from groupkit.timeline.postmortem.steps import steps_of
@@ -71,11 +71,9 @@ def _pattern(evidence: Evidence, outage: Outage) -> Iterator[str]:
 
 
 def _limits(analysis: Analysis) -> Iterator[str]:
-    evidence = analysis.evidence
-    if not evidence.is_raft:
+    if not analysis.evidence.is_raft:
         yield "votes and timers are not recorded for this protocol, so the steps are based on roles and links"
-    elif evidence.run.dropped.messages and not evidence.has_messages(analysis.outage.start):
-        yield "the recording lacks messages and timers from the start of this outage, so some details are missing"
+    yield phase_text.missing_details(analysis)
 
 
 # A stuck client

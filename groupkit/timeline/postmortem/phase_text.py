@@ -43,6 +43,14 @@ def describe(analysis: Analysis, phase: Phase) -> Iterator[str]:
         yield from _ending(analysis)
 
 
+def missing_details(analysis: Analysis) -> str:
+    """Says if the recorder has dropped messages that the phases of this outage are based on, or else returns ""."""
+    evidence = analysis.evidence
+    if evidence.is_raft and evidence.run.dropped.messages and not evidence.has_messages(analysis.outage.start):
+        return "the recording lacks messages and timers from the start of this outage, so some details are missing"
+    return ""
+
+
 # What the group was waiting for
 
 
