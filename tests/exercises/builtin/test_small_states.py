@@ -155,8 +155,8 @@ def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
         ("vote", (RaisesOldTerms, vote.StepByStep), 2, "The request is of an earlier term"),
         ("vote", (BeginsWithBlank, HandlerChecksTheTerm), 3, "Not reached: a verdict on the class as a whole"),
         ("commit", (CommitsFromItsBlank,), 3, "3 of 3"),
-        ("commit", (CommitsBeforeItsBlank,), 2, "a later leader can still replace this old entry"),
-        ("commit", (BeginsWithBlank, mistakes.ThreeAreEnough), 2, "this entry is only on"),
+        ("commit", (CommitsBeforeItsBlank,), 2, "A later leader can still replace this old entry"),
+        ("commit", (BeginsWithBlank, mistakes.ThreeAreEnough), 2, "This entry is only on"),
         ("commit", (Adds, commit.Counted), 3, "3 of 3"),
     ],
 )
