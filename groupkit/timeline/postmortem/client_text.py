@@ -90,7 +90,7 @@ def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
     clause = f"it was using {code(stay.peer)}"
     if stay.end < wait.end:
         clause = f"until {time_text(stay.end)}, {clause}"
-    if stay.start - since > evidence.timeout / 2:
+    if any(time <= stay.start for time, _ in wait.moves or ()):  # The client had used another peer before.
         clause = f"from {time_text(stay.start)}{' ' if stay.end < wait.end else ', '}{clause}"
 
     obstacle = impact.obstacle_during(evidence, stay)

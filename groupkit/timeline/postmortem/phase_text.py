@@ -214,9 +214,11 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     """Describes what happened at the end of a phase, and any earlier repair of a fault that the phase mentions."""
     evidence = analysis.evidence
     mentioned = {*found.faults, *(held.fault for held in timeouts.held_timers(analysis, phase))}
+    repair_times = {fault.end for fault in mentioned}
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):
-        is_relevant = fault in mentioned or fault.end >= phase.end - TIME_TOLERANCE
+        # If several faults were repaired together, any of them may have been the one that mattered.
+        is_relevant = fault.end in repair_times or fault.end >= phase.end - TIME_TOLERANCE
         ends_in_phase = phase.start < fault.end <= phase.end + TIME_TOLERANCE
         if is_relevant and ends_in_phase and not evidence.faults.was_replaced(fault):
             repaired[min(fault.end, phase.end)].append(fault)

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from groupkit.internal.wording import counted
-from groupkit.timeline.analysis.downtime.mechanisms import round_trips
+from groupkit.timeline.analysis.downtime.mechanisms import delayed_heartbeats, round_trips
 from groupkit.timeline.analysis.downtime.votes import Vote
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text
@@ -29,6 +29,8 @@ MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the spe
     "stale_log": "{who} refused because {peer}'s log was behind",
     "stale_term": "{who} had already reached that term or a later one",
     "leader_alive": "{who} refused, having heard from the leader {detail} within the election timeout",
+    "after_freeze": "{who} refused, because a freeze had delayed the last messages from the leader {detail}",
+    "after_slow_disk": "{who} refused, because a slow disk had delayed the last messages from the leader {detail}",
     "leader": "{who} still considered {themselves} the leader",
     "catching_up": "{who} abstained while catching up",
     "down": "{who} {were} down",
@@ -69,6 +71,8 @@ def _case_of(evidence: Evidence, peer: str, voter: str, vote: Vote, rivals: Sequ
             return "candidate", ""
         case "leader_alive" if vote.rival == voter:
             return "leader", ""
+        case "leader_alive" if fault := delayed_heartbeats(evidence, voter, vote):
+            return "after_freeze" if fault.kind == "freeze" else "after_slow_disk", code(vote.rival)
         case "unreachable" if cut := evidence.faults.cutting(peer, voter, vote.time):
             if (cut.kind, cut.peer) == ("isolate", voter) and cut.pairs_at(vote.time) == cut.pairs:
                 return "isolated", ""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
-from groupkit.timeline.analysis.downtime.votes import ABSENT, LOSING_FAULTS
+from groupkit.timeline.analysis.downtime.votes import ABSENT, LOSING_FAULTS, Vote
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -86,7 +86,8 @@ def _of_rounds(evidence: Evidence, rounds: Iterable[Round], typical: Round) -> M
 
 def backlog(evidence: Evidence, one: Round) -> FaultSpan | None:
     """Returns a high latency that had ended before a round, but still delayed it, because links keep their order."""
-    if not one.tally.voters("late") and one.election.end - one.start <= 2 * evidence.usual_round_trip:
+    needed_late_votes = one.result != "won" and one.tally.voters("late")
+    if not needed_late_votes and one.election.end - one.start <= 2 * evidence.usual_round_trip:
         return None
     earlier = [
         span
@@ -95,6 +96,21 @@ def backlog(evidence: Evidence, one: Round) -> FaultSpan | None:
     ]
     ended = [span for span in earlier if span.end <= one.start < span.end + max(span.size)]
     return next((span for span in ended if span.lies_between(one.candidate, one.tally.votes, span.start)), None)
+
+
+def delayed_heartbeats(evidence: Evidence, voter: str, refusal: Vote) -> FaultSpan | None:
+    """Returns the freeze or slow disk that made ``voter`` stay loyal to a leader whose messages had long since stopped.
+
+    A peer counts its election timeout from when it handles a message, which can be much later than the arrival.
+    """
+    since = refusal.time - evidence.timeout
+    faults = {span.kind: span for span in evidence.faults.during(since, refusal.time) if span.peer == voter}
+    fault = faults.get("freeze") or faults.get("slow_disk")
+    if fault is None or "drift" in faults or not evidence.has_messages(since):  # A slow clock has the same effect.
+        return None
+    messages = evidence.messages(refusal.rival, since - MAX_BACKLOG_IN_TIMEOUTS * evidence.timeout, refusal.time)
+    has_heard = any(message.destination == voter and since <= message.arrival <= refusal.time for message in messages)
+    return None if has_heard else fault
 
 
 def drift_of(evidence: Evidence, timer: Timer | None) -> list[FaultSpan]:
