@@ -11,7 +11,7 @@ from tests.repository.environments import Environment
 
 pytestmark = [pytest.mark.long, pytest.mark.registry]
 
-_, *COLAB = (tree.ROOT / ".ci" / "colab.txt").read_text(encoding="utf-8").splitlines()  # after a comment
+COLAB = ["--requirement", tree.ROOT / ".ci" / "colab.txt"]
 FIRST_CELL = """
 import json
 from groupkit import Cluster, Counter
