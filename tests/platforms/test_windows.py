@@ -42,7 +42,7 @@ def small(nodes):
 def zero(nodes):
     assert not any(node.value for node in nodes), "Łukasz"
 """
-HISTORY = "client,call,start,end,result\nŁukasz,put x a,0,1,ok\nŁukasz,get x,2,3,b\n"
+HISTORY = "client,call,start,end,result\nŁukasz,put x a,0,1,ok\nAnn,get x,2,3,b\n"
 SEEDS = """
 import pytest
 
