@@ -6,6 +6,7 @@ import signal
 import socket
 import sys
 import threading
+from functools import partial
 
 import pytest
 
@@ -151,3 +152,20 @@ def test_an_exception_is_raised_in_a_thread():
 
     with pytest.raises(LookupError):
         work()
+
+
+@pytest.mark.parametrize("combine", [asyncio.gather, asyncio.shield])
+def test_a_task_that_only_created_a_combined_future_is_not_waiting_for_it(combine, loop):
+    def forget_creator(creator, future):
+        """Imitates the callbacks of Python 3.14.8, so that older versions test this too."""
+
+    forget_creator.__module__ = "asyncio.tasks"
+
+    async def main():
+        inner = loop.create_future()
+        outer = combine(inner)
+        outer.add_done_callback(partial(forget_creator, asyncio.current_task()))
+        waiting = asyncio_internals.all_waiting_for(inner)
+        assert outer in waiting and asyncio.current_task() not in waiting
+
+    loop.run_until_complete(main())
