@@ -105,8 +105,8 @@ def location_of(subject: Any) -> str:
         return f"{name} ({_file_text(inspect.getfile(subject))}, line {line})"
     # ``inspect`` cannot find a class that was defined in a notebook, but its methods know their cell.
     for method in filter(inspect.isfunction, getattr(subject, "__dict__", {}).values()):
-        code = inspect.unwrap(method).__code__
-        if linecache.getlines(code.co_filename):
+        code = getattr(inspect.unwrap(method), "__code__", None)  # A wrapped builtin or partial has no code object.
+        if code is not None and linecache.getlines(code.co_filename):
             return f"{name}.{method.__name__} ({_file_text(code.co_filename)}, line {code.co_firstlineno})"
     return name
 

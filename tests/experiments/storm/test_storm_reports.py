@@ -11,7 +11,7 @@ import sys
 from collections import namedtuple
 from dataclasses import make_dataclass
 from decimal import Decimal
-from functools import partial, reduce
+from functools import partial, reduce, wraps
 from random import Random
 
 import pytest
@@ -358,3 +358,19 @@ def test_the_line_again_has_the_hash_seed_that_was_given(tmp_path):
     unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
     report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
     assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in unwrapped(report)
+
+
+@pytest.mark.parametrize("wrapped", [len, partial(pow, 2), Decimal])
+def test_a_class_without_source_is_located_even_if_it_wraps_a_callable_without_code(wrapped):
+    @wraps(wrapped)
+    def helper(self, value):
+        return wrapped(value)
+
+    def on_client_request(self, request, value):
+        self.answer(request, value)
+
+    # As in a notebook, ``inspect`` can find the source of the methods, but not that of the class.
+    node = type("FromCell", (Node,), {"__module__": __name__, "helper": helper, "on_client_request": on_client_request})
+    report = str(storm(0, node=node, invariants=[lambda nodes: False]))
+    line = on_client_request.__code__.co_firstlineno
+    assert re.search(rf'code: FromCell.on_client_request \(File ".*test_storm_reports.py", line {line}\)', report)
