@@ -18,6 +18,7 @@ from math import inf
 from time import monotonic
 from typing import Any, Final, TextIO, TypeVar
 
+from groupkit.internal.notes import in_kernel
 from groupkit.internal.printing import silenced
 
 DELAY = 2.0  # seconds of wall time
@@ -85,15 +86,10 @@ def shown(call: str) -> Iterator[None]:
         bar.close()
 
 
-def _in_notebook() -> bool:
-    ipython = sys.modules.get("IPython")
-    return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
-
-
 def _has_viewer(stream: TextIO | None = None) -> bool:
     """Whether this program is running in Jupyter, or ``stream`` (by default, stderr) is a terminal."""
     try:
-        return _in_notebook() or (stream or sys.stderr).isatty()
+        return in_kernel() or (stream or sys.stderr).isatty()
     except (AttributeError, ValueError):  # there is no stderr, or it is closed
         return False
 
@@ -109,7 +105,7 @@ class _Bar:
     def update(self, stage: str, share: float) -> None:
         if monotonic() >= self._due:
             if self._picture is None:
-                self._picture = _NotebookBar() if _in_notebook() else _TerminalBar()
+                self._picture = _NotebookBar() if in_kernel() else _TerminalBar()
             self._picture.draw(f"{self._call}: {stage}", share)
             self._due = monotonic() + INTERVAL
 

@@ -1,0 +1,69 @@
+"""Shows hints: as a grey *note* below the cell in a Jupyter kernel, and as a log line elsewhere.
+
+Call ``hint`` for any advice that a correct program can receive. A notebook shows stderr in red, like an error, and
+nbgrader gives no points to a cell that writes to it, so a note is an HTML output instead. It cannot affect a program.
+
+To turn off both forms, users raise the level of the ``groupkit`` logger above ``WARNING``.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+import sys
+from html import escape
+from importlib import import_module
+from typing import Final
+
+from groupkit.internal.formulas import without_formulas
+from groupkit.internal.printing import silenced
+
+# The text is the page's own colour, made paler, so that it is grey in both light and dark themes.
+STYLE: Final = "border-left:3px solid #8888;padding:2px 8px;margin:2px 0;opacity:.72;overflow-wrap:anywhere"
+CODE_STYLE: Final = "background:none;padding:0;font-size:92%"
+_log = logging.getLogger("groupkit")
+
+
+def hint(text: str) -> None:
+    """Shows ``text`` as a note in a Jupyter kernel, and logs it as a warning elsewhere.
+
+    ``text`` is plain text. In a note, a newline starts a new line, and text between backticks is shown as code. Nothing
+    is shown inside ``printing.silence``, where groupkit runs the same code many times, as in a storm.
+    """
+    if silenced() or not _log.isEnabledFor(logging.WARNING):
+        return
+    if in_kernel():
+        import_module("IPython.display").display(_output(text), raw=True)
+    else:
+        _log.warning("%s", text)
+
+
+def in_kernel() -> bool:
+    """Whether this code runs in a Jupyter kernel."""
+    ipython = sys.modules.get("IPython")  # Do not import it: if it is not loaded, this is not a Jupyter kernel.
+    return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
+
+
+class ChangingNote:
+    """A note whose text can be replaced later. Creating it displays it, so create one only in a Jupyter kernel."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+        self._handle = import_module("IPython.display").display(_output(text), raw=True, display_id=True)
+
+    def update(self, text: str) -> None:
+        """Replaces the text in place. Nothing is sent to the page if the text has not changed."""
+        if text != self._text:
+            self._text = text
+            self._handle.update(_output(text), raw=True)
+
+
+@without_formulas
+def note_html(text: str) -> str:
+    """Returns the HTML of a note, for a ``_repr_html_`` that includes one. ``text`` is plain text, as for ``hint``."""
+    body = re.sub(r"`([^`]+)`", rf'<code style="{CODE_STYLE}">\1</code>', escape(text)).replace("\n", "<br>")
+    return f'<div class="groupkit-note" role="status" style="{STYLE}">{body}</div>'
+
+
+def _output(text: str) -> dict[str, str]:
+    return {"text/plain": text, "text/html": note_html(text)}
