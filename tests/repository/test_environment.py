@@ -17,6 +17,7 @@ pytestmark = pytest.mark.habit
 
 PROJECT = tomllib.loads((tree.ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 ENVIRONMENT = yaml.safe_load((tree.ROOT / "environment.yml").read_text(encoding="utf-8"))
+FROM_PIP = ENVIRONMENT["dependencies"][-1]["pip"]
 
 # What conda calls by another name: the parts without a desktop toolkit, and an extra that is a package of its own.
 CONDA_NAMES = {"matplotlib": ["matplotlib-base"], "dask[distributed]": ["dask-core", "distributed"]}
@@ -37,8 +38,8 @@ def wanted() -> dict[str, SpecifierSet]:
 
 
 def given() -> dict[str, SpecifierSet]:
-    """Name and versions of each match-spec in environment.yml; pip itself is a tool, not a dependency."""
-    found = {}
+    """Name and versions of each package in environment.yml; pip itself is a tool, not a dependency."""
+    found = {requirement.name: requirement.specifier for requirement in map(Requirement, FROM_PIP[:-1])}
     for line in ENVIRONMENT["dependencies"]:
         if isinstance(line, str) and line != "pip":
             match = MATCH_SPEC.fullmatch(line)
@@ -52,7 +53,7 @@ def test_conda_and_pip_install_the_same_packages():
 
 
 def test_conda_installs_the_package_itself():
-    assert {"pip": ["-e ."]} in ENVIRONMENT["dependencies"]
+    assert FROM_PIP[-1] == "-e ."
     assert ENVIRONMENT["name"] == PROJECT["name"]
     assert ENVIRONMENT["channels"] == ["conda-forge"]
 
