@@ -22,6 +22,9 @@ from typing import Any
 from groupkit.nodes.folder import Folder
 from groupkit.runtime.event_loop import pyodide
 
+# Starting a worker temporarily changes the environment and other state that all threads of this process share.
+_starting = threading.Lock()
+
 
 def cores() -> int:
     """Returns the number of cores that this process may use."""
@@ -41,6 +44,10 @@ class _Worker(SpawnProcess):
     hash_seed: int | None = None  # the worker's PYTHONHASHSEED, or None to inherit it from the environment
 
     def start(self) -> None:
+        with _starting, _children_allowed():
+            self._start_without_script()
+
+    def _start_without_script(self) -> None:
         main, variable = sys.modules["__main__"], os.environ.get("PYTHONHASHSEED")
         if self.hash_seed is not None:  # multiprocessing has no option to set the child's environment
             os.environ["PYTHONHASHSEED"] = str(self.hash_seed)
@@ -55,6 +62,22 @@ class _Worker(SpawnProcess):
             else:
                 os.environ["PYTHONHASHSEED"] = variable
             _hold_interrupts(False)
+
+
+@contextmanager
+def _children_allowed() -> Iterator[None]:
+    """Lets a daemonic process, such as a Dask worker, start workers inside the block.
+
+    multiprocessing forbids this because the children would outlive a parent that is terminated. Our workers exit with
+    their parent (see ``_end_with_parent``).
+    """
+    process = multiprocessing.current_process()
+    was_daemon = process.daemon
+    process.daemon = False
+    try:
+        yield
+    finally:
+        process.daemon = was_daemon
 
 
 def _hold_interrupts(hold: bool) -> None:

@@ -61,7 +61,7 @@ def sweep(
         ``"processes"`` uses all cores of this machine. It works in both notebooks and scripts, and takes about a second
         to start. To use a Dask cluster, pass ``client.get_executor()``. The results do not depend on the executor.
     progress : bool, default True
-        Whether to show a progress bar.
+        Whether to show a progress bar. Setting the environment variable ``TQDM_DISABLE=1`` also hides it.
 
     Returns
     -------
@@ -112,6 +112,9 @@ def sweep(
     ``ProcessPoolExecutor(mp_context=multiprocessing.get_context("spawn"))``. In a script, such a pool needs an ``if
     __name__ == "__main__":`` guard. Do not use the "fork" start method: a notebook's kernel has threads, so a process
     that is forked from it may hang.
+
+    Workers keep the modules that they have imported. After you edit one of your own modules, create a new pool, or send
+    the module to Dask's workers again with ``client.upload_file``. Otherwise, the workers run its old code.
 
     If a worker dies, its runs are retried. A run that kills its worker every time is reported as a row with an
     ``error``. Dask spends up to 30 s trying to fetch results from a lost worker. To shorten this, lower its

@@ -58,7 +58,9 @@ def run_chunk(scenario_bytes: bytes, jobs: bytes, ticket: object) -> bytes:
 
 @lru_cache(maxsize=4)
 def _unpacked(scenario_bytes: bytes) -> tuple[Scenario, tuple[str, ...]]:
-    return cloudpickle.loads(scenario_bytes)  # type: ignore[no-any-return]
+    """Unpickles a scenario once for all the chunks of a sweep, because checking the version reads every source file."""
+    _sweep_id, (scenario, parameters) = cloudpickle.loads(scenario_bytes)
+    return scenario, parameters
 
 
 def _sendable(outcome: RunOutcome) -> RunOutcome:
@@ -76,6 +78,9 @@ def _pack_scenario(plan: SweepPlan) -> bytes:
 
     A top-level function of an importable module is pickled by name. Other functions, such as those defined in a
     notebook or script, are pickled by value.
+
+    The result includes a unique ID, so that a worker does not reuse the scenario that it unpacked for an earlier sweep.
+    A function that is pickled by name has the same bytes even after its module has been edited and reloaded.
     """
     try:
         scenario = cloudpickle.dumps((plan.scenario, plan.names))
@@ -84,7 +89,7 @@ def _pack_scenario(plan: SweepPlan) -> bytes:
             f"the scenario {name_of(plan.scenario)} cannot be sent to another process ({error_text(error)}): create "
             "the objects that it needs inside the scenario, rather than in the surrounding code, or omit executor="
         ) from error
-    return cloudpickle.dumps(_ForSameGroupkit(scenario))  # type: ignore[no-any-return]
+    return cloudpickle.dumps((uuid4().hex, _ForSameGroupkit(scenario)))  # type: ignore[no-any-return]
 
 
 PROCESS = uuid4().hex  # identifies this process; forked children inherit the same value
