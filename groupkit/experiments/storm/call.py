@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.cluster.protocols.given_logs import peers_and_node
 from groupkit.codegen.source_writer import written
-from groupkit.experiments.storm.arguments import check_arguments, checked_kinds
+from groupkit.experiments.storm.arguments import check_arguments, check_races, checked_kinds
 from groupkit.experiments.storm.faults import FOR_APPS, TCP
 from groupkit.internal.arguments import check_switch, whole
 from groupkit.internal.arguments import seconds as checked_seconds
@@ -46,6 +46,7 @@ class StormCall:
     quorum: Quorum | str
     rules: Rules | None
     deep: bool
+    races: bool
     invariants: Iterable[Callable[..., Any]]
     faults: list[str] | None
     shrink: bool
@@ -62,6 +63,7 @@ class StormCall:
             raise ValueError(f"seconds must be at most {MAX_SECONDS}, got {self.seconds!r}; run several seeds instead")
         check_switch(self.shrink, "shrink")
         check_switch(self.deep, "deep")
+        check_switch(self.races, "races")
 
         invariants = self.invariants
         if not self.uses_default_invariants:
@@ -70,7 +72,10 @@ class StormCall:
         call = replace(self, invariants=invariants, peers=peers, node=node)
 
         call._check_combination()
-        return replace(call, faults=call._checked_faults(), hash_seed=call._checked_hash_seed())
+        call = replace(call, faults=call._checked_faults(), hash_seed=call._checked_hash_seed())
+        if call.races:
+            check_races(call.keywords())
+        return call
 
     @property
     def has_user_protocol(self) -> bool:
@@ -129,6 +134,10 @@ class StormCall:
             given["quorum"] = None
         if not self.deep:
             given["deep"] = None
+        if self.races and not self.has_user_protocol:
+            raise TypeError(
+                "races=True requires your own protocol: pass node=. To test a state machine or apps, omit races=True"
+            )
         check_arguments(given, self.has_user_protocol)
 
     def _checked_faults(self) -> list[str] | None:

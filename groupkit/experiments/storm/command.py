@@ -31,7 +31,8 @@ from groupkit.experiments.storm import Storm, storm
 from groupkit.experiments.storm.activity_counts import Reached, count_rows, reached_by, total
 from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
-from groupkit.experiments.storm.pass_report import TRY_EXPLORE
+from groupkit.experiments.storm.pass_report import ONLY_SAFETY, TRY_EXPLORE
+from groupkit.experiments.storm.races.series import RACES_PER_SEED
 from groupkit.experiments.storm.report import remarks, report, with_variable
 from groupkit.experiments.storm.twins.texts import Coverage
 from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs_history
@@ -62,7 +63,7 @@ class StormTask(NamedTuple):
     path: str  # the path of the user's file
     subject: str  # the name of the class to run
     names: dict[str, str]  # the names given on the command line for ``FUNCTIONS``; the rest are looked up in the file
-    options: dict[str, Any]  # peers, seconds, faults, and deep if it is set
+    options: dict[str, Any]  # peers, seconds, faults, and deep or races if it is set
 
 
 class SeedResult(NamedTuple):
@@ -120,6 +121,8 @@ def main(arguments: Sequence[str]) -> int:
     options = {"peers": given.peers, "seconds": given.seconds, "faults": given.faults and given.faults.split(",")}
     if given.deep:
         options["deep"] = True
+    if given.races:
+        options["races"] = True
     task = StormTask(os.path.abspath(path), subject if path != given.file else "", names, options)
     begun = time.monotonic()
     try:
@@ -182,6 +185,14 @@ def _parser() -> argparse.ArgumentParser:
         "this option). For a state machine, also compare two instances of it (twins). Every tenth seed compares them "
         "in new processes too, where the only patches are those made by importing your file",
     )
+    parser.add_argument(
+        "--races",
+        action="store_true",
+        help=f"for a protocol, run {RACES_PER_SEED} very short runs per seed, each with an unusual order of messages. "
+        "They suit protocols without a leader, and check only safety, not settled",
+    )
+    # "--r" was a valid abbreviation of --requests before --races existed.
+    parser.add_argument("--r", dest="requests", help=argparse.SUPPRESS)
     parser.add_argument("--json", metavar="FILE", help="also write the results to this file as JSON")
     parser.add_argument("--junit", metavar="FILE", help="also write the results to this file as JUnit XML")
     return parser
@@ -345,7 +356,8 @@ def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
     if not invariants and not with_apps:
         # This is only a warning if something else is checked (a machine's replicas or ``settled``), or if the file
         # explicitly sets invariants = [].
-        on_purpose = not with_nodes or given["settled"] or "invariants" in defined
+        checks_settled = given.get("settled") and "races" not in given
+        on_purpose = not with_nodes or checks_settled or "invariants" in defined
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if on_purpose else errors).append(text)
     needs_answers = needs_history(checks)  # an invariant on the clients' history checks nothing without responses
@@ -398,6 +410,8 @@ def _table(
         return join_sections([f"{storms} ran, but checked too little to pass."], counts)
 
     verdict = f"{'All ' if len(results) > 1 else ''}{storms} held, in {seconds:.1f} s."
+    if "races" in task.options:
+        verdict += f"\nThey ran {RACES_PER_SEED * len(results):,} races. {ONLY_SAFETY}"
     not_compared, compared = [], []
     if coverages := [result.twins for result in results if result.twins is not None]:
         twins = sum(coverages, Coverage())
@@ -424,8 +438,13 @@ def _one_line(result: Storm) -> str:
 
 def _next_steps(task: StormTask, reached: Reached) -> Iterator[str]:
     subject, is_deep = _class_to_run(task), "deep" in task.options
+    if "races" in task.options:
+        yield "Also run the storms without --races, and with --deep, which can find different bugs."
+        return
     if issubclass(subject, Node) or (subject not in READY_MADE and not is_deep):
         yield f"Also run the storms {'without' if is_deep else 'with'} --deep, which can find different bugs."
+    if issubclass(subject, Node) and "setup" not in _arguments(task):
+        yield "If your network can delay and reorder messages, also run the storms with --races."
     if issubclass(subject, Node) and not issubclass(subject, Adapter) and reached.leader_changes is None:
         yield TRY_EXPLORE
 

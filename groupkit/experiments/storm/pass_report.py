@@ -10,6 +10,7 @@ from groupkit.cluster.network import nodes_of
 from groupkit.experiments.storm.activity_counts import count_rows, reached_by, total
 from groupkit.experiments.storm.arguments import without_partial
 from groupkit.experiments.storm.plan import NodePlan, Plan
+from groupkit.experiments.storm.races.race_plan import RacePlan
 from groupkit.experiments.storm.report import remarks, settings_text
 from groupkit.internal.report_layout import join_sections, labelled
 from groupkit.plain.user_code import package_of
@@ -18,19 +19,32 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
 
 TRY_EXPLORE: Final = "Also try groupkit.explore, which can find rare orders of messages that storms miss."
+ONLY_SAFETY: Final = "Races check only safety (the invariants, and exceptions in handlers), not settled."
 
 
 def pass_report(storm: Storm) -> str:
     """Returns the report. It has no counts if the storm was pickled, because these are read from its cluster."""
     plan, twins = storm.plan, storm.twin_coverage
     opening = [
-        f"PASSED: {plan.held} in {'deep ' if plan.deep else ''}storm {plan.seed}",
+        *_verdict(storm),
         *[f"warning: {doubt}" for doubt in storm.doubt.splitlines()],
         *[f"note: {note}" for note in storm.note.splitlines()],
         *([] if twins is None else twins.not_compared()),
     ]
-    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm), f"settings: {settings_text(plan)}"]
+    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm), _settings(plan)]
     return join_sections(remarks(opening), labelled(_counts(storm)), remarks(closing))
+
+
+def _verdict(storm: Storm) -> list[str]:
+    plan = storm.plan
+    if isinstance(plan, RacePlan):
+        return [f"PASSED: the invariants held in {1 + len(storm.further)} races of storm {plan.seed}", ONLY_SAFETY]
+    return [f"PASSED: {plan.held} in {'deep ' if plan.deep else ''}storm {plan.seed}"]
+
+
+def _settings(plan: Plan | NodePlan) -> str:
+    label = f"settings of race {plan.race}" if isinstance(plan, RacePlan) else "settings"
+    return f"{label}: {settings_text(plan)}"
 
 
 def _counts(storm: Storm) -> list[tuple[str, str]]:
@@ -47,8 +61,13 @@ def _counts(storm: Storm) -> list[tuple[str, str]]:
 def _next_steps(storm: Storm) -> Iterator[str]:
     """Suggests the other tests that are possible for this kind of code."""
     plan = storm.plan
+    if isinstance(plan, RacePlan):
+        yield "Also run ordinary storms and storms with deep=True, which can find different bugs."
+        return
     if isinstance(plan, NodePlan) or (not plan.deep and _is_users_class(without_partial(plan.machine))):
         yield f"Also run storms with deep={not plan.deep}, which can find different bugs."
+    if isinstance(plan, NodePlan) and plan.setup is None:
+        yield "If your network can delay and reorder messages, also run storms with races=True."
     if isinstance(plan, NodePlan) and storm.cluster is not None:
         nodes = nodes_of(storm.cluster)
         if not nodes.election_hosts() and not nodes.has_adapter():
