@@ -100,6 +100,10 @@ class FrontEnd:
     def wait_text(self, request, text, count=1):
         self._listen(lambda: self.text_of_tasks(request).count(text) >= count)
 
+    def wait_update(self, request, text):
+        """Waits until one of the cell's outputs is updated in place to contain ``text``."""
+        self._listen(lambda: text in str(self.answers(request, "update_display_data")))
+
     def text_of_tasks(self, request):
         """The text below a cell. Unless the kernel ``KEEPS_CELLS``, also the text below all later requests."""
         requests = list(dict.fromkeys(one["parent_header"].get("msg_id") for one in self._heard))

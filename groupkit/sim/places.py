@@ -7,7 +7,7 @@ two peers or between two places.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import permutations
+from itertools import combinations, permutations
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import latency_range
@@ -95,6 +95,21 @@ class Latencies:
         """Returns the latencies of the links between ``peers`` that differ from the default."""
         pairs = permutations(peers, 2) if self.named else ()
         return {pair: latency for pair in pairs if (latency := self.between(*pair)) != self.default}
+
+    def unspecified_links(self, peers: Sequence[str]) -> list[tuple[str, str]]:
+        """Returns the links between ``peers`` that have the default latency because ``named`` has no entry for them.
+
+        Unless ``named`` refers only to peers, each peer is represented by its place if it has one, and the links within
+        a place are omitted.
+        """
+        names = {name for pair in self.named for name in pair}
+        places = {} if names and names <= set(peers) else self.places
+        links: dict[tuple[str, str], None] = {}  # used as an ordered set
+        for a, b in combinations(peers, 2):
+            ends = _pair(places.get(a, a), places.get(b, b))
+            if ends[0] != ends[1] and ends not in self.named and _pair(a, b) not in self.named:
+                links[ends] = None
+        return list(links)
 
     def extremes(self) -> Range:
         """Returns the lowest and the highest value among the default latency and those in ``named``."""

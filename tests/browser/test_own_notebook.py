@@ -66,11 +66,12 @@ def test_hints_and_tracebacks_stand_below_their_own_cells(notebook):
         nb.locator(f"[data-peer={peer}][data-role=down]").first.wait_for()
     for cell, what in ((4, "of the cluster"), (5, "on b")):
         nb.run_cell(cell, wait=False)
-        nb.wait_output(cell, rf"still waiting for leader_changed\(\) {what}: 3 of 5 peers are down")
+        nb.wait_output(cell, rf"Still waiting for leader_changed\(\) {what}: 3 of 5 peers are down")
         nb.interrupt()
         nb.wait_done(check=False)
     nb.save()
-    assert [str(cell.outputs).count("still waiting") for cell in nb.saved().cells] == [0, 0, 0, 0, 1, 1]
+    notes = [sum("Stopped waiting" in str(output) for output in cell.outputs) for cell in nb.saved().cells]
+    assert notes == [0, 0, 0, 0, 1, 1]
 
 
 def test_the_error_of_a_posted_click_stands_below_the_cell_of_the_cluster(notebook):

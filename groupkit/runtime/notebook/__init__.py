@@ -2,5 +2,6 @@
 
 - ``cells.py``: tracks which cell the running code belongs to, what that cell created earlier, and what it is awaiting.
 - ``interrupts.py``: handles Ctrl-C and the stop button during blocking calls, and detects whether this is a notebook.
+- ``waiting_note.py``: the grey note below a cell whose wait is not finishing.
 - ``kernels.py``: patches ipykernel so that widget callbacks can run while a cell is awaiting.
 """

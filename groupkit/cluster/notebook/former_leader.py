@@ -1,0 +1,84 @@
+"""Explains, below a cell's traceback, that the peer whose request failed used to be the leader.
+
+Users often isolate the leader, read for a while, and then write to it. By then it has stepped down, and the error only
+says that it found no leader. The explanation is a separate note, because programs depend on the text of errors.
+``add_note`` would not do either: ``pytest.raises(match=...)`` and the text of ``AppFailed`` both include such notes.
+"""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Sequence
+from functools import cache
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from groupkit.internal.notes import hint
+from groupkit.runtime.event_loop.defaults import in_script
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+
+if TYPE_CHECKING:
+    from groupkit.raft.host import RaftHost
+    from groupkit.sim.recorder import Recorder, Row
+
+REASONS = {  # by the code in an "unseated" row
+    "no_quorum": "it had not heard from a majority for an election timeout (the `check_quorum` rule)",
+    "removed": "it was removed from the voters",
+}
+
+
+class _Failure(NamedTuple):
+    """A request failed at ``peer`` when ``recorder`` had written ``row_count`` rows."""
+
+    peer: str
+    recorder: Recorder
+    row_count: int
+
+
+_failures: weakref.WeakKeyDictionary[BaseException, _Failure] = weakref.WeakKeyDictionary()
+
+
+def explain_if_uncaught(error: BaseException, host: RaftHost) -> None:
+    """Arranges for a note if ``error``, from a request at ``host``, ends a cell. Does nothing outside a notebook."""
+    if host.recorder is None or not host.awake or host.node.leader is not None or in_script():
+        return
+    if (shell := jupyter_shell()) is not None:
+        _failures[error] = _Failure(host.id, host.recorder, host.recorder.count)
+        _follow_cells(shell)
+
+
+@cache
+def _follow_cells(shell: Any) -> None:
+    shell.events.register("post_run_cell", _on_cell_end)
+
+
+def _on_cell_end(result: Any) -> None:
+    uncaught = getattr(result, "error_in_exec", None)
+    for error, (peer, recorder, row_count) in list(_failures.items()):
+        if error is uncaught:  # A user's exception may not be hashable, so it cannot be looked up.
+            rows = recorder.rows[: max(0, row_count - recorder.dropped_rows)]
+            if text := why_stepped_down(rows, peer):
+                hint(text)
+
+
+def why_stepped_down(rows: Sequence[Row], peer: str) -> str:
+    """Says when and why ``peer`` stepped down. Returns "" unless it was the last leader that it knew of.
+
+    The result is also "" if its leadership ended with a crash.
+    """
+    reason = ""
+    next_state: tuple[float, int] | None = None  # The time and term of the state that followed the current row.
+    for row in reversed(rows):
+        match row:
+            case (_, "unseated", name, _, (code,)) if name == peer:
+                reason = REASONS.get(code, "")
+            case (time, "state", name, role, term, leader) if name == peer:
+                if role == "leader" and next_state is not None:
+                    stepped_down, next_term = next_state
+                    if not reason and next_term > term:
+                        reason = f"it learned that term {next_term} had begun"
+                    text = f"{peer} was the leader of term {term}, but stepped down at {stepped_down:.1f} s"
+                    return f"{text} because {reason}." if reason else f"{text}."
+                if role == "down" or leader is not None:
+                    return ""
+                next_state = time, term
+    return ""

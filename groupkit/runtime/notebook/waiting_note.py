@@ -1,0 +1,95 @@
+"""The grey note below a cell whose wait is not finishing.
+
+``diagnostics/stuck_waits.py`` decides when a wait gets a note, and passes on the current reason after each of its
+checks. This module words the note, and replaces it with a single line once the wait is over.
+
+A busy cell prevents the user from running code, so the note's advice is to use a dashboard or to interrupt the cell.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.internal.notes import ChangingNote
+from groupkit.runtime import asyncio_internals
+from groupkit.runtime.event_loop.nesting import nested_wait
+
+if TYPE_CHECKING:
+    from groupkit.runtime.futures import Wait
+    from groupkit.runtime.notebook.cells import RunningCell
+    from groupkit.runtime.pump import Pump
+
+POLL_INTERVAL: Final = 0.25  # How often a note checks whether its wait is over, in wall seconds.
+
+
+class PeerStopped(str):
+    """The reason why a wait is stuck, if its peer is down or frozen.
+
+    Errors and log records use the string, which recommends a call. A note words the two attributes differently.
+    """
+
+    peer: str
+    state: str  # "down" or "frozen"
+
+
+class WaitingNote:
+    """The note for ``wait``, which ``cell`` is blocked on. Creating it displays it."""
+
+    def __init__(self, pump: Pump, wait: Wait[Any], cell: RunningCell, reason: str) -> None:
+        self.wait = wait
+        self.has_ended = False
+        self._pump = pump
+        self._explanation = self._explain(reason)
+        self._note = ChangingNote(self._text(reason))
+        cell.at_end[self.end] = None  # Batch runners ignore or misplace an update that arrives after the cell's end.
+        wait.get_loop().call_later(POLL_INTERVAL, self._poll)
+
+    def show_reason(self, reason: str) -> None:
+        """Updates the note with the current reason, which is "" if the wait might now finish."""
+        self._explanation = self._explain(reason)
+        self._note.update(self._text(reason))
+
+    def _text(self, reason: str) -> str:
+        heading = f"Still waiting for {self.wait.what}{self._explanation}"
+        return f"{heading}\n{self._advice(reason)}" if reason else heading
+
+    def _explain(self, reason: str) -> str:
+        """Returns the end of the note's first sentence."""
+        if self._pump.paused:
+            return ": the clock is paused."
+        if isinstance(reason, PeerStopped):
+            return f": {reason.peer} is {reason.state}."
+        return f": {reason}." if reason else "."
+
+    def _advice(self, reason: str) -> str:
+        if nested_wait() is not None:  # The kernel does not handle clicks during ``run_sync``.
+            return "To stop waiting, interrupt this cell."
+        if self._pump.paused:
+            return "Press Play in a dashboard, or interrupt this cell and call `cluster.clock.resume()`."
+        if not isinstance(reason, PeerStopped):
+            return "You can use a dashboard while this cell waits. To run other code, interrupt the cell."
+        if self.wait.what.startswith(("leader_changed(", "leader_elected(")):
+            # ``leader_changed()`` would hang again, because the election is over by the time the user has read this.
+            alternative = "await `cluster.when().leader_elected()`, which watches all peers"
+        else:
+            alternative = "use another peer"
+        return f"Press Recover in a dashboard, or interrupt this cell and {alternative}."
+
+    def _poll(self) -> None:
+        # A done callback would not do, because a wait counts as awaited for as long as it has any callback.
+        if self.wait not in self._pump.waiters.awaited:
+            self.end()
+        if not self.has_ended:
+            self.wait.get_loop().call_later(POLL_INTERVAL, self._poll)
+
+    def end(self) -> None:
+        """Replaces the note with its last line. Unless the wait has succeeded, that line keeps the reason."""
+        if self.has_ended:
+            return
+        self.has_ended = True
+        wait = self.wait
+        if asyncio.Future.done(wait) and not wait.cancelled() and asyncio_internals.exception_of(wait) is None:
+            self._note.update(f"Finished waiting for {wait.what}.")
+        else:
+            self._note.update(f"Stopped waiting for {wait.what}{self._explanation}")

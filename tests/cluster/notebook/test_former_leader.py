@@ -1,0 +1,118 @@
+"""Tests what follows a failed request: its traceback, and the note about a leader that has stepped down.
+
+Expected times come from ``timeline.leadership()``, and expected reasons from the fault that each test causes.
+"""
+
+import asyncio
+import traceback
+
+import pytest
+
+from groupkit import Cluster, CommandError, Counter, GroupTerminated, run
+from groupkit.cluster.notebook.former_leader import why_stepped_down
+from tests.front_end import front_end
+from tests.helpers import led, others, virtual
+from tests.seeds import seeds
+
+ONE = Counter.Increment(1)
+
+
+async def first_change(group):
+    async for _ in group.when():
+        pass
+
+
+@pytest.mark.parametrize("has_failed_already", [False, True])
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda group: group.execute(ONE),
+        lambda group: group.feed_many([ONE], timeout=1),
+        lambda group: group.query(Counter.Value(), timeout=1),
+        lambda group: group.when().leader_changed(timeout=1),
+        lambda group: asyncio.gather(group.execute(ONE, timeout=1)),
+    ],
+)
+@virtual
+async def test_traceback_of_an_awaited_error_ends_at_the_await(call, has_failed_already):
+    cluster, leader = await led(machine=Counter)
+    cluster.isolate(leader)
+    await cluster.clock.advance(5)
+    future = call(cluster[leader].group)
+    if has_failed_already:
+        await cluster.clock.advance(60)
+    with pytest.raises((CommandError, TimeoutError)) as caught:
+        await future
+    assert [frame.filename for frame in traceback.extract_tb(caught.tb)] == [__file__]
+
+
+@virtual
+async def test_traceback_of_an_error_in_async_for_ends_at_the_loop():
+    cluster, leader = await led()
+    task = asyncio.create_task(first_change(cluster[leader].group))
+    await cluster.clock.sleep(1)
+    cluster.close()
+    with pytest.raises(GroupTerminated) as caught:
+        await task
+    assert {frame.filename for frame in traceback.extract_tb(caught.tb)} == {__file__}
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("fault", ["isolate", "remove", "crash", "follow"])
+def test_explanation_is_given_only_while_the_peer_knows_no_later_leader(fault, seed):
+    async def main():
+        cluster = Cluster(3, seed=seed)
+        leader = await cluster.when().leader_elected()
+        if fault == "remove":
+            await cluster[leader].group.remove_voter(leader)
+        cluster.isolate(leader)
+        await cluster.clock.advance(8)
+        if fault == "crash":
+            cluster.kill(leader)
+            cluster.restart(leader)
+        elif fault == "follow":
+            cluster.heal()
+            await cluster.clock.advance(5)
+            cluster.isolate(leader)
+        await cluster.clock.advance(8)
+
+        first = cluster.timeline.leadership().iloc[0]
+        start = f"{leader} was the leader of term {first.term}, but stepped down at {first.end:.1f} s because it "
+        text = why_stepped_down(cluster.recorder.rows, leader)
+        if fault in ("crash", "follow"):
+            assert text == ""
+        else:
+            assert text.startswith(start + ("was removed" if fault == "remove" else "had not heard from a majority"))
+        assert [why_stepped_down(cluster.recorder.rows, peer) for peer in others(cluster, leader)] == ["", ""]
+
+    run(main)
+
+
+@virtual
+async def test_explanation_names_the_later_term_that_deposed_the_leader():
+    cluster, leader = await led()
+    cluster[leader].group.transfer_leadership(others(cluster, leader)[0])
+    await cluster[leader].group.when().is_follower()
+    assert why_stepped_down(cluster.recorder.rows, leader).endswith("because it learned that term 2 had begun.")
+
+
+@pytest.mark.slow
+def test_note_appears_below_an_uncaught_error_and_leaves_the_error_unchanged(tmp_path):
+    with front_end(tmp_path) as front:
+        front.run("""
+from groupkit import Cluster, Counter, Offline
+cluster, ONE = Cluster(3, machine=Counter, seed=7, pace=float("inf")), Counter.Increment(1)
+group = cluster[await cluster.when().leader_elected()].group
+cluster.isolate("a")
+await cluster.clock.advance(5)
+failed_earlier = group.execute(ONE)
+await cluster.clock.advance(60)""")
+        for code in ("await group.execute(ONE)", "await group.feed(ONE, timeout=1)", "await failed_earlier"):
+            request = front.finish(front.start(code))
+            error, note = front.answers(request, "error", "display_data", "stream")
+            assert error["evalue"].endswith("Trying again is safe")
+            assert "futures.py" not in "".join(error["traceback"])
+            assert "stepped down" not in "".join(error["traceback"])
+            assert note["data"]["text/plain"].startswith("a was the leader of term 1, but stepped down at ")
+        assert front.run("try: await group.execute(ONE)\nexcept Offline as error: kept = error") == ""
+        assert front.text(front.finish(front.start("1 / 0"))) == "ZeroDivisionError: division by zero"

@@ -1,0 +1,91 @@
+"""Tests the note below a waiting cell, in a real kernel. Expected texts follow from the faults of each test."""
+
+import pytest
+
+from tests.front_end import front_end
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+SETUP = """
+import asyncio, ipywidgets, logging
+from groupkit import Cluster
+from groupkit.runtime.diagnostics import stuck_waits
+stuck_waits.CHECKS_BEFORE_HINT = 2
+cluster = Cluster(3, seed=7, pace=20)
+await cluster.when().leader_elected()  # a
+recover, play = ipywidgets.Button(), ipywidgets.Button()
+recover.on_click(lambda _: cluster.recover())
+play.on_click(lambda _: cluster.clock.resume())
+"""
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        yield front
+
+
+@pytest.fixture
+def front(kernel):
+    kernel.run(SETUP, cellId="setup")
+    return kernel
+
+
+def versions(front, request):
+    """Returns the successive texts of the cell's only note, and checks that nothing was written to a stream."""
+    assert front.answers(request, "stream") == []
+    assert len(front.answers(request, "display_data")) == 1
+    outputs = front.answers(request, "display_data", "update_display_data")
+    assert len({output["transient"]["display_id"] for output in outputs}) == 1
+    return [output["data"]["text/plain"] for output in outputs]
+
+
+def test_note_follows_the_reason_and_ends_as_one_line_when_the_wait_succeeds(front):
+    play, recover = front.id_of("play"), front.id_of("recover")
+    request = front.start("cluster.kill('a', 'b'); cluster.clock.pause(); await cluster.when().leader_elected()")
+    front.wait_text(request, "the clock is paused.\nPress Play")
+    front.click(play)
+    front.wait_update(request, "2 of 3 peers are down")
+    front.click(recover)
+    front.finish(request)
+    assert versions(front, request)[-1] == "Finished waiting for leader_elected() of the cluster."
+
+
+def test_note_about_a_dead_peer_gives_advice_that_works_and_keeps_the_reason_after_an_interrupt(front):
+    request = front.start("cluster.kill('a'); await cluster['a'].group.when().leader_changed()")
+    front.wait_text(request, "Still waiting")
+    front.interrupt()
+    front.finish(request)
+    first, *_, last = versions(front, request)
+    assert first.startswith("Still waiting for leader_changed() on a: a is down.\nPress Recover")
+    assert last == "Stopped waiting for leader_changed() on a: a is down."
+    advised_call = first.split("`")[1]
+    assert front.run(f"print(await {advised_call})") in ("b", "c")
+
+
+def test_note_ends_before_the_cell_does_if_the_cell_stops_awaiting(front):
+    recover = front.id_of("recover")
+    request = front.start("""
+clicked, task = asyncio.Event(), asyncio.current_task()
+recover.on_click(lambda _: task.get_loop().call_soon_threadsafe(clicked.set))
+wait = cluster["b"].group.when().voters_changed()
+await asyncio.wait([wait, asyncio.create_task(clicked.wait())], return_when="FIRST_COMPLETED")
+await asyncio.Event().wait()""")
+    front.wait_text(request, "Still waiting")
+    front.click(recover)
+    front.wait_update(request, "Stopped waiting for voters_changed() on b")
+    front.interrupt()
+    front.finish(request)
+
+
+def test_a_logging_handler_still_receives_the_record_instead_of_a_note(front):
+    text = front.run("""
+class Repair(logging.Handler):
+    def emit(self, record):
+        logging.getLogger("groupkit").removeHandler(self)
+        print(record.getMessage())
+        cluster.post("recover")
+logging.getLogger("groupkit").addHandler(Repair())
+cluster.kill("b")
+await cluster["b"].group.when().online();""")
+    assert text == "still waiting for online() on b: b is down: nothing happens on it until cluster.restart('b')"
