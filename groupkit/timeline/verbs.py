@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from groupkit.sim.verbs import WORLD_VERBS, Description, Pair
+from groupkit.sim.verbs import SETTING_DESCRIPTIONS, WORLD_VERBS, Description, Pair, Words
 
 Call = tuple[Any, ...]  # a verb and its arguments
 PeerFaults = Mapping[str, tuple[Any, ...]]  # a peer's active faults: verb -> recorded arguments
@@ -17,8 +17,23 @@ PeerFaults = Mapping[str, tuple[Any, ...]]  # a peer's active faults: verb -> re
 # ``peer_row`` and ``world_row`` specify the arguments that are recorded for a fault of one peer, and for a fault of the
 # whole network. ``Description`` explains all the fields.
 RAFT_VERBS: Final[dict[str, Description]] = {
-    "timeout_now": Description(peer_row="", menu=("Expire election timer",)),  # "": no arguments
-    "align_timers": Description(world_row="due+", acts_on="network"),  # "due+": one or more pairs (peer, deadline)
+    "timeout_now": Description(
+        peer_row="",  # no arguments
+        menu=("Expire election timer",),
+        sentence="{who} was told to stand for election at once",
+        is_momentary=True,
+        words=Words(
+            brief="election timer forced to expire",
+            one="{who} was told to start an election immediately",
+            named="election timer of {who} forced to expire",
+        ),
+    ),
+    "align_timers": Description(
+        world_row="due+",  # one or more pairs (peer, deadline)
+        acts_on="network",
+        is_momentary=True,
+        words=Words(named="election timers aligned"),
+    ),
     "spread_timers": Description(world_row="due+", acts_on="network"),
     "fail_disk": Description(
         peer_row="whole",  # a whole number: how many writes still succeed
@@ -27,15 +42,30 @@ RAFT_VERBS: Final[dict[str, Description]] = {
         widget=False,
         label="failing disk",
         lasted=("had a failing disk", "had failing disks"),
+        words=Words(
+            noun=("a failing disk", "failing disks"),
+            sign="failing disk",
+            lane="Disks",
+            several="the disks of {who} began to fail",
+            named="disk failure after {0:count write} on {who}",
+            active="the disk was failing on {who}",
+            repaired="the disk failure on {who} was repaired",
+        ),
     ),
 }
 DESCRIPTIONS: Final = {**WORLD_VERBS, **RAFT_VERBS}
-LINK_SETTINGS: Final = ("latency", "loss", "duplicate", "reorder")  # what the verb "link" can set
+LINK_SETTINGS: Final = tuple(SETTING_DESCRIPTIONS)  # what the verb "link" can set
+KINDS: Final = {**DESCRIPTIONS, **SETTING_DESCRIPTIONS}  # A *kind* of fault is a verb or a link setting.
 CUTTING: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.cuts)
 LINK_VERBS: Final = CUTTING | {verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "links"}
 PEER_VERBS: Final = tuple(verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "peer")
 # The verbs that make one peer unavailable to the others, such as "kill" and "isolate".
 DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].halts or verb in CUTTING)
+PAUSING: Final = DISABLING - CUTTING - {"kill"}  # The peer keeps its state, and is shown as frozen.
+LOSING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "loses")
+DELAYING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "delays")
+# The instantaneous faults. Other verbs without a duration are repairs, or change a setting.
+MOMENTARY: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.is_momentary)
 
 
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
@@ -43,13 +73,13 @@ def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[
     return set(DESCRIPTIONS[verb].directions_cut(peer, args, peers))
 
 
-def word_of(verb: str) -> str:
+def word_of(kind: str) -> str:
     """Returns the name that plots use for a fault, such as "isolated" or "slow disk".
 
     Plots draw a fault that has a duration as a bar. ``content/bars/`` also uses this name to distinguish the kinds of
     bar.
     """
-    return DESCRIPTIONS[verb].word or verb.replace("_", " ")
+    return KINDS[kind].word or kind.replace("_", " ")
 
 
 def undo(verb: str, peer: Any) -> list[Call]:

@@ -15,15 +15,16 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from groupkit.experiments.storm.events import changing_rows
 from groupkit.experiments.storm.recovery import answer_counts
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.verbs import DESCRIPTIONS
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.plan import NodePlan, Plan
 
 # Verbs that are recorded in rows of the kind "fault", but are not counted as faults.
-NO_FAULTS: Final = frozenset(
-    {"restart", "thaw", "heal", "mend_disk", "undrop", "end_cut", "end_random_faults", "add_peer", "lose_writes"}
-)
+NO_FAULTS: Final = frozenset({"heal", "end_cut", "add_peer", "lose_writes"}) | {
+    described.ended_by[0] for described in DESCRIPTIONS.values() if described.ended_by
+}
 
 
 class Reached(NamedTuple):

@@ -18,6 +18,7 @@ from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text
 from groupkit.timeline.postmortem.words import code, time_text, with_names_marked
 from groupkit.timeline.sentences import lost_text
+from groupkit.timeline.verbs import DISABLING, word_of
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.attempts import Failure
@@ -32,7 +33,6 @@ OUTCOMES: Final = {
     "refused": "{were} refused",
     "unanswered": "got no answer",
 }
-PEER_STATES: Final = {"kill": "down", "freeze": "frozen", "isolate": "isolated"}
 
 
 def client_name(wait: Outage) -> str:
@@ -112,8 +112,8 @@ def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
 
 
 def _state(evidence: Evidence, fault: FaultSpan, stay: impact.Stay) -> str:
-    if fault.peer == stay.peer and fault.kind in PEER_STATES and not fault.healed_at:
-        state = PEER_STATES[fault.kind]
+    if fault.peer == stay.peer and fault.kind in DISABLING and not fault.healed_at:
+        state = word_of(fault.kind)
     else:
         state = f"separated from the leader by {fault_text.cut_name(fault, evidence.peers)}"
     if fault.healed_at:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from groupkit.timeline.analysis.downtime.votes import LOSING_FAULTS
 from groupkit.timeline.postmortem import fault_text
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text
 
@@ -24,9 +23,8 @@ def describe(evidence: Evidence, found: Mechanisms, *, is_voting: bool = False) 
     for alike in fault_text.grouped(found.faults):
         if alike[0].kind == "drift":
             yield _drift(evidence, alike)
-        elif alike[0].kind in LOSING_FAULTS:
-            label = fault_text.label(alike, evidence.peers)
-            yield f"there was {label}" if alike[0].kind == "loss" else f"{label} was active"
+        elif alike[0].kind not in ("slow_disk", "latency"):
+            yield fault_text.active(alike, evidence.peers)
 
 
 def backlog(latency: FaultSpan | None) -> str:

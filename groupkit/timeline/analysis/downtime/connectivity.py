@@ -131,4 +131,4 @@ def view_of(state: RunState, time: float, meta: Mapping[str, Any]) -> View:
 
 
 def _role(name: str, peer: PeerState) -> str:
-    return "frozen" if "freeze" in peer.faults else shown_role(name, peer.role, peer.leader)
+    return "frozen" if peer.is_frozen else shown_role(name, peer.role, peer.leader)

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.sim.verbs import Pair, both_ways
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.faults import MOMENTARY, Fault, FaultHistory, Faults
+from groupkit.timeline.analysis.faults import Fault, FaultHistory, Faults
 from groupkit.timeline.schema import KIND, TIME
-from groupkit.timeline.verbs import CUTTING
+from groupkit.timeline.verbs import CUTTING, MOMENTARY
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row

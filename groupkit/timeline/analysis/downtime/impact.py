@@ -11,7 +11,7 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from groupkit.timeline.analysis.spans import submissions
-from groupkit.timeline.verbs import CUTTING
+from groupkit.timeline.verbs import CUTTING, DISABLING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence
@@ -55,7 +55,7 @@ def obstacle_during(evidence: Evidence, stay: Stay) -> FaultSpan | None:
         middle = (start + end) / 2
         leader = evidence.leader_at(middle)
         needed = [leader.leader] if leader and leader.leader != stay.peer else []
-        is_own = span.kind in ("kill", "freeze", "isolate") and span.peer == stay.peer and not span.healed_at
+        is_own = span.kind in DISABLING and span.peer == stay.peer and not span.healed_at
         if is_own or (span.kind in CUTTING and span.lies_between(stay.peer, needed, middle)):
             seconds[span] = end - start
     return max(seconds, key=seconds.__getitem__, default=None)

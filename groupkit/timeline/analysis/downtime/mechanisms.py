@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
-from groupkit.timeline.analysis.downtime.votes import ABSENT, LOSING_FAULTS, Vote
+from groupkit.timeline.analysis.downtime.votes import ABSENT, Vote
+from groupkit.timeline.verbs import LOSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -49,7 +50,7 @@ def of_phase(analysis: Analysis, phase: Phase) -> Mechanisms:
         return of_contact(evidence, typical.candidate, typical.tally.electorate.reachable, phase.start, phase.end)
     if phase.kind == "election":
         found = _of_rounds(evidence, [typical], typical)  # Lost votes did not delay a round that needed none of them.
-        return found._replace(faults=[fault for fault in found.faults if fault.kind not in LOSING_FAULTS])
+        return found._replace(faults=[fault for fault in found.faults if fault.kind not in LOSING])
     return _of_rounds(evidence, [typical, *(one for one in analysis.rounds_in(phase) if one.is_costly)], typical)
 
 
@@ -146,6 +147,6 @@ def _disks(evidence: Evidence, peers: Collection[str], start: float, end: float)
 
 def _losses(evidence: Evidence, peer: str, others: Collection[str], start: float, end: float) -> list[FaultSpan]:
     """Returns the packet loss on these links. One ``set_loss`` is recorded for each link, and is returned whole."""
-    losses = [span for span in evidence.faults.during(start, end) if span.kind in LOSING_FAULTS]
+    losses = [span for span in evidence.faults.during(start, end) if span.kind in LOSING]
     calls = {(span.start, span.size) for span in losses if span.lies_between(peer, others, start)}
     return [span for span in losses if (span.start, span.size) in calls]

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.evidence import Decision, Evidence, Message
 from groupkit.timeline.sentences import reason_code
+from groupkit.timeline.verbs import DELAYING, LOSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.connectivity import Electorate, Views
@@ -26,8 +27,6 @@ REFUSALS: Final = {  # a voter's recorded reason -> the outcome of the request
 }
 FATES: Final = {"lost": "lost", "dropped": "lost", "no bond": "unreachable", "cut": "unreachable"}
 ABSENT: Final = ("down", "left", "frozen", "unreachable")
-LOSING_FAULTS: Final = frozenset({"loss", "drop", "drop_message"})
-DELAYING_FAULTS: Final = frozenset({"latency", "reorder", "delay_message"})
 MAX_OVERLAPPING_PRE_VOTES: Final = 8  # A pre-vote also counts delayed responses to earlier ones. We check this many.
 
 
@@ -136,7 +135,7 @@ class _Tracer:
             return self._absence(voter, start) or self._refusal(decision)
 
         kinds = {span.kind for span in self._evidence.faults.touching(start, self._deadline)}
-        is_uncertain = kinds & (LOSING_FAULTS | DELAYING_FAULTS) or self._absence(voter, decision.time)
+        is_uncertain = kinds & (LOSING | DELAYING) or self._absence(voter, decision.time)
         return Vote("unknown" if is_uncertain else "granted", decision.time)
 
     def _undelivered(self, voter: str, message: Message) -> Vote:
