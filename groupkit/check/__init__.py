@@ -23,6 +23,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   models.py          the ``Model`` protocol and the built-in models
 #   search/            the algorithm that searches for a valid order of the operations
 #   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
+#   conflict.py        finds the requests that contradict the failed response
 #   witness.py         checks a growing history incrementally
 #   result.py          ``LinearizabilityResult`` and its HTML
 #   report.py          the printed report
@@ -31,6 +32,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   bar_label.py       the label of a bar in that plot
 #   history_warnings.py          warnings about histories that pass the check but prove little
 #   formats/           ``read_history``, which reads Jepsen histories and tables
+#   result_words.py    the words that report success or failure, such as "ok"
 #   monitor.py         the memory limit and progress reports
 #   __main__.py        the ``groupkit check`` command
 

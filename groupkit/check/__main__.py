@@ -136,9 +136,9 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     Failed calls are taken into account only if the user did not pass ``--model``.
     """
     calls = history.operations if options.model else history.operations + history.failed
-    name = options.model or model_for(calls[0].input)
+    name = options.model or _model_of_call(calls[0].input)
     for operation in calls:
-        fitting = model_for(operation.input)
+        fitting = _model_of_call(operation.input)
         if fitting is None:
             raise ValueError(
                 f"no built-in model supports {operation}. The supported calls are read, write V, cas OLD NEW "
@@ -158,6 +158,14 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
                     f"no call writes the value returned by {operation}. For a register, pass --initial; {OWN_MODEL}"
                 )
     return str(name)
+
+
+def _model_of_call(call: tuple[object, ...]) -> str | None:
+    """Returns the name of the built-in model for this call. A "read" or a "write" with a key is a "get" or a "put"."""
+    match call:
+        case ("read", _) | ("write", _, _):
+            return "key-value"
+    return model_for(call)
 
 
 def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:

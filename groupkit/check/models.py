@@ -10,6 +10,7 @@ from numbers import Integral, Real
 from types import EllipsisType
 from typing import Any, Final, Protocol
 
+from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
 from groupkit.history.operation import FailedOperation as FailedOperation  # pickles from 0.6.0 look for it here
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
@@ -192,6 +193,8 @@ class KeyValueModel:
       or the output is ``"ok"``. Any other output is ignored.
     - ``("cas", k, old, new)`` is a compare-and-set as in ``RegisterModel``, except that a list never equals a tuple.
     - ``("delete", k)`` removes the key. Its output is ignored.
+    - ``("read", k)`` and ``("write", k, v)`` are the same as ``get`` and ``put``, except that a result that may report
+      a failure, such as ``"fail"``, is rejected. In a table with failed calls, use ``get`` and ``put``.
 
     Both None and ``""`` mean that a key is missing. Keys that compare equal, such as ``1`` and ``1.0``, are the same
     key.
@@ -213,15 +216,15 @@ class KeyValueModel:
 
     def key(self, input: Any) -> Any:
         match input:
-            case ("get", key) | ("put", key, _) | ("append", key, _) | ("cas", key, _, _) | ("delete", key):
+            case ("get" | "read" | "delete", key) | ("put" | "write" | "append", key, _) | ("cas", key, _, _):
                 return key
         raise _unknown_store_input(input)
 
     def step(self, state: Any, input: Any, output: Any) -> tuple[bool, Any]:
         match input:
-            case ("get", _):
+            case ("get" | "read", _):
                 return same(self._value(state), self._value(output)), state
-            case ("put", _, value):
+            case ("put" | "write", _, value):
                 return True, self._value(value)
             case ("delete", _):
                 return True, self._value(None)
@@ -238,13 +241,13 @@ class KeyValueModel:
         raise _unknown_store_input(input)
 
     def is_read(self, input: Any, output: Any) -> bool:
-        return bool(input[0] == "get") or (input[0] == "cas" and native(output) is False)
+        return input[0] in ("get", "read") or (input[0] == "cas" and native(output) is False)
 
     def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:
-            case ("get", _):
+            case ("get" | "read", _):
                 return OperationHint(needs=token(self._value(output)))
-            case ("put", _, value):
+            case ("put" | "write", _, value):
                 return OperationHint(gives=token(self._value(value)), blind=True)
             case ("delete", _):
                 return OperationHint(gives=token(self._value(None)), blind=True)
@@ -266,6 +269,31 @@ class KeyValueModel:
     def check(self, operation: Operation) -> None:
         self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
+        if type(self).step is KeyValueModel.step:  # a subclass may give its own meaning to these calls
+            _check_read_or_write(operation)
+
+
+def _check_read_or_write(operation: Operation) -> None:
+    """Rejects a "read" or a "write" with a key if it may have failed, because it would be checked as a success.
+
+    ``read_history`` leaves out a failed "get" or "put". In a table, it does not interpret the results of these other
+    names, because users' own models rely on receiving them.
+    """
+    output = native(operation.output)
+    word = plain_word(output) if isinstance(output, str) else ""
+    match operation.input:
+        case ("read", _):
+            may_have_failed = word in (*FAILURE_WORDS, "error")
+        case ("write", _, value):
+            is_echo = same(output, value) and word not in FAILURE_WORDS
+            may_have_failed = not (output is None or output is True or word in SUCCESS_WORDS or is_echo)
+        case _:
+            may_have_failed = False
+    if may_have_failed:
+        raise ValueError(
+            f"the result {short_repr(output)} of a {operation.input[0]} with a key may report a failure: name the "
+            "calls get and put, or remove the failed ones"
+        )
 
 
 def _check_swap(operation: Operation) -> None:

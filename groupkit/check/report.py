@@ -110,7 +110,8 @@ def request_table(
 ) -> list[str]:
     """Returns the lines of a table of up to ``limit`` requests, in which ">" marks the one that failed.
 
-    If you pass ``peer_of``, the table also shows which peer received each request.
+    The requests that conflict with it are always included, even beyond ``limit``. If you pass ``peer_of``, the table
+    also shows which peer received each request.
     """
     rows = request_rows(result, show, limit, peer_of)
     aligned = iter(table([row for row in rows if isinstance(row, list)], right={1, 4, 5}, wrap=False))
@@ -125,8 +126,9 @@ def request_rows(
 ) -> list[list[str] | str]:
     """Returns the header and the rows of ``request_table`` as lists of cells. A string marks omitted requests."""
     failed, expected = failed_number(result), expected_text(result, show)
-    numbers = list(range(1, len(result.prefix) + 1)[-limit:])
-    numbers[0] = min(numbers[0], failed)  # a slow request can fail long after it started
+    remarks = {position + 1: f"conflicts with {failed}" for position in result._conflict}
+    remarks[failed] = expected and f"expected {expected}"
+    numbers = shown_numbers(result, max(limit, len(remarks)))
     operations = [result.prefix[number - 1] for number in numbers]
     times = _time_texts(operations)
     has_clients = len({str(operation.client) for operation in operations}) > 1
@@ -135,7 +137,7 @@ def request_rows(
     rows: list[list[str] | str] = [["", "#", *origin, "start", "end", "request", "result", ""]]
     for previous, number, operation in zip([0, *numbers], numbers, operations):
         if omitted := number - previous - 1:
-            rows.append(f"... {counted(omitted, 'request', ',')} omitted")
+            rows.append(_omission(omitted))
         rows.append(
             [
                 ">" if number == failed else "",
@@ -146,10 +148,31 @@ def request_rows(
                 "-" if operation.ret is None else times[operation.ret],
                 request_text(operation, show),
                 "(pending)" if operation.ret is None else show(operation.output),
-                f"expected {expected}" if expected and number == failed else "",
+                remarks.get(number, ""),
             ]
         )
+    if omitted := len(result.prefix) - numbers[-1]:
+        rows.append(_omission(omitted))
     return rows
+
+
+def shown_numbers(result: LinearizabilityResult, limit: int) -> list[int]:
+    """Returns the sorted numbers of the ``limit`` requests that say the most about the failure.
+
+    These are the failed request and those that conflict with it, followed by the requests that were active last.
+    Pending requests prove little, so they get at most half of the remaining space unless no others are left.
+    """
+    required = [failed_number(result), *[position + 1 for position in reversed(result._conflict)]]
+    others = [(number, operation) for number, operation in enumerate(result.prefix, 1) if number not in required]
+    returns = [(operation.ret, number) for number, operation in others if operation.ret is not None]
+    answered = [number for _, number in sorted(returns, reverse=True)]
+    pending = [number for number, operation in reversed(others) if operation.ret is None]
+    max_pending = max(0, limit - len(required)) // 2
+    return sorted([*required, *pending[:max_pending], *answered, *pending[max_pending:]][:limit])
+
+
+def _omission(count: int) -> str:
+    return f"... {counted(count, 'request', ',')} omitted"
 
 
 def request_text(operation: Operation, show: Show = short_repr) -> str:

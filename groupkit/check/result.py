@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from groupkit.check.explanation import explanation, headline, last_operations
+from groupkit.check.conflict import conflicting_positions
+from groupkit.check.explanation import explanation, headline
 from groupkit.check.history_warnings import doubt, warn_user
-from groupkit.check.models import Operation
-from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
+from groupkit.check.models import Model, Operation
+from groupkit.check.picture import CONFLICT_LEGEND, WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
-from groupkit.check.report import notes, report, request_rows, seen_and_expected, table_title
+from groupkit.check.report import (
+    failed_number,
+    notes,
+    report,
+    request_rows,
+    seen_and_expected,
+    shown_numbers,
+    table_title,
+)
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.formulas import without_formulas
 
@@ -59,6 +68,15 @@ class Expected:
     is_complete: bool = False  # whether it is known that there are no others
 
 
+@dataclass
+class Findings:
+    """What only the report of a failure needs. The conflicting requests are searched for when they are first needed."""
+
+    expected: Expected = Expected()
+    model: Model | None = None  # None once ``conflict`` is known
+    conflict: tuple[int, ...] = ()  # the positions in the prefix of the requests that contradict the failed one
+
+
 @dataclass(frozen=True, eq=False, repr=False)
 class LinearizabilityResult:
     """The verdict of ``linearizable``, with an explanation.
@@ -85,6 +103,11 @@ class LinearizabilityResult:
     - ``memory``: a message if the search reached the memory limit, and "" otherwise.
     """
 
+    # Users build DataFrames from ``vars(result)`` and ``asdict(result)``. A slot appears in neither.
+    __slots__ = ("__dict__", "__weakref__", "_findings")
+    if TYPE_CHECKING:
+        _findings: Findings = field(init=False)
+
     linearizable: bool | None
     history: tuple[Operation, ...]
     model: str
@@ -98,8 +121,36 @@ class LinearizabilityResult:
     incomplete: str = ""  # a message, if the beginning of the history is missing
     unread: bool = False  # whether the history has writes, but no response shows their effect
     other_start: tuple[Any, ...] = ()  # at most one initial value with which ``prefix`` would be linearizable
-    _expected: Expected = Expected()
     _unlisted = ("incomplete", "other_start", "unread")  # used for the explanation, and hidden from ``dir()``
+
+    def __post_init__(self) -> None:
+        self._set_findings(Findings())
+
+    def _set_findings(self, findings: Findings) -> None:
+        object.__setattr__(self, "_findings", findings)  # the class is frozen
+
+    def __getstate__(self) -> dict[str, Any]:
+        # The user's model may not be picklable, so the conflict is stored instead.
+        return {**vars(self), "_expected": self._expected, "_conflict": self._conflict}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        fields = dict(state)
+        # Pickles up to 0.16.0 have neither of these entries, and those of 0.17.0 have only the first.
+        self._set_findings(Findings(fields.pop("_expected", Expected()), conflict=fields.pop("_conflict", ())))
+        vars(self).update(fields)
+
+    @property
+    def _expected(self) -> Expected:
+        return self._findings.expected
+
+    @property
+    def _conflict(self) -> tuple[int, ...]:
+        """The positions in ``prefix`` of the requests that contradict ``failed``, as far as they are known."""
+        findings = self._findings
+        if findings.model is not None:
+            findings.conflict = conflicting_positions(self.prefix, failed_number(self) - 1, findings.model)
+            findings.model = None
+        return findings.conflict
 
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if name not in self._unlisted]
@@ -173,15 +224,15 @@ class LinearizabilityResult:
         """Draws each operation as a bar from its call to its return, with one row per client.
 
         A triangle marks a time at which the operation could have taken effect, according to ``order``. The failed
-        operation is drawn in red.
+        operation is drawn in red, and the operations that conflict with it have a red outline.
 
         Parameters
         ----------
         ax : matplotlib.axes.Axes, optional
             The axes to draw on. By default, a new figure is created.
         limit : int, default 60
-            The maximum number of operations to show. After a failure, the plot shows the end of the failing prefix.
-            Otherwise, it shows the beginning of the history.
+            The maximum number of operations to show. After a failure, the plot shows the operations that conflict,
+            and the end of the failing prefix. Otherwise, it shows the beginning of the history.
 
         Returns
         -------
@@ -219,6 +270,8 @@ def _figure(drawn: Drawing) -> str:
     legend = ["dashed: pending"]
     if any(bar.effect is not None for bar in drawn.bars):
         legend.append("▲ where a request takes effect in the order found")
+    if any(bar.conflicts for bar in drawn.bars):
+        legend.append(CONFLICT_LEGEND)
     if drawn.left_out:
         legend.append(f"{drawn.left_out:,} more requests are not drawn")
     return f"{svg(drawn)}<p><small>{'; '.join(legend)}</small></p>"
@@ -243,5 +296,6 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))
-    shown = last_operations(result, limit) if result.prefix else whole[:limit]
-    return lay_out(headline(result), shown, result.order, result.failed, len(whole) - len(shown))
+    shown = tuple(whole[number - 1] for number in shown_numbers(result, limit)) if result.prefix else whole[:limit]
+    conflicting = [whole[position] for position in result._conflict]
+    return lay_out(headline(result), shown, result.order, result.failed, len(whole) - len(shown), conflicting)

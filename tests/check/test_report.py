@@ -8,6 +8,7 @@ import pytest
 
 from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, Undecided, linearizable
 from groupkit.check.report import request_table, seen_and_expected
+from groupkit.check.result import Expected
 from tests.check.histories import busy, by_permutation
 from tests.seeds import seeds
 
@@ -27,9 +28,9 @@ def test_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests(
         "",
         "Requests up to that response:",
         "     #  client  start    end  request   result",
-        "     1  ann     6.345  6.687  write 1   'ok'",
-        "     2  bob     6.358  6.378  read      1",
-        "     3  bob     6.464  6.484  write 9   'ok'",
+        "     1  ann     6.345  6.687  write 1   'ok'       conflicts with 5",
+        "     2  bob     6.358  6.378  read      1          conflicts with 5",
+        "     3  bob     6.464  6.484  write 9   'ok'       conflicts with 5",
         "     4  eve     6.500      -  cas 4, 3  (pending)",
         "  >  5  ann     6.765  6.785  read      1          expected 9",
         "",
@@ -109,5 +110,11 @@ def test_undecided_has_the_unwrapped_explanation_as_its_message():
 
 def test_a_result_from_an_older_pickle_shows_the_state_that_it_stored():
     result = linearizable(LOST_WRITE, RegisterModel)
-    del vars(result)["_expected"]
+    result.__setstate__(vars(result))  # what 0.16.0 stored
     assert "state must be 9." in seen_and_expected(result) and "write 9" in str(result)
+
+
+def test_a_pickle_of_0_17_keeps_its_expected_result_but_not_as_an_attribute():
+    result = linearizable(LOST_WRITE, RegisterModel)
+    result.__setstate__({**vars(result), "_expected": Expected((7,), is_complete=True)})
+    assert "expected 7." in seen_and_expected(result) and "_expected" not in vars(result)

@@ -57,7 +57,7 @@ def test_long_failures_are_shortened() -> None:
     assert len(result.prefix) > 1_000
     assert f"(the last 12 of {len(result.prefix):,} calls)" in text
     assert f"  > {result.failed}" in text
-    assert len(text) < 3_000 and len(str(result).splitlines()) < 25
+    assert len(text) < 3_000 and len(str(result).splitlines()) < 30  # 12 requests, and the gaps between them
     assert len(result._repr_html_()) < 30_000
 
 

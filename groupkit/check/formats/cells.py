@@ -21,6 +21,7 @@ from typing import Any, Final
 from groupkit.check.formats.reading import call_name, model_for
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
+from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import same, token
 
@@ -33,9 +34,8 @@ class CallStatus(Enum):
 
 
 LITERAL_WORDS: Final = {"": None, "none": None, "nil": None, "null": None, "true": True, "false": False}
-SUCCESS_WORDS: Final = ("ok", "okay", "done", "success", "succeeded", "ack", "yes", "true")
 STATUSES: Final = {
-    **dict.fromkeys(("fail", "failed", "failure", "rejected", "refused", "aborted"), CallStatus.FAILED),
+    **dict.fromkeys(FAILURE_WORDS, CallStatus.FAILED),
     **dict.fromkeys(("timeout", "timedout", "unknown", "info", "pending", "?"), CallStatus.UNKNOWN),
 }
 # Words that may be a value or the report of an error.
@@ -70,11 +70,6 @@ def value_of(text: str) -> Any:
             break
     check_value(value)
     return value
-
-
-def plain_word(text: str) -> str:
-    """Returns a word in lower case, without separators: ``:timed-out`` and ``Timed out`` become ``timedout``."""
-    return re.sub(r"[\s:_-]", "", text.lower())
 
 
 @dataclass

@@ -1,0 +1,52 @@
+"""``read`` and ``write`` calls with a key. Their verdicts are compared with those of ``get`` and ``put``."""
+
+import json
+import random
+
+import pytest
+
+from groupkit.check import KeyValueModel, Operation, linearizable, read_history
+from groupkit.check.__main__ import main
+
+
+def write_table(path, *rows):
+    path.write_text("\n".join(["client,call,start,end,result", *rows]), encoding="utf-8")
+    return path
+
+
+def random_history(seed, read, write):
+    draw = random.Random(seed)
+    for _ in range(6):
+        start, key, value = draw.randrange(9), draw.choice("xy"), draw.choice([None, 1, 2])
+        end = draw.choice([None, start + 1, start + 2])
+        if draw.random() < 0.6:
+            yield Operation("a", start, end, (write, key, value))
+        else:
+            yield Operation("a", start, end, (read, key), value)
+
+
+def test_read_and_write_have_the_same_verdicts_as_get_and_put():
+    def verdicts(*names):
+        return [linearizable(random_history(seed, *names), KeyValueModel).linearizable for seed in range(60)]
+
+    expected = verdicts("get", "put")
+    assert verdicts("read", "write") == expected and set(expected) == {True, False}
+
+
+@pytest.mark.parametrize(("returned", "status"), [(1, 0), (2, 1)])
+def test_the_command_checks_events_and_tables_as_a_key_value_store(tmp_path, capsys, returned, status):
+    events = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", None), ("ok", "read", returned)]
+    lines = [json.dumps({"process": 0, "type": kind, "f": f, "key": "x", "value": value}) for kind, f, value in events]
+    (tmp_path / "events.jsonl").write_text("\n".join(lines), encoding="utf-8")
+    write_table(tmp_path / "table.csv", "a,write x 1,0,1,ok", f"a,read x,2,3,{returned}")
+    for path in tmp_path.iterdir():
+        assert main([str(path)]) == status and "KeyValueModel" in capsys.readouterr().out
+        # Users' own models rely on these names.
+        assert [operation.input for operation in read_history(path)] == [("write", "x", 1), ("read", "x")]
+
+
+@pytest.mark.parametrize("row", ["a,write x 1,0,1,fail", "a,write x 1,0,1,false", "a,read x,0,1,Failed"])
+def test_a_call_that_may_have_failed_is_not_checked_as_a_success(tmp_path, row):
+    history = read_history(write_table(tmp_path / "table.csv", row))
+    with pytest.raises(ValueError, match="with a key may report a failure: name the calls get and put"):
+        linearizable(history, KeyValueModel)
