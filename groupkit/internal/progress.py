@@ -7,6 +7,7 @@ only in a notebook or a terminal, and is removed when the call ends.
 
 from __future__ import annotations
 
+import os
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -155,16 +156,28 @@ class _TerminalBar:
 def progress_bar(**options: Any) -> Any:
     """Returns a tqdm progress bar. When Python runs in a browser, tqdm's monitor thread is disabled.
 
-    The bar is redrawn only in a terminal or a notebook, because a log file would keep every version of it.
+    The bar is redrawn only in a terminal or a notebook, because a log file would keep every version of it. It is
+    disabled if there is no stream to write to, or if the environment variable ``TQDM_DISABLE`` is set.
     """
     from tqdm.auto import tqdm
 
+    if _bars_disabled() or not _is_open(options.get("file") or sys.stderr):
+        options["disable"] = True
     if sys.platform == "emscripten":
         tqdm.monitor_interval = 0
     marimo = sys.modules.get("marimo")
     if _has_viewer(options.get("file")) or (marimo is not None and marimo.running_in_notebook()):
         return tqdm(**options)
     return _logged_bar_class(tqdm)(**options)
+
+
+def _bars_disabled() -> bool:
+    """Whether ``TQDM_DISABLE`` is set. tqdm ignores the variable in a notebook, and when ``disable`` is passed."""
+    return os.environ.get("TQDM_DISABLE", "").lower() not in ("", "0", "false", "no", "off")
+
+
+def _is_open(stream: TextIO | None) -> bool:
+    return stream is not None and not getattr(stream, "closed", False)
 
 
 @cache
