@@ -23,6 +23,7 @@ from groupkit.cluster.replays.replay import (
     note_unchecked_past,
 )
 from groupkit.cluster.run import TIMEOUT_VERBS
+from groupkit.timeline.content.changes import note_fork_start
 from groupkit.timeline.content.chart import original_of
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster) -> None:
     _note_limits_of_change(plan, recorder)
     _note_limits_of_calls(plan, recorder)
     note_unchecked_past(original, cluster, plan.start)
+    note_fork_start(recorder, plan.start)
 
     # If the fork merely continues the original, there is nothing for a plot to compare it with.
     if plan.start < original.end or plan.overrides_settings:

@@ -21,6 +21,8 @@ from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import falls_of
 from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.incidents import incidents_of
+from groupkit.timeline.content.user_calls import user_calls_of
 from groupkit.timeline.recording import Recording
 
 MAX_BRANCH_STEPS: Final = 500  # A line with more steps than this is downsampled for the browser.
@@ -38,8 +40,11 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     - ``falls``: the arrows that mark lost writes, as ``[time, index before, index after, labels]``.
     - ``branches``: the histories that conflict with the group's.
 
-    If ``most`` is passed, only that many of the newest falls, branches and bands of each kind are included, plus any
-    bands that are still open.
+    A live widget passes ``most``. Only that many of the newest falls, branches and bands of each kind are then
+    included, plus any bands that are still open. There are also two more keys, with which its chart follows the run:
+
+    - ``incidents``: see ``Incident``.
+    - ``user_faults``: how many faults and repairs the user has caused.
     """
     newest = slice(-most if most else 0, None)
     found = newest_bands(run, most)
@@ -48,6 +53,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     may_branch = losses_of(run.recorder) or has_diverged(run.recorder)
     branches = present_of(run.recorder).branches.between(run.start, run.end) if may_branch else []
     return {
+        **({} if most is None else _for_live_chart(run, bands)),
         "bands": [band.json for band in bands],
         "lingering": _lingering_as_json(found.lingering),
         "headline": headline_of(run, is_live=True).as_json(),
@@ -55,6 +61,13 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
         "titled": [_title_as_json(bar) for bar in title_bars(run, math.inf)],
         "falls": [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls],
         "branches": [_branch_as_json(branch) for branch in branches[newest]],
+    }
+
+
+def _for_live_chart(run: Recording, bands: Sequence[Band]) -> dict[str, Any]:
+    return {
+        "incidents": [incident.json for incident in incidents_of(run, bands)],
+        "user_faults": user_calls_of(run).faults_until(run.end),
     }
 
 

@@ -11,6 +11,8 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
 - ``band.py``: ``Band``, which describes an outage or a client's wait to a page. ``band_facts.py`` builds bands.
   ``bands.py`` caches the bands of a run, and writes a summary of the worst of them.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.
+- ``changes.py``: the events that a live chart follows. ``incidents.py`` groups them, and ``user_calls.py`` supplies
+  those that came from cells and clicks.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: decides which peers share a row of the role chart.

@@ -1,0 +1,107 @@
+"""Groups the changes in a run into *incidents*, so that a live chart can show the latest one at a readable scale.
+
+An incident is a series of changes (see ``changes.py``) without a long pause, such as a crash, the outage that follows
+it, and the election that ends the outage. ``js/run/periods.js`` decides which time range to show for an incident.
+
+A live chart requests the incidents several times per second, and must not slow down as the run grows. Changes that
+began more than ``SETTLED_TIMEOUTS`` ago can no longer be revised, so they are merged into a cached list only once.
+Times are in virtual seconds.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Final, NamedTuple
+from weakref import WeakKeyDictionary
+
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.band import Band
+from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS, Change, changes_since
+from groupkit.timeline.recording import Recording
+
+SETTLED_TIMEOUTS: Final = FOLLOWED_TIMEOUTS + 5  # The margin allows for outages that are detected late.
+MAX_INCIDENTS: Final = 100  # A chart gets only this many of the newest incidents.
+MAX_CALM_CHANGES: Final = 30  # An incident with more changes than this is *busy*, and a chart shows less of it.
+
+
+@dataclass(frozen=True)
+class Incident:
+    """A series of changes from ``start`` to ``end``, with no pause of ``QUIET_TIMEOUTS`` between them."""
+
+    start: float
+    end: float
+    title: str = ""  # Describes the first change that has a description, preferably not a request.
+    change_count: int = 0
+    causes: tuple[float, ...] = ()  # When the earlier faults and outages began that end in this incident.
+    is_minor: bool = True  # It consists only of requests.
+    has_outage: bool = False  # An outage began in it.
+    delays_requests: bool = False  # Requests were slow or failed during one of its faults.
+    is_cut_short: bool = False  # One of its problems lasted for longer than a chart follows it.
+
+    @cached_property
+    def json(self) -> dict[str, Any]:
+        """The incident as JSON data for the browser. The result is cached, so callers must not modify it."""
+        # If a repair is directly followed by a new problem, showing the old fault too would make the new one tiny.
+        causes = () if self.has_outage or self.delays_requests else self.causes
+        return {
+            "start": round(self.start, 6),
+            "end": round(self.end, 6),
+            "title": self.title,
+            "causes": [round(time, 6) for time in causes],
+            "is_busy": self.change_count > MAX_CALM_CHANGES,
+            "is_minor": self.is_minor,
+            "delays_requests": self.delays_requests,
+            "is_cut_short": self.is_cut_short,
+        }
+
+    def extended_by(self, change: Change) -> Incident:
+        """Returns the incident with one more change, which must not begin before its other changes."""
+        takes_title = not self.title or (self.is_minor and not change.is_request and bool(change.text))
+        has_new_cause = change.since < self.start and change.since not in self.causes
+        return Incident(
+            start=self.start,
+            end=max(self.end, change.end),
+            title=change.text if takes_title else self.title,
+            change_count=self.change_count + 1,
+            causes=(*self.causes, change.since) if has_new_cause else self.causes,
+            is_minor=self.is_minor and change.is_request,
+            has_outage=self.has_outage or change.is_outage,
+            delays_requests=self.delays_requests or change.delays_requests,
+            is_cut_short=self.is_cut_short or change.is_cut_short,
+        )
+
+
+class _Settled(NamedTuple):
+    """The incidents that result from the changes before the time ``cut``. Later changes may extend the last one."""
+
+    cut: float
+    incidents: list[Incident]
+
+
+_SETTLED: Final[WeakKeyDictionary[Recorder, _Settled]] = WeakKeyDictionary()
+
+
+def incidents_of(run: Recording, bands: Sequence[Band]) -> list[Incident]:
+    """Returns the newest incidents of a run, oldest first. ``bands`` are the outages and waits that its chart marks."""
+    timeout = election_time(run.meta)
+    settled = _SETTLED.get(run.recorder, _Settled(-math.inf, []))
+    changes = changes_since(run, bands, settled.cut)
+
+    cut = max(settled.cut, run.end - SETTLED_TIMEOUTS * timeout)
+    old = _with_changes(settled.incidents, (change for change in changes if change.start < cut), timeout)
+    _SETTLED[run.recorder] = _Settled(cut, old)
+    return _with_changes(old, (change for change in changes if change.start >= cut), timeout)
+
+
+def _with_changes(earlier: Sequence[Incident], changes: Iterable[Change], timeout: float) -> list[Incident]:
+    """Returns the newest incidents after adding ``changes``, which must be sorted by their start."""
+    incidents = list(earlier)
+    for change in changes:
+        if not incidents or change.start - incidents[-1].end >= QUIET_TIMEOUTS * timeout:
+            incidents.append(Incident(change.start, change.start))
+        incidents[-1] = incidents[-1].extended_by(change)
+    return incidents[-MAX_INCIDENTS:]

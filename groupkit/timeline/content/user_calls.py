@@ -1,0 +1,81 @@
+"""``UserCalls``: summarises what the user has done to a cluster, for the live charts.
+
+The recorded events (*rows*) do not say when a client started or stopped, nor who caused a fault, so this module reads
+the recorder's ``inputs``. It reads each of them only once. Times are in virtual seconds.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, bisect_right, insort
+from operator import itemgetter
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.verbs import DESCRIPTIONS
+
+REQUEST_VERBS: Final = frozenset({"submit", "query", "request", "administer"})
+# These two are in election timeouts.
+SERIES_PAUSE_TIMEOUTS: Final = 4  # A pause this long ends a series of requests.
+STEADY_TIMEOUTS: Final = 10  # Requests that keep coming for longer than this are a background load, and are left out.
+
+
+class UserCalls:
+    """The clients, requests and faults that came from cells and clicks."""
+
+    def __init__(self, election_timeout: float) -> None:
+        self._timeout = election_timeout
+        self._inputs_read = 0
+        self._client_events: list[tuple[float, bool]] = []
+        self._request_series: list[tuple[float, float]] = []
+        self._last_request = -math.inf
+        self._fault_times: list[float] = []  # Sorted. A scheduled fault has the time at which it is due.
+
+    def faults_until(self, time: float) -> int:
+        """Returns how many faults and repairs the user has caused up to ``time``. Random faults do not count."""
+        return bisect_right(self._fault_times, time)
+
+    def client_events_since(self, time: float) -> list[tuple[float, bool]]:
+        """Returns ``(time, True)`` for each client that has started since ``time``, or ``False`` if it has stopped."""
+        return self._client_events[bisect_left(self._client_events, time, key=itemgetter(0)) :]
+
+    def request_series_since(self, time: float) -> list[tuple[float, float]]:
+        """Returns the times of the first and the last request in each series that has begun since ``time``."""
+        return self._request_series[bisect_left(self._request_series, time, key=itemgetter(0)) :]
+
+    def read(self, recorder: Recorder) -> None:
+        """Reads the inputs that have been recorded since the last call."""
+        for _, time, verb, *arguments in recorder.inputs[self._inputs_read :]:
+            if verb in REQUEST_VERBS:
+                self._add_request(time)
+            elif verb in ("client", "stop_client"):
+                self._client_events.append((time, verb == "client"))
+            elif verb in DESCRIPTIONS:
+                insort(self._fault_times, time)
+            elif verb == "at":
+                delay, *_ = arguments
+                insort(self._fault_times, time + delay)
+            self._inputs_read += 1
+
+    def _add_request(self, time: float) -> None:
+        if time - self._last_request >= SERIES_PAUSE_TIMEOUTS * self._timeout:
+            self._request_series.append((time, time))
+        start, _ = self._request_series[-1]
+        if time - start <= STEADY_TIMEOUTS * self._timeout:
+            self._request_series[-1] = (start, time)
+        self._last_request = time
+
+
+_USER_CALLS: Final[WeakKeyDictionary[Recorder, UserCalls]] = WeakKeyDictionary()
+
+
+def user_calls_of(run: Recording) -> UserCalls:
+    """Returns the up-to-date ``UserCalls`` of a run. The object is shared, so callers must not modify it."""
+    if run.recorder not in _USER_CALLS:
+        _USER_CALLS[run.recorder] = UserCalls(election_time(run.meta))
+    calls = _USER_CALLS[run.recorder]
+    calls.read(run.recorder)
+    return calls
