@@ -268,7 +268,8 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
             continue
         kind, payload = kind_of(message), message.payload
         fate, _ = recorder.fates.get(number, ("delivered", end))  # only losses and duplicates are recorded
-        reach = _reach(fate)
+        lanes = max(1, abs(lane_of[dst] - lane_of[src]))
+        reach = _reach(fate, lanes)
         refuses = payload.get("granted") is False or payload.get("ok") is False
         family = _family(kind, payload, explained) if fate in ARRIVED else "lost"
         if kind in heartbeats:
@@ -277,7 +278,7 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
         still_on_its_way = fate in ARRIVED and end > now
         if still_on_its_way:  # choose ``reach`` and ``end`` so that the part up to ``tip()`` has the size ``STUB``
             width, height = STUB
-            reach = height / max(1, abs(lane_of[dst] - lane_of[src]))
+            reach = height / lanes
             family, end = "stub", sent + width * (scene.end - scene.start) / reach
         arrows.append(
             MessageArrow(kind, message.term, sent, end, lane_of[src], lane_of[dst], reach, refuses, family, text)
@@ -324,11 +325,15 @@ def _heartbeats(scene: Scene, explained: Sequence[str]) -> set[str]:
     return {kind for (kind, _, _), count in counts.items() if count >= REPEATS} - with_content
 
 
-def _reach(fate: str) -> float:
-    """Returns the fraction of the arrow to draw for a message with this fate."""
+def _reach(fate: str, lanes: int) -> float:
+    """Returns the fraction of the arrow to draw for a message with this fate, whose receiver is ``lanes`` away.
+
+    A lost message ends less than one lane before its receiver, so that its cross is not on another peer's line.
+    """
     if fate in ARRIVED:
         return 1.0
-    return 0.96 if fate in ("down", "no bond") else 0.5  # it was refused at its destination, or lost on the link
+    lanes_left = 0.04 if fate in ("down", "no bond") else 0.5  # it was refused at its destination, or lost on the link
+    return 1 - lanes_left / lanes
 
 
 def _thinned(arrows: list[MessageArrow], limit: _Limit | None) -> tuple[list[MessageArrow], str]:
