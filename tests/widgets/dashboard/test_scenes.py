@@ -387,6 +387,25 @@ def test_a_repair_ends_beside_a_busy_client():
     in_wall_time(main)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(3))
+def test_repair_ends_with_the_number_of_entries_that_it_sent_if_a_write_arrives_meanwhile(seed):
+    async def main(_):
+        audience = Audience(seed=seed)
+        cluster = await audience.begin(slow=False)
+        behind, origin = followers(cluster)[:2]
+        cluster.kill(behind)
+        await write_all(cluster, 1, 2, 3)
+        add(cluster, 4, origin)  # This write reaches the leader only after the repair has begun.
+        cluster.restart(behind)
+        audience.click("slow_motion", on=True)
+        await audience.watch(40)
+        captions = " ".join(audience.captions)
+        assert re.findall(r"gets .*?: (\d+) entries", captions) == re.findall(r"got (\d+) entries", captions) == ["4"]
+
+    in_wall_time(main)
+
+
 def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
     async def main(_):
         audience = await audience_of(heal)

@@ -208,9 +208,21 @@ class RaftRepair(Repair):
             got = " and then ".join(filter(None, ["a snapshot", self._after_snapshot()]))
             return Sentence(f"{who} got {got}, and caught up with the leader {self.leader}.")
         if self.cause.restarted.issuperset(gap.peers):
-            got = f"got {gap.missing_text}" if gap.missing else "learned what is committed"
+            got = f"got {self.new_entries()}" if gap.missing else "learned what is committed"
             return Sentence(f"{who} {got}, and applied its whole committed log.")
         return super().outcome()
+
+    def new_entries(self, indexes: range | None = None) -> str:
+        if indexes is None and self._got_newer_entries_too():
+            indexes = self._steps.sent_entries  # The outcome must name the same entries as the step that sent them.
+        return super().new_entries(indexes)
+
+    def _got_newer_entries_too(self) -> bool:
+        """Whether the repair also delivered entries that the leader appended after the repair had begun."""
+        sent = self._steps.sent_entries
+        if not sent or sent[-1] <= self.goal or self.gap.is_written_twice:
+            return False
+        return all(self.agrees_at(name, sent[-1]) for name in self.gap.peers)
 
     def _got_snapshots(self) -> bool:
         return min(self._steps.of_peer.values()) == Step.INSTALLED
