@@ -38,8 +38,8 @@ from groupkit.textbook import Raft
 
 
 async def calm(run: Servers) -> None:
-    """Five servers without faults. Clients send commands one after another and at the same time. All servers commit
-    them, and all clients are answered."""
+    """Five servers without faults. Clients send commands one after another and at the same time. All servers must
+    commit them, and all clients must be answered."""
     cluster = run.start(5)
     for _ in range(3):
         index = await run.write()
