@@ -76,10 +76,12 @@ LOOKS_FOR_THE_ORDER = """await group.when().committed().reaches(await group.feed
     except (CommandError, TimeoutError)"""
 STUCK = 'stuck.groupby("peer")["duration"].sum()'
 WINNERS = 'others.query("log == log.max()").index'
-SAMPLED = "run.log(every=0.1) - run.committed(every=0.1)"
-BY_DURATION = """(
-        lambda rows: ((rows.log - rows.committed)["a"] * -rows.index.to_series().diff(-1)).sum() / run.end
-    )(run.status(every=None))"""
+EXECUTE_ONCE = "await group.execute(order, timeout=2)"
+RETRIES_IF_LOST = """from groupkit import CommandLost
+        try:
+            await group.execute(order, timeout=1.4)
+        except CommandLost:
+            await group.execute(order, timeout=1.4)"""
 STYLES = [
     (3, 0, "group.is_online()", "group.status().online"),
     (3, 1, "not group.is_online()", "False"),
@@ -88,6 +90,7 @@ STYLES = [
     (3, 1, "except CommandError:", LOST_IS_CLOSED),
     (3, 1, "except CommandError:", "except Exception:"),
     (3, 1, "await group.execute(order, timeout=2)\n    except CommandError", LOOKS_FOR_THE_ORDER),
+    (3, 1, EXECUTE_ONCE, RETRIES_IF_LOST),
     (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
     (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),
     (3, 2, READ_AFTER, 'await group.query(KeyValue.Items(), "strong")'),
@@ -101,12 +104,8 @@ STYLES = [
     (4, 3, WINNERS, 'others[others["lag"] == 0].index.to_numpy()'),
     (4, 3, WINNERS, 'others.reset_index().query("online")["peer"]'),
     (4, 3, WINNERS, 'others.reset_index().query("online")["peer"].unique()'),
-    (4, 5, SAMPLED, "run.status().log - run.status().committed"),
-    (4, 5, SAMPLED, "run.log(every=0.25) - run.committed(every=0.25)"),
-    (4, 5, SAMPLED, 'run.log(every="10ms").sub(run.committed(every="10ms"))'),
-    (4, 5, 'backlog["a"].mean()', BY_DURATION),
-    (4, 6, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
-    (4, 6, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
+    (4, 5, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
+    (4, 5, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
     (4, 4, SHARE, 'phases.groupby("phase", observed=True).duration.sum()[phase] / phases.duration.sum()'),
     (4, 4, SHARE, 'phases.query("phase == @phase").duration.sum() / sum(phases.duration)'),
     (4, 4, SHARE, f"round({SHARE}, 2)"),
@@ -149,7 +148,7 @@ STYLES = [
 NEEDED_CELLS = {
     (4, 1): ["def bad_day", "bad_cluster = "],
     (4, 3): ["def bad_day", "bad_cluster = ", "now = "],
-    (4, 6): ["def second_day"],
+    (4, 5): ["def second_day"],
     (5, 0): ["def story"],
 }
 
@@ -240,6 +239,15 @@ def test_an_error_names_the_class_of_the_student(lesson, name):
     task = Task(lesson, 0)
     feedback = task.feedback(task.solution.replace("self.send", "self.sned"))
     assert f"'{name}' object has no attribute" in feedback and "Repeating" not in feedback, feedback
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("extra, is_told", [("", False), (', "committed"', True)])
+def test_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, is_told):
+    task = Task(11, 4)
+    task.names["display"] = lambda grade: print(repr(grade))
+    feedback = task.feedback(task.solution.replace('"log"', f'"log"{extra}'))
+    assert PASSED.search(feedback) and ("one attribute fewer" in feedback) == is_told, feedback
 
 
 @pytest.mark.slow

@@ -75,7 +75,11 @@ async def test_01_the_election_and_a_write(pause):
         assert have >= 3 and know == 1 and not reader["write"].done()
         assert counters(cluster) == [value] * 4 + [value + 3]
         assert await reader.run("await write") == index
+        await cluster.clock.advance(1)
+        reader.reads("The leader's counter. A peer executes a command only when it knows")
         reader.press_write()
+        await step_to_commit(cluster)
+        assert counters(cluster) == [value + 3] * 4 + [value + 4]
         await cluster.clock.advance(1)
         assert counters(cluster) == [value + 4] * 5
 
@@ -89,7 +93,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         await reader.run("cluster.client(")
         term, value, crash = reader["group"].term(), max(counters(cluster)), cluster.clock.now
         changed = reader["group"].when().leader_changed()  # only a kernel lets the lesson call it afterwards
-        await reader.run("cluster.kill(")
+        await reader.run("cluster.kill(leader)")
         assert await changed != reader["leader"] and reader["group"].term() > term
         await cluster.clock.advance(3)
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
@@ -99,9 +103,14 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         assert health.level == HURT and f"{reader['leader']} is down" in health.rests[0]
 
     reader.reads("It stays a follower", "The five counters agree again", "It stays flat while that peer is down")
-    restart = cluster.clock.now + 2
-    for _ in TWICE:
-        assert await reader.run("client.stop()") == "follower"
+    reader.reads("The old leader's counter shows 0", "the log is still there, but it lacks the newest entries")
+    restart = cluster.clock.now + 3
+    for has_missed_writes in (True, False):
+        await reader.run("client.stop()")
+        returned, current = cluster[reader["leader"]].node, cluster[cluster.leader()].node
+        assert cluster.clock.paused and returned.machine.value == 0
+        assert len(returned.log) > 0 and (len(returned.log) < len(current.log)) == has_missed_writes
+        assert await reader.run("group.role()") == "follower"
         assert counters(cluster) == counters(cluster)[:1] * 5
     await reader.run("committed = ")
     old, other = reader["committed"][reader["leader"]], reader["committed"][reader["follower"]]
@@ -335,8 +344,9 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
         assert reader.printed == "online: False\nonline: True\n"
 
     reader.reads('"confirmed", but the tea is only in the log of `c`', "it is not committed", "Only the bread")
-    for fragment in ("def start_case", "def order_tea", "def my_shop", "def check_shop", "def quick_shop"):
-        await reader.run(fragment)
+    for fragment in ("start_case", "order_tea", "may_order_twice", "my_shop", "check_shop", "quick_shop"):
+        await reader.run(f"def {fragment}")
+    reader.reads("`c` has the tea at the index where the other two have the bread")
     for _ in TWICE:
         for _ in TWICE:
             await reader.run('cluster.isolate("c")')
@@ -345,8 +355,12 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
             a, b, c = (peer.group.status() for peer in cluster)
             assert a.log_position.index == b.log_position.index == c.committed == c.log_position.index - 1
         for _ in TWICE:
-            await reader.run('Put("bread", 1))\ncluster')
-            assert reader.printed == "orders: bread\n"
+            await reader.run('Append("bread", 1)')
+            first_orders = [peer.node.log[0][1].key for peer in cluster]
+            assert cluster.clock.paused and first_orders == ["bread", "bread", "tea"]
+        for _ in TWICE:
+            await reader.run("orders = await")
+            assert cluster.clock.paused and reader.printed == "orders: bread\n"
     tea = cluster.timeline.entries().query("command.str.contains('tea')")
     assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
 

@@ -89,7 +89,7 @@ async def test_09_the_diagram_shows_that_only_a_stores_the_write():
 @quick_or_slow
 @virtual
 async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_of_c(reading):
-    says(9, "The read gets no response", "watch how the copy on `c` changes", "Both get 1")
+    says(9, "The read gets no response", "The copy on `c` changes only with the read", "Both get 1")
     student = Student(9, reading)
     del student.names["WriteBack"], student.names["mine"]
     await student.run("check_read(MyQuorum)")
@@ -210,7 +210,15 @@ async def test_14_the_dashboard_shows_the_dead_voter_and_then_its_replacement(re
         assert [peer.id for peer in shown if not peer.alive] == ["b"] and shown.leader() == "a"
         assert shown["d"].group.role() == "observer" and [*shown["a"].group.voters()] == [*"abc"]
 
-        await student.run("# a joint change")
+        says(14, "as soon as the leader `a` has appended the entry with both lists", "It must wait for `c`")
+        await student.run("await appended")
+        paused = student.shown
+        assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [1, 0, 0]
+        paused.cut("a", "c")
+        await paused.clock.advance(0.2)
+        assert len(paused["d"].node.log) == 1 and paused["a"].node.committed == 0
+        paused.heal()
+        await student.run("await change")
         voters = student.shown.timeline.voters().query("peer == 'a'")
         assert [*zip(voters["before"], voters["voters"])] == [("", "a b c"), ("a b c", "a c d"), ("", "a c d")]
 

@@ -91,6 +91,10 @@ async def test_04_who_was_stuck():
     crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
     assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
 
+    reader.reads("only three stuck clients, those of `a`, `d` and `e`", "`b` and `c` only had to wait out the outage")
+    (outage,) = run.outages().itertuples()
+    assert set(stuck[stuck["end"] > outage.end + 0.2]["peer"]) == {"a", "d", "e"}
+
 
 @virtual
 async def test_04_the_table_follows_the_window():
@@ -122,20 +126,6 @@ async def test_04_explain_replays_the_crash_and_the_election():
     assert episode.cause.text == "d was killed" and episode.start < outage.start < outage.end <= episode.earliest_end
     assert run.leadership()["leader"].tolist() == ["d", "b"]
     assert run.elections().query("start > 5")["start"].min() - outage.start > 0.9 * outage.duration
-
-
-@virtual
-async def test_04_the_true_backlog():
-    reader, _ = await bad_day()
-    reader.reads("backlog is 5, but pandas says 0", "is committed in about 0.03 seconds", "The mean is 0.03")
-    await reader.run("def steady")
-    run = reader["run"]
-    changes = run.status(every=None)
-    backlog = (changes.log - changes.committed)["a"]
-    lasts = -backlog.index.to_series().diff(-1)
-    assert backlog.max() == 5 and round((backlog * lasts).sum() / lasts.sum(), 2) == 0.03
-    assert round(definitions(4)["mean_backlog"](run), 2) == 0.03
-    assert 0.02 < run.commands()["latency"].median() < 0.035
 
 
 @virtual
