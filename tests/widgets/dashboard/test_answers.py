@@ -25,7 +25,7 @@ def test_a_message_is_read_with_all_it_carries():
         append = max(reported["append"], key=lambda one: len(one["lines"]))
         assert append["lines"][0].startswith("8 entries after index")
         assert any(": +1, of term 1" in line for line in append["lines"])
-        assert append["lines"][-1] == "… 3 more" and len(append["lines"]) == 7
+        assert append["lines"][-1] == "… 3 more" and len(append["lines"]) == 8
         assert any("carries +9" in line for line in reported["forward"][0]["lines"])
         assert reported["append_reply"][0]["lines"][0].startswith("has everything up to")
         await cluster.clock.advance(1)

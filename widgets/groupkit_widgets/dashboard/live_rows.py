@@ -16,7 +16,7 @@ from groupkit_widgets.dashboard.machines import machines_of
 from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, JsonList, JsonObject
 
 # The kinds of live rows, which are also keys in a peer's view, and the values that the browser assumes at first.
-FIRST_VALUES: dict[str, object] = {"timer": None, "ballot": None, "progress": {}, "machine": ()}
+FIRST_VALUES: dict[str, object] = {"timer": None, "ballot": None, "progress": {}, "machine": (), "variables": None}
 TIMER_DIGITS = 4  # This is precise enough to draw a timer's arc, and timers are sent often.
 
 Label = tuple[str, str]  # How one value of a state machine is displayed: its name, and a short text.

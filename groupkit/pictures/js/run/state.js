@@ -6,7 +6,7 @@ import { hasValue } from "../base/drawing.js";
 const ENTRIES_KEPT = 200; // of each log: as many as a screen can show
 
 // A peer has `name`, `place` (or null), `faults` and `lost` (the peers it has no bond with), and what its protocol defines:
-// role, term, leader, committed, timer, ballot, progress, machine (see APPLY_ROW), `values` (the attributes that a user's
+// role, term, leader, committed, timer, ballot, progress, variables, machine (see APPLY_ROW), `values` (the attributes that a user's
 // node shows, as [name, text]), `voters` and `before` (see `votersOf`), and its log: entries as [term, text] from index `base` + 1 on, and `last`, the index of the
 // newest one. `terms` has where each term begins in the whole log: see `terms_as_json` in json_data.py.
 export class ClusterState {
@@ -120,6 +120,7 @@ const APPLY_ROW = {
     Object.assign(peer, { machine, machineAt: peer.committed });
   },
   progress: setFact, // of a leader: follower -> [next index to send, last index known to match]
+  variables: setFact, // of a live Raft peer: see peer_state.js
   wires(cluster, peer, [, , , links]) {
     cluster.links = new Map(
       links.map(([src, dst, cut, latency = null, loss = 0, duplicate = 0, reorder = 0]) => [
