@@ -12,6 +12,8 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from groupkit.plot.narrow_image import narrow_image
+
 
 class Story(Artist):
     """An invisible artist that holds the alt text of one ``Axes``, so that clearing the axes also removes the text."""
@@ -47,12 +49,20 @@ def _image_with_alt(figure: Figure, **_: Any) -> tuple[dict[str, str], dict[str,
     if shell is None or shell.display_formatter is None or not text:
         return None
     image = shell.display_formatter.formatters["image/png"](figure)  # respects the user's inline backend settings
+    html = _image_element(image, text)
+    if not html:
+        return None
+    html += _image_element(narrow_image(figure, shell), text, ' class="groupkit-narrow" style="display:none"')
+    return {"text/html": html}, {"image/png": {"alt": text}}
+
+
+def _image_element(image: Any, text: str, attributes: str = "") -> str:
+    """Returns an ``<img>`` for a result of IPython's PNG formatter, or "" if that result contains no image."""
     data, size = image if isinstance(image, tuple) else (image, {})
     if not isinstance(data, str):
-        return None
+        return ""
     width = f' width="{size["width"]}"' if "width" in size else ""
-    html = f'<img alt="{escape(text)}"{width} src="data:image/png;base64,{data.strip()}">'
-    return {"text/html": html}, {"image/png": {"alt": text}}
+    return f'<img alt="{escape(text)}"{width}{attributes} src="data:image/png;base64,{data.strip()}">'
 
 
 def _save_with_title(figure: Figure, fname: Any, *args: Any, **options: Any) -> None:

@@ -52,22 +52,22 @@ class WaitingNote:
 
     def _text(self, reason: str) -> str:
         heading = f"Still waiting for {self.wait.what}{self._explanation}"
-        return f"{heading}\n{self._advice(reason)}" if reason else heading
+        return f"{heading}\n{self._advice()}" if reason else heading
 
     def _explain(self, reason: str) -> str:
         """Returns the end of the note's first sentence."""
         if self._pump.paused:
             return ": the clock is paused."
-        if isinstance(reason, PeerStopped):
-            return f": {reason.peer} is {reason.state}."
+        if isinstance(obstacle := self.wait.stuck(), PeerStopped):  # ``reason`` may add less important causes.
+            return f": {obstacle.peer} is {obstacle.state}."
         return f": {reason}." if reason else "."
 
-    def _advice(self, reason: str) -> str:
+    def _advice(self) -> str:
         if nested_wait() is not None:  # The kernel does not handle clicks during ``run_sync``.
             return "To stop waiting, interrupt this cell."
         if self._pump.paused:
             return "Press Play in a dashboard, or interrupt this cell and call `cluster.clock.resume()`."
-        if not isinstance(reason, PeerStopped):
+        if not isinstance(self.wait.stuck(), PeerStopped):
             return "You can use a dashboard while this cell waits. To run other code, interrupt the cell."
         if self.wait.what.startswith(("leader_changed(", "leader_elected(")):
             # ``leader_changed()`` would hang again, because the election is over by the time the user has read this.

@@ -52,15 +52,17 @@ def test_note_follows_the_reason_and_ends_as_one_line_when_the_wait_succeeds(fro
 
 
 def test_note_about_a_dead_peer_gives_advice_that_works_and_keeps_the_reason_after_an_interrupt(front):
-    request = front.start("cluster.kill('a'); await cluster['a'].group.when().leader_changed()")
+    # The wait has also missed a change of leader, but the note reports only the more important cause.
+    front.run("await cluster['a'].group.transfer_leadership('b'); await cluster.clock.advance(1)")
+    request = front.start("cluster.kill('b'); await cluster['b'].group.when().leader_changed()")
     front.wait_text(request, "Still waiting")
     front.interrupt()
     front.finish(request)
     first, *_, last = versions(front, request)
-    assert first.startswith("Still waiting for leader_changed() on a: a is down.\nPress Recover")
-    assert last == "Stopped waiting for leader_changed() on a: a is down."
+    assert first.startswith("Still waiting for leader_changed() on b: b is down.\nPress Recover")
+    assert last == "Stopped waiting for leader_changed() on b: b is down."
     advised_call = first.split("`")[1]
-    assert front.run(f"print(await {advised_call})") in ("b", "c")
+    assert front.run(f"print(await {advised_call})") in ("a", "c")
 
 
 def test_note_ends_before_the_cell_does_if_the_cell_stops_awaiting(front):

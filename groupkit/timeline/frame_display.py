@@ -1,0 +1,80 @@
+"""Changes how a notebook displays some of a timeline's DataFrames, without changing their data or their class.
+
+Each function sets ``_repr_html_`` on one DataFrame. A subclass would break programs that compare ``type(frame)``.
+DataFrames that are derived from that one, including copies and pickles, are displayed as usual.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import Any
+
+import pandas as pd
+
+from groupkit.internal.formulas import without_formulas
+from groupkit.internal.notes import note_html
+from groupkit.internal.wording import counted
+
+
+def with_full_why(frame: pd.DataFrame) -> pd.DataFrame:
+    """Makes ``frame`` display the whole sentences of its ``why`` column, which pandas would cut off. Returns it."""
+    vars(frame)["_repr_html_"] = partial(_html_with_full_why, frame)
+    return frame
+
+
+def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
+    """Makes a DataFrame of faults display one line that counts its stalls, instead of their rows. Returns it."""
+    vars(frame)["_repr_html_"] = partial(_html_without_stalls, frame)
+    return frame
+
+
+def _usual_html(frame: Any) -> str | None:
+    """Returns pandas' own HTML, which is None if the user has turned HTML tables off."""
+    html: str | None = type(frame)._repr_html_(frame)
+    return html
+
+
+def _html_with_full_why(frame: pd.DataFrame) -> str | None:
+    if "why" not in frame or not pd.get_option("display.notebook_repr_html"):
+        return _usual_html(frame)
+    return _table_with_full_why(frame)
+
+
+@without_formulas
+def _table_with_full_why(frame: pd.DataFrame) -> str:
+    max_rows = pd.get_option("display.max_rows")
+    if max_rows and len(frame) > max_rows:  # pandas then shows only a few rows from each end
+        max_rows = min(pd.get_option("display.min_rows") or max_rows, max_rows)
+    table = frame.to_html(max_rows=max_rows, show_dimensions=pd.get_option("display.show_dimensions"))
+    if frame.index.names != [None] or frame.columns.names != [None]:  # The header has several rows.
+        return table
+    return re.sub(r"<tr.*?</tr>", partial(_mark_cells, list(frame.columns)), table, flags=re.DOTALL)
+
+
+def _mark_cells(columns: list[str], row: re.Match[str]) -> str:
+    """Prepares a row of pandas' HTML for the dashboard's ``narrow_cells.css``, which moves two cells to a second line.
+
+    pandas has escaped the values, so each ``<td>`` or ``<th>`` in the text starts a cell.
+    """
+    start, index_cell, *cells = re.split(r"(?=<t[dh]>)", row[0])
+    marked = []
+    for column, cell in zip(columns, cells, strict=True):
+        if column in ("why", "reason"):
+            marked.append(cell.replace(">", f' class="groupkit-{column}">', 1))
+        elif cell.startswith("<th>"):
+            marked.append(cell.replace("_", "_<wbr>"))  # A heading such as "votes_against" may wrap.
+        else:
+            marked.append(cell)
+    return "".join([start, index_cell, *marked])
+
+
+def _html_without_stalls(frame: pd.DataFrame) -> str | None:
+    if "verb" not in frame:  # The user has changed the DataFrame in place.
+        return _usual_html(frame)
+    is_stall = frame["verb"] == "stall"
+    table = _usual_html(frame[~is_stall])
+    if table is None or not is_stall.any():
+        return table
+    stalls = counted(int(is_stall.sum()), "stall")
+    return table + note_html(f"{stalls} (busy kernel) not shown: `.query(\"verb == 'stall'\")`")

@@ -1,0 +1,61 @@
+"""Tests the narrow image of a figure in a real kernel. An equal figure that was never displayed is the reference."""
+
+import base64
+import re
+from io import BytesIO
+
+import pytest
+from PIL import Image
+
+from tests.front_end import front_end
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+SETUP = """
+import io, threading, groupkit_widgets, matplotlib.pyplot as plt
+from groupkit import Cluster, Counter
+cluster = Cluster(3, machine=Counter, seed=7)
+cluster.clock.pause()
+cluster.client(every=0.5)
+await cluster.clock.advance(5)
+timeline = cluster.timeline
+
+def state(ax):
+    file = io.BytesIO()
+    ax.figure.savefig(file, format="png")
+    return file.getvalue(), ax.get_position().bounds, ax.get_xlim(), tuple(ax.figure.get_size_inches())
+"""
+
+
+@pytest.fixture(scope="module")
+def front(tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        front.run(SETUP)
+        yield front
+
+
+def image_widths(front, code, **options):
+    """Returns the widths of the images in the cell's only output."""
+    [output] = front.answers(front.finish(front.start(code, **options)), "display_data", "stream", "error")
+    images = re.findall('base64,([^"]+)', output["data"]["text/html"])
+    return [Image.open(BytesIO(base64.b64decode(image))).width for image in images]
+
+
+def test_default_figure_gets_a_narrow_image_and_is_itself_unchanged(front):
+    wide, narrow = image_widths(front, "shown = timeline.plot()")
+    assert wide > 780
+    assert 480 < narrow < 550
+    assert image_widths(front, "reference = timeline.plot()", allow_stdin=False) == [wide]  # as under nbconvert
+    assert front.run("print(state(shown) == state(reference), plt.get_fignums())") == "True []"
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "timeline.plot(figsize=(8, 4));",
+        "timeline.plot().figure.set_figwidth(10)",
+        "timeline.plot().figure.cannot_be_copied = threading.Lock()",
+    ],
+)
+def test_figure_is_left_alone_if_the_user_chose_its_size_or_it_cannot_be_copied(front, code):
+    assert len(image_widths(front, code)) == 1

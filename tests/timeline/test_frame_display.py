@@ -1,0 +1,69 @@
+"""Tests how a notebook displays a timeline's DataFrames. The expected cells are the DataFrames' own values."""
+
+import pickle
+import re
+from html import unescape
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.cluster.network import run_of
+
+
+@pytest.fixture(scope="module")
+def timeline():
+    async def main():
+        cluster = Cluster(3, machine=Counter, seed=7)
+        cluster.client(every=0.5)
+        for _ in range(3):
+            await cluster.clock.advance(4)
+            run_of(cluster).world.record("stall", None, 0.3)
+            cluster.isolate(cluster.leader())
+            await cluster.clock.advance(6)
+            cluster.heal()
+        return cluster.timeline
+
+    return run(main)
+
+
+def cells_of(html, column):
+    return [unescape(text) for text in re.findall(f'<td class="groupkit-{column}">(.*?)</td>', html)]
+
+
+@pytest.mark.parametrize("method", ["outages", "downtime", "elections"])
+def test_why_is_displayed_in_full_and_escaped_without_changing_an_option(timeline, method):
+    frame = getattr(timeline, method)()
+    frame.loc[0, "why"] = "<td>a_b</tr> & " * 9 + "end"
+    html = frame._repr_html_()
+    assert cells_of(html, "why") == list(frame["why"])
+    assert cells_of(html, "reason") == list(frame["reason"])
+    assert pd.get_option("display.max_colwidth") == 50
+
+
+def test_long_table_is_shortened_as_the_options_of_pandas_say(timeline):
+    frame = timeline.elections()
+    with pd.option_context("display.max_rows", 5, "display.min_rows", 4):
+        assert cells_of(frame._repr_html_(), "why") == [*frame["why"][:2], "...", *frame["why"][-2:]]
+    with pd.option_context("display.notebook_repr_html", False):
+        assert frame._repr_html_() is None
+        assert timeline.faults()._repr_html_() is None
+
+
+def test_stalls_are_counted_in_a_footer_but_remain_rows(timeline):
+    faults = timeline.faults()
+    html = faults._repr_html_()
+    assert re.findall("<td>(isolate|heal|stall)</td>", html) == ["isolate", "heal"] * 3
+    assert "3 stalls" in html.partition("</table>")[2]
+    assert faults.query("verb == 'stall'")._repr_html_().count("<td>stall</td>") == 3
+
+
+@pytest.mark.parametrize("method", ["outages", "downtime", "elections", "faults"])
+def test_result_is_a_plain_dataframe_that_can_be_changed_in_place(timeline, method):
+    frame = getattr(timeline, method)()
+    assert type(frame) is pd.DataFrame
+    assert b"groupkit" not in pickle.dumps(frame)
+    frame.index = pd.MultiIndex.from_frame(frame[["start", "end"]])
+    assert "<table" in frame._repr_html_()
+    del frame["verb" if method == "faults" else "why"]
+    assert frame._repr_html_() == frame.copy()._repr_html_()
