@@ -133,6 +133,8 @@ async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(
         for _ in range(2):
             await student.run('request("x")')
             log = cluster[student["leader"]].node.log
+            assert cluster.clock.paused and all(peer.node.committed < len(log) for peer in cluster)
+            await student.run("pace = 0.02", "pace = float('inf')")
             assert all(peer.node.log == log and peer.node.committed == len(log) for peer in cluster)
 
 
