@@ -102,6 +102,7 @@ if some students have no grade.
 #   empty_or_copied.py  finds methods that are not written yet, or are copied from ``textbook.Raft``
 #   grade.py            ``Grade`` and ``Part``: the result of a check
 #   feedback.py         lays out the feedback of a failed part
+#   notebook_stderr.py  in a notebook, captures stderr during a check, so that the grade can display it
 #   builtin/            the built-in exercises, with their tasks and runs
 #   grading/            grades one submitted file
 #   classroom/          grades the submissions of a whole class, and writes the CSV tables

@@ -17,7 +17,7 @@ failing case shows where the bug is. If the runs pass but the small cases are in
 is not graded.
 
 If a run turns out to be nondeterministic, all parts fail; see ``repeatable.py``. groupkit's warnings are added to the
-grade.
+grade. In a notebook, so is any text that would appear on stderr; see ``notebook_stderr.py``.
 
 An exception that does not indicate a bug in the solution (see ``error_texts.py``) propagates out of ``check``, so there
 is no grade.
@@ -31,7 +31,7 @@ import os
 import re
 import warnings
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from html import escape
 from inspect import cleandoc, isasyncgenfunction, isawaitable, isgeneratorfunction
@@ -43,7 +43,8 @@ from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
 from groupkit.exercises.feedback import CaseFacts, Feedback
-from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback
+from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback, with_stderr
+from groupkit.exercises.notebook_stderr import captured_stderr, summary
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
 from groupkit.exercises.small_cases import NoVerdict, SmallCases
@@ -177,6 +178,9 @@ class Exercise:
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
         """Tests a solution against all parts of the exercise.
 
+        In a Jupyter notebook, warnings, log lines and other text for stderr appear in the displayed grade instead of
+        below the cell, because nbgrader awards no points to a cell that writes to stderr.
+
         Parameters
         ----------
         *solution : type
@@ -199,11 +203,11 @@ class Exercise:
         self._check_arguments(solution, seed)
         global_state = Outside(solution, variables=False)
         # The nodes' printed output is silenced here. It is still recorded in the timeline.
-        with signals_end_it(), silence(), _watching_warnings() as warned:
+        with signals_end_it(), silence(), captured_stderr() as stderr, _watching_warnings() as warned:
             parts, advice = run(self._check, solution, seed, seed=0)
         likely = [text for cls in solution for text in likely_mistakes(cls)]  # independent of the warning filters
         asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # in a whole protocol, check all methods
-        return Grade(
+        grade = Grade(
             self.name,
             parts,
             taken=taken(solution[0], asked_for),
@@ -212,6 +216,7 @@ class Exercise:
             shared=global_state.changed(),
             warnings=tuple(dict.fromkeys([*likely, *self._warnings, *warned, *advice])),
         )
+        return with_stderr(grade, summary(stderr.getvalue()))
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
         """Returns the names that the class inherits from ``textbook.Raft``, although the task is to write them."""
@@ -433,9 +438,12 @@ def _watching_warnings() -> Iterator[list[str]]:
             raise TypeError(
                 f"{warning.message}: add await in {os.path.basename(warning.filename)}, line {warning.lineno}"
             )
-        if warning.category.__module__.startswith("groupkit."):
+        is_in_grade = warning.category.__module__.startswith("groupkit.")
+        if is_in_grade:
             texts.append(str(warning.message))
-        warnings.warn_explicit(warning.message, warning.category, warning.filename, warning.lineno)
+        # The inner capture is discarded, so that a notebook's grade does not show the same warning twice.
+        with captured_stderr() if is_in_grade else nullcontext():
+            warnings.warn_explicit(warning.message, warning.category, warning.filename, warning.lineno)
 
 
 def _is_ours(value: object) -> bool:

@@ -29,7 +29,7 @@ class NotGraded(GroupkitError):
 
 
 class _FeedbackSlot:
-    """Keeps the facts that a part displays in a slot, so that ``vars``, ``asdict`` and pandas do not export them."""
+    """Keeps what a part or a grade only displays in a slot, so that ``vars``, ``asdict`` and pandas omit it."""
 
     __slots__ = ("_feedback",)
 
@@ -38,7 +38,7 @@ class _FeedbackSlot:
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         for name, value in state.items():
-            object.__setattr__(self, name, value)  # A part is frozen.
+            object.__setattr__(self, name, value)  # Parts and grades are frozen.
 
 
 @dataclass(frozen=True, repr=False)
@@ -123,7 +123,7 @@ def with_feedback(part: Part, feedback: Feedback) -> Part:
 
 
 @dataclass(frozen=True, repr=False)
-class Grade:
+class Grade(_FeedbackSlot):
     """The result of ``Exercise.check``.
 
     A grade is truthy if every part passed, so you can write ``assert exercise.check(Mine)``. Print it to see the full
@@ -248,6 +248,7 @@ class Grade:
         if len(with_bugs) > 1:
             notes.append(f'One bug can fail several parts. Fix "{with_bugs[0].name}" first.')
         notes += [f"Warning: {text}" for text in self.warnings]
+        notes += [f"Output: {line}" for line in getattr(self, "_feedback", None) or ()]
         if self.shared:
             notes.append(f"Not graded: {self._sharing_text}")
         if self.taken:
@@ -281,3 +282,10 @@ class Grade:
             rows.append(f"<tr><td {one_line}>{mark}</td><td {left}>{escape(part.name)}</td><td {left}>{text}</td></tr>")
         note = "".join([f"<div>{escape(line)}</div>" for line in self._notes])
         return f"<div><strong>{escape(self._headline)}</strong><table>{''.join(rows)}</table>{note}</div>"
+
+
+def with_stderr(grade: Grade, lines: tuple[str, ...]) -> Grade:
+    """Returns a copy of ``grade`` that also displays ``lines``, which were written to stderr during the check."""
+    copy = replace(grade)
+    object.__setattr__(copy, "_feedback", lines)
+    return copy

@@ -32,6 +32,8 @@ STUDENTS = {
     "alice": (ANSWER, 10.0),
     "bob": ("        return term == self.term and self.vote in (None, candidate)", 5.0),
     "carol": ("        return self.votes_for(candidate)", 0.0),
+    "dave": (f"        import time; print(time.time()){ANSWER}", 10.0),
+    "erin": (f"        import logging; logging.warning('asked by %s', candidate){ANSWER}", 10.0),
 }
 
 
