@@ -25,6 +25,10 @@ If you display several dashboards for the same cluster, only the image of the mo
 earlier image shows the cluster as it was at the end of that dashboard's cell, or after your last click in it. The same
 applies to ``TimelinePlot`` and to the parts of the dashboard, such as ``Topology``. It does not apply to widgets that
 are displayed only inside a container such as an ``HBox``.
+
+**Exports.** If nbconvert, Quarto or Jupyter Book executes the notebook, each static image is also stored as a PNG, for
+exports to LaTeX, PDF and Word. This needs resvg-py, which the ``lab`` extra installs. A widget that is displayed only
+inside a container leaves no image in such an export.
 """
 
 # Each widget has a Python part, which runs in the kernel, and a JavaScript part, which runs in the browser.
@@ -40,9 +44,9 @@ are displayed only inside a container such as an ``HBox``.
 # The ring of peers, the charts and the event feed are drawn by groupkit/pictures/js/, which the standalone HTML page of
 # a run also uses. The widgets load their JavaScript from bundles/, so run ``dev.py bundle`` after you change it.
 #
-# All widgets use saved.py and saved.js for their static image in a saved notebook. old_kernels.py helps clicks reach
-# the kernel while a cell is awaiting. Start with dashboard/__init__.py, which explains how the kernel communicates with
-# a *page* (a browser tab that shows a widget).
+# All widgets use saved.py and saved.js for their static image in a saved notebook, and exports.py adds a PNG of that
+# image in batch runs. old_kernels.py helps clicks reach the kernel while a cell is awaiting. Start with
+# dashboard/__init__.py, which explains how the kernel communicates with a *page* (a browser tab that shows a widget).
 
 from typing import TYPE_CHECKING, Any
 

@@ -7,6 +7,7 @@ therefore gets two outputs: the widget, and the image below it.
 - While the widget is live, its JavaScript hides the image (see ``hideStill`` in ``saved.js``).
 - Without a kernel, the CSS in ``PICTURE`` hides the error message.
 - The kernel updates the image after each cell, because the notebook may be saved at any time.
+- In a batch run, the image's output also contains a PNG (see ``exports.py``).
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ import traitlets
 from ipywidgets import Layout
 
 from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit_widgets import exports
 
 LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 
@@ -33,11 +35,14 @@ LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 # - Show ``gk-wait`` instead of ``gk-run`` while the widget is loading. During that time, the widget's output is plain
 #   text with no child elements.
 # - Hide the error message of a widget that has no kernel.
-# - Delay the image by 1.5 s, so that it does not flash up before a live widget hides it.
+# - Show ``gk-reload`` in Voila, which has no cells to run, and may give up on a widget if the computer is slow.
+# - Delay the image by 1.5 s, so that it does not flash up before a live widget hides it. Do not delay it in print,
+#   because nbconvert prints a page to PDF as soon as it has loaded.
 PICTURE = """<div data-gk-still="{uid}">
 <p class="gk-run">This is a saved picture. To start again, use <i>Run All Above</i>, and run this cell.
 If you have just installed groupkit, reload this page first.</p>
 <p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
+<p class="gk-reload" hidden>This is a static image. If the live widget does not appear, reload this page.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">
 <style>
 .gk-run:not(.jp-NotebookPanel *) {{ display: none; }}
@@ -45,9 +50,11 @@ If you have just installed groupkit, reload this page first.</p>
 .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-wait {{ display: block; }}
 .jp-OutputArea:has([data-gk-still]) .jupyter-widgets:not(:has(*), [class*="widget-"]),
 .jupyter-widgets-disconnected:has(> .gk[hidden]) {{ display: none; }}
+[data-voila] .gk-reload {{ display: block; }}
 [data-gk-still] {{ max-height: 0; overflow: hidden; animation: gk-still 0s 1.5s forwards; }}
 [data-gk-still] img {{ max-width: 100%; }}
 @keyframes gk-still {{ to {{ max-height: none; }} }}
+@media print {{ [data-gk-still] {{ max-height: none; }} }}
 </style></div>"""
 
 
@@ -58,8 +65,8 @@ class SavedWidget(anywidget.AnyWidget):
     _shown = traitlets.Float().tag(sync=True)  # When a cell last displayed the widget, as a Unix timestamp.
 
     # The image that is currently in the notebook, keyed by MIME type. None disables updates, which is the case before
-    # the widget is displayed and after it is closed. An empty dict means that ``_update_after_cells`` has enabled
-    # updates, but nothing has been drawn yet.
+    # the widget is displayed, after it is closed, and after a batch run has finished. An empty dict means that
+    # ``_update_after_cells`` has enabled updates, but nothing has been drawn yet.
     _drawn: dict[str, str] | None = None
     # The display publisher that first showed the image. Updates reuse it, because ``%%capture`` replaces the shell's
     # publisher with one that would swallow them. It stays None if the image was first shown under ``%%capture``.
@@ -102,6 +109,8 @@ class SavedWidget(anywidget.AnyWidget):
             self._drawn = {}
             self._publisher = None if _is_captured(shell) else shell.display_pub
             shell.events.register("post_run_cell", _after_cell_callback(weakref.ref(self), shell.events))
+            if exports.in_document_cell():
+                shell.events.register("pre_run_cell", _end_of_document_callback(weakref.ref(self), shell.events))
 
     @property
     def _transient(self) -> dict[str, str]:
@@ -116,7 +125,13 @@ class SavedWidget(anywidget.AnyWidget):
         text, svg = still
         picture = base64.b64encode(svg.encode()).decode()
         page = PICTURE.format(uid=self._uid, alt=html.escape(text.split("\n")[0]), svg=picture)
-        return {"text/plain": text, "text/html": page}
+        output = {"text/plain": text, "text/html": page}
+        if not exports.in_document_cell():
+            return output
+        previous = self._drawn or {}
+        if "image/png" in previous and previous["text/html"] == page:
+            return {**output, "image/png": previous["image/png"]}
+        return exports.with_png(output, svg)
 
     def _is_on_other_thread(self) -> bool:
         """Whether the caller is on a different thread from the simulation, which usually runs on the main thread."""
@@ -168,6 +183,22 @@ def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> A
             widget._cell_ended()
 
     return update
+
+
+def _end_of_document_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> Any:
+    """Returns a ``pre_run_cell`` callback that stops updating the image when a batch run has finished its notebook.
+
+    Quarto renumbers the cells, runs a clean-up cell, and may keep the kernel for the next rendering. From then on, an
+    update would refer to an output that no longer exists, and crash Quarto.
+    """
+
+    def stop_updates(*_: Any) -> None:
+        if exports.in_tool_cell():
+            events.unregister("pre_run_cell", stop_updates)
+            if (widget := widget_ref()) is not None:
+                widget._drawn = None
+
+    return stop_updates
 
 
 def _is_captured(shell: Any) -> bool:
