@@ -150,6 +150,23 @@ async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
         assert ("finished Raft runs instead" in printed) != is_right
 
 
+@pytest.mark.parametrize("is_right", [True, False])
+@virtual
+async def test_11_the_server_with_the_shorter_arc_wins_the_first_election(is_right):
+    says(11, "**Predict** from the arcs which server will start an election first")
+    student = Student(11, reading=60)
+    student.names["grade"] = is_right
+    await student.run("Replicated = ")
+    cluster = student["cluster"]
+    term = cluster[cluster.leader()].node.term
+    cluster.kill(cluster.leader())
+    peers = cluster.view()["peers"]
+    (sooner, first), (later, _) = sorted((peers[peer.id]["timer"][1], peer.id) for peer in cluster if peer.alive)
+    assert cluster.clock.paused and later - sooner > 0.1
+    await cluster.clock.advance(2)
+    assert cluster.leader() == first and cluster[first].node.term == term + 1
+
+
 @pytest.mark.parametrize("reading", [0.1, 0.37, 1.3, 6])
 @virtual
 async def test_11_only_the_server_that_was_never_killed_can_win(reading):
@@ -213,12 +230,13 @@ async def test_14_the_dashboard_shows_the_dead_voter_and_then_its_replacement(re
         assert shown["d"].group.role() == "observer" and [*shown["a"].group.voters()] == [*"abc"]
 
         says(14, "as soon as the leader `a` has appended the entry with both lists", "It must wait for `c`")
-        await student.run("await appended")
+        await student.run("voters_changed()")
         paused = student.shown
-        assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [1, 0, 0]
+        assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [2, 1, 1]
+        assert paused.timeline.voters().query("peer == 'a'")["before"].iloc[-1] == "a b c"
         paused.cut("a", "c")
         await paused.clock.advance(0.2)
-        assert len(paused["d"].node.log) == 1 and paused["a"].node.committed == 0
+        assert len(paused["d"].node.log) == 2 and paused["a"].node.committed == 1
         paused.heal()
         await student.run("await change")
         voters = student.shown.timeline.voters().query("peer == 'a'")

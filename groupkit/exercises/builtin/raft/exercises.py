@@ -97,7 +97,8 @@ vote = Exercise(
     - `last_index` and `last_term` are the index and term of the last entry in the candidate's log. Both are 0 if
       that log is empty.
     - `self.term` is this server's current term. `self.vote` is the server that it has voted for in this term, or
-      None if it has not voted yet.
+      None if it has not voted yet. If the request is from a later term, `self.term` has already been raised to
+      `term`, and `self.vote` has been reset to None, before your method is called.
     - `len(self.log)` is the index of the last entry in this server's log, and `self.term_at(index)` returns the
       term of the entry at `index`.
 
