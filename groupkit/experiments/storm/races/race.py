@@ -5,6 +5,9 @@ this event causes, depth first, while all other messages are held. A broadcast t
 its sender needs to continue, whatever the size of its quorums. A turn ends with a response to a client, or is
 *interrupted* at a random step. A later turn may resume it, after the other peers have moved on.
 
+The *opening* of a race interrupts many turns, which leaves work unfinished. The rest of the race lets turns finish, so
+that clients and invariants see the damage. The constants below were tuned on bugs in single-decree Paxos.
+
 Two rules must hold:
 
 - The run of ``Race.plan()`` has the same events in the same order. For this reason, no step coincides with a timer,
@@ -18,6 +21,7 @@ import math
 from dataclasses import replace
 from typing import Final
 
+from groupkit.check import Undecided
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.invariant_checks.invariants import copied_invariants
 from groupkit.cluster.network import nodes_of, run_of
@@ -28,15 +32,18 @@ from groupkit.experiments.storm.races.workload import NextRequest
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.sim.world import Seeds
 
-STEPS_PER_PEER: Final = 20  # a step is a delivery, a request, a restart or a wait for a timer
+STEPS_PER_PEER: Final = 18  # a step is a delivery, a request, a restart or a wait for a timer
 GRID_SECONDS: Final = 0.0001  # all actions happen at multiples of this, which is the precision of exported code
 
-# The chance that a step interrupts its turn, in each half of a race. The first half leaves work unfinished. The second
-# half lets turns finish, so that clients and invariants see the damage.
-INTERRUPT_CHANCES: Final = (0.3, 0.05)
+# Each race picks one opening: its fraction of the steps, and the chance that one of those steps interrupts its turn.
+# The short opening finds bugs in Paxos more than twice as often. The long one also interrupts later phases.
+OPENINGS: Final = ((0.2, 0.75), (0.2, 0.75), (0.2, 0.75), (0.5, 0.3))
+LATER_INTERRUPT_CHANCE: Final = 0.03
 # How a turn begins, with relative weights. "resume" continues an interrupted turn, and "stray" delivers any one held
 # message.
-BEGINNING_WEIGHTS: Final = {"request": 3, "resume": 3, "restart": 2, "timer": 1.5, "stray": 1}
+BEGINNING_WEIGHTS: Final = {"request": 6, "resume": 5, "restart": 2, "timer": 2, "stray": 0.5}
+RESTART_LAST_PEER_CHANCE: Final = 0.6  # the chance that a restart is aimed at the peer that was active most recently
+REQUEST_AFTER_RESTART_CHANCE: Final = 0.9  # such a request makes the peer use what it may have forgotten
 DUPLICATE_CHANCES: Final = (0, 0, 0, 0.15, 0.5)  # the chance that a message arrives twice; each race picks one of these
 MAX_OPEN_REQUESTS: Final = 10  # each unanswered request can double the work of the linearizability checker
 MAX_SILENT_TIMERS: Final = 30  # how many timers that send nothing may expire in one wait
@@ -82,14 +89,21 @@ class Race:
 
     def run(self) -> None:
         """Takes the steps of the race, and stops at the first failure."""
+        try:
+            self._take_steps()
+        except Undecided as error:  # the history is too hard to check
+            self._run.pump.errors.raise_in_waiters(error)
+
+    def _take_steps(self) -> None:
         self._hold_new_messages()  # those of ``on_start``
         has_responded = False
         steps = STEPS_PER_PEER * len(self._nodes.names)
+        opening_share, opening_chance = self._random.choice(OPENINGS)
         for step in range(steps):
             if self._has_failed():
                 return
             answers = self._nodes.answers()
-            interrupt_chance = INTERRUPT_CHANCES[2 * step // steps]
+            interrupt_chance = opening_chance if step < opening_share * steps else LATER_INTERRUPT_CHANCE
             if self._turn and not has_responded and self._random.random() >= interrupt_chance:
                 self._deliver(self._turn.pop())
             else:
@@ -183,10 +197,12 @@ class Race:
         self._act(time, peer, [("request", peer, self._next_request(time))])
 
     def _restart(self) -> None:
-        """Restarts a peer, often the one that has just learned something, and may have it use what it has forgotten."""
-        peer = self._last_peer if self._random.random() < 0.5 else self._random.choice(self._nodes.names)
+        is_aimed = self._random.random() < RESTART_LAST_PEER_CHANCE
+        peer = self._last_peer if is_aimed else self._random.choice(self._nodes.names)
         self._act(self._wait_for_next_step(), peer, [("kill", peer), ("restart", peer)])
-        if peer in self._request_takers and self._random.random() < 0.5 and self._has_room_for_request():
+
+        can_request = peer in self._request_takers and self._has_room_for_request()
+        if can_request and self._random.random() < REQUEST_AFTER_RESTART_CHANCE:
             self._request(peer)
 
     def _act(self, time: float, peer: str, calls: list[Call]) -> None:

@@ -25,7 +25,7 @@ from groupkit.runtime.diagnostics.seed_run import in_storm
 from groupkit.runtime.event_loop.runner import run
 from groupkit.sim.world import Seeds
 
-RACES_PER_SEED: Final = 14  # together, they cost about as much as one deep storm
+RACES_PER_SEED: Final = 12  # together, they cost about as much as one deep storm
 
 
 class RaceResult(NamedTuple):

@@ -16,8 +16,8 @@ from groupkit.check import Linearizable
 from groupkit.experiments.storm.plan import MakeValue
 from groupkit.history.values import hashable_key
 
-ONE_KEY_SHARE: Final = 0.8  # the fraction of races whose requests all use the same key
-MAX_KEY_DRAWS: Final = 30  # the attempts to generate a request with that key, before another key is accepted
+ONE_KEY_SHARE: Final = 0.9  # the fraction of races whose requests all use the same key
+MAX_KEY_DRAWS: Final = 60  # the attempts to generate a request with that key, before another key is accepted
 
 NextRequest = Callable[[float], Any]  # returns the request to send at the given virtual time
 

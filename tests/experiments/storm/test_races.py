@@ -1,0 +1,322 @@
+"""Tests of races, ``storm(..., races=True)``.
+
+The order of events in a race is compared with an ordinary run of its plan, in which the simulation's own links deliver
+the messages. Verdicts are checked on protocols that are known to be correct, or to have a bug.
+"""
+
+import pickle
+import time
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+import groupkit
+from benchmarks.known_mistakes.__main__ import requests
+from benchmarks.known_mistakes.invalidation import CountsAcksTwice, Invalidation
+from benchmarks.known_mistakes.quorums import LastArrivalWins, NoWriteBack, Quorums
+from groupkit import KeyValue, Node, StormWarning, check, storm
+from groupkit.experiments.storm import command
+from groupkit.experiments.storm.plan import NodePlan
+from groupkit.experiments.storm.play import play
+from groupkit.experiments.storm.races.race import Race
+from groupkit.experiments.storm.races.series import RACES_PER_SEED, empty_plan
+from tests.seeds import seeds
+
+ALL_FAULTS = ("restarts", "loss", "duplicate", "reorder", "slow")
+STORE = {"requests": requests, "invariants": [check.Linearizable(check.KeyValueModel)]}
+
+
+class Chatty(Node):
+    """Logs every event. It sends similar messages together, and has timers that coincide with the steps of a race."""
+
+    durable = ("events",)
+
+    def __init__(self):
+        self.events = []
+
+    def log(self, *event):
+        self.events.append((round(self.now, 7), *event))
+
+    def on_start(self):
+        self.log("start", self.latency)
+        self.broadcast("ping", hops=1, text="hello")
+        self.after(0.004, self.tick, 2)
+
+    def tick(self, left):
+        self.log("tick")
+        self.send(self.random.choice(self.others), "ping", hops=0, text="tick")
+        if left:
+            self.after((0.0, 0.02), self.tick, left - 1)
+
+    def on_client_request(self, request, value):
+        self.log("request", value)
+        self.broadcast("ping", hops=2, text=f"{value} first")
+        self.broadcast("ping", hops=0, text=f"{value} second")
+        self.after(0.003, self.answer_later, request)
+
+    def answer_later(self, request):
+        self.answer(request)
+
+    def on_ping(self, sender, hops, text):
+        self.log(sender, hops, text)
+        if hops:
+            self.send(sender, "ping", hops=hops - 1, text=text)
+
+
+class Echo(Node):
+    """Responds immediately, and tells the other peers."""
+
+    def on_client_request(self, request, value):
+        self.last = value
+        self.broadcast("copy")
+        self.answer(request, value)
+
+    def on_copy(self, sender):
+        pass
+
+
+def digit(random):
+    return random.randint(1, 9)
+
+
+def run_race(node, seed, faults=ALL_FAULTS, number=1):
+    """Returns the plan of one race, the time at which the race ended, and each peer's log of events."""
+    usual = NodePlan(seed, 3, node, (0.01, 0.01), (), (), 0.0, (), None)
+
+    async def main():
+        race = Race(replace(empty_plan(usual, faults), race=number), lambda time: round(time, 4))
+        race.run()
+        return race.plan(), race.cluster.clock.now, [getattr(peer.node, "events", []) for peer in race.cluster]
+
+    return groupkit.run(main)
+
+
+def first_failure(node, **options):
+    results = (storm(seed, node=node, races=True, **STORE, **options) for seed in range(100))
+    return next(result for result in results if not result)
+
+
+def unwrapped(text):
+    return " ".join(str(text).split())
+
+
+@pytest.mark.parametrize("faults", [ALL_FAULTS, ("crash", "reorder", "slow")])
+@pytest.mark.parametrize("seed", seeds(4))
+def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults):
+    plan, end, in_race = run_race(Chatty, seed, faults)
+
+    replayed = [[event for event in peer.node.events if event[0] <= end + 1e-7] for peer in play(plan).cluster]
+
+    assert replayed == in_race
+    assert sum(map(len, in_race)) > 30
+
+
+def test_a_node_sees_a_latency_of_one_millisecond_from_its_start():
+    _, _, events = run_race(Chatty, seed=1)
+
+    assert [peer_events[0] for peer_events in events] == [(0, "start", (0.001, 0.001))] * 3
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "faults, verbs",
+    [
+        (("reorder", "slow"), set()),
+        (("crash", "reorder", "slow"), {"kill", "restart"}),
+        (("loss", "duplicate", "reorder", "slow"), {"drop_message", "duplicate_message"}),
+    ],
+)
+def test_races_use_only_the_faults_that_are_allowed(faults, verbs):
+    plans = [run_race(Echo, 1, faults, number)[0] for number in range(1, 13)]
+
+    assert {action.verb for plan in plans for action in plan.actions} == {"request", "delay_message", *verbs}
+    assert {kind for plan in plans for kind in plan.kinds} == set(faults)
+
+
+@pytest.mark.further
+def test_some_races_duplicate_no_message_and_some_duplicate_many():
+    counts = [Counter(action.verb for action in run_race(Chatty, seed)[0].actions) for seed in range(30)]
+    shares = [count["duplicate_message"] / count["delay_message"] for count in counts]
+
+    assert min(shares) == 0 and max(shares) > 0.3
+
+
+def test_a_pass_reports_the_number_of_races_and_that_settled_is_not_checked():
+    result = storm(1, node=Quorums, races=True, settled=lambda nodes: False, **STORE)
+
+    report = unwrapped(result)
+    assert result and result.plan.seed == 1
+    assert f"the invariants held in {RACES_PER_SEED} races of storm 1" in report
+    assert "Races check only safety" in report and "not settled" in report
+    assert f"in {RACES_PER_SEED} races" in str(pickle.loads(pickle.dumps(result)))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("node", [Quorums, Invalidation])
+@pytest.mark.parametrize("seed", seeds(2))
+def test_a_correct_protocol_passes(node, seed):
+    assert storm(seed, node=node, races=True, **STORE)
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@pytest.mark.parametrize("node", [NoWriteBack, LastArrivalWins, CountsAcksTwice])
+def test_a_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
+    result = first_failure(node)
+    assert result.repeats and len(result.smallest.actions) < len(result.plan.actions)
+
+    names = {"groupkit": groupkit, node.__name__: node, "requests": requests, **vars(check)}
+    again = eval(result.replay_line.replace("races=True", "races=True, shrink=False"), names)
+    assert not again and again.harm == result.harm and again.plan.actions == result.plan.actions
+
+    *lines, last = result.cell.splitlines()
+    exec("\n    ".join(["async def main():", *lines, f"return {last}"]), names)
+    violations, _ = groupkit.run(names["main"])
+    assert violations[0].time == pytest.approx(result.shown.time)
+
+
+def test_an_exception_in_a_handler_fails_the_storm():
+    class Divides(Echo):
+        def on_copy(self, sender):
+            return 1 / 0
+
+    result = storm(1, node=Divides, requests=digit, invariants=[], races=True, shrink=False)
+
+    assert not result and "Divides.on_copy raised ZeroDivisionError" in result.harm and result.repeats
+
+
+def test_a_failure_that_does_not_recur_is_still_reported():
+    calls = []
+
+    class FailsOnce(Echo):
+        def on_copy(self, sender):
+            calls.append(sender)
+            assert len(calls) > 1
+
+    result = storm(1, node=FailsOnce, requests=digit, invariants=[], races=True)
+
+    assert not result and not result.repeats
+    assert "AssertionError" in str(result) and "did not recur" in unwrapped(result)
+
+
+@pytest.mark.further
+def test_a_history_that_is_too_hard_to_check_gives_no_verdict():
+    invariants = [check.Linearizable(check.KeyValueModel, budget=1)]
+
+    result = storm(1, node=NoWriteBack, requests=requests, invariants=invariants, races=True, shrink=False)
+
+    assert not result and result.unknown
+
+
+@pytest.mark.further
+def test_requests_and_invariants_see_the_same_simulated_time():
+    class Stamps(Node):
+        def on_client_request(self, request, value):
+            self.sent_at, self.received = value, self.now
+            self.answer(request)
+
+    def is_fresh(nodes):
+        stamped = [node for node in nodes if hasattr(node, "sent_at")]
+        return all(abs(time.time() - node.sent_at - (node.now - node.received)) < 0.01 for node in stamped)
+
+    assert storm(1, node=Stamps, peers=1, requests=lambda random: time.time(), invariants=[is_fresh], races=True)
+
+
+@pytest.mark.further
+def test_most_races_use_one_key_if_the_model_has_keys():
+    keys_of_races = []
+
+    def note_cluster():
+        keys_of_races.append(set())
+        return Reader()
+
+    class Reader(Node):
+        def on_client_request(self, request, value):
+            keys_of_races[-1].add(value[1])
+            self.answer(request)
+
+    def reads(random):
+        return ("get", random.randrange(5))
+
+    options = {**STORE, "requests": reads, "faults": ("slow", "reorder")}
+    assert storm(1, peers={"a": note_cluster, "b": Node}, races=True, **options)
+
+    sizes = [len(keys) for keys in keys_of_races if keys]
+    assert sizes.count(1) > len(sizes) / 2 and max(sizes) > 1
+
+
+@pytest.mark.parametrize(
+    "options, error, text",
+    [
+        ({"deep": True}, TypeError, "deep=True and races=True are different kinds of storm"),
+        ({"setup": lambda cluster: None}, TypeError, "races do not run apps"),
+        ({"seconds": 5}, TypeError, "omit seconds=5"),
+        ({"faults": "tcp"}, ValueError, r"faults=\['tcp'\] does not allow: add 'reorder', or"),
+        ({"faults": ("reorder", "loss")}, ValueError, "add 'slow', or"),
+        ({"faults": ()}, ValueError, "add 'slow' and 'reorder'"),
+        ({"node": None, "requests": None}, TypeError, "races=True requires your own protocol"),
+        ({"node": None, "requests": None, "machine": KeyValue}, TypeError, "races=True requires your own protocol"),
+        ({"machine": KeyValue}, TypeError, "machine=.* applies only to the built-in Raft"),
+        ({"races": "yes"}, TypeError, "races"),
+    ],
+)
+def test_arguments_that_races_cannot_honour_are_refused(options, error, text):
+    with pytest.raises(error, match=text):
+        storm(1, **{"node": Echo, "requests": digit, "races": True, **options})
+
+
+@pytest.mark.parametrize("verdict", [True, False])
+def test_an_invariant_with_state_outside_the_run_is_refused_whatever_its_verdict(verdict):
+    seen = []
+
+    def remembers(nodes):
+        seen.append(len(nodes))
+        return verdict
+
+    with pytest.raises(TypeError, match="an invariant must not keep state in seen"):
+        storm(1, node=Echo, requests=digit, invariants=[remembers], races=True)
+
+
+@pytest.mark.further
+def test_settled_alone_does_not_count_as_a_check():
+    with pytest.warns(StormWarning, match="no invariant was checked"):
+        storm(1, node=Echo, requests=digit, settled=lambda nodes: True, races=True)
+
+
+@pytest.mark.further
+def test_a_pass_names_the_listed_faults_that_races_do_not_use():
+    result = storm(1, node=Echo, requests=digit, invariants=[], faults=("slow", "reorder", "partition"), races=True)
+
+    assert "'partition' cannot be used in races" in result.note
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("deep", [False, True])
+def test_the_other_storms_of_a_protocol_suggest_races(deep):
+    assert "races=True" in str(storm(1, node=Echo, requests=digit, invariants=[], seconds=1, deep=deep))
+
+
+STORE_FILE = """
+from benchmarks.known_mistakes.__main__ import requests
+from benchmarks.known_mistakes.quorums import LastArrivalWins, Quorums
+from groupkit import check
+
+invariants = [check.Linearizable(check.KeyValueModel)]
+"""
+
+
+@pytest.mark.slow
+def test_the_command_counts_the_races_and_repeats_its_option_after_a_failure(tmp_path, capsys):
+    file = tmp_path / "racing_store.py"
+    file.write_text(STORE_FILE, encoding="utf-8")
+
+    assert command.main([f"{file}:Quorums", "--races", "--seeds", "2", "--r", "requests"]) == 0
+    assert f"They ran {2 * RACES_PER_SEED} races. Races check only safety" in capsys.readouterr().out
+
+    assert command.main([f"{file}:LastArrivalWins", "--races", "--seeds", "3"]) == 1
+    again = next(line for line in capsys.readouterr().out.splitlines() if line.startswith("again:"))
+    assert again.endswith("--races")
+
+    assert command.main([f"{file}:Quorums", "--races", "--deep", "--seeds", "1"]) == 2
+    assert "different kinds of storm" in capsys.readouterr().err
