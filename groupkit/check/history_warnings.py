@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 import warnings
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from math import inf
@@ -98,6 +98,25 @@ def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]
             if id(operation) not in writes and frozen(after) == frozen(state):
                 return []  # the call changes neither state, so it may be a read that depends on later writes
     return list(writes.values())
+
+
+def has_revealing_write(history: Sequence[Operation], inputs: Sequence[Any], model: Model) -> bool:
+    """Whether a response in the history would have been wrong if one of the ``inputs`` had come before it.
+
+    Such a response shows the state. For example, a proposal in Paxos returns the value that was chosen first.
+    """
+    start = start_of(model)
+    states: dict[Hashable, list[Any]] = defaultdict(list)  # by key: the state after each input
+    for input in inputs:
+        with suppress(Exception):  # the model may not support the input, or may need its output
+            _, state = model.step(start, input, None)
+            states[key_in(model, Operation("", 0, None, input))].append(state)
+    for operation in history:
+        for state in states[key_in(model, operation)] if operation.ret is not None else ():
+            fits, _ = _tried(model, state, operation)
+            if not fits:
+                return True
+    return False
 
 
 def _tried(model: Model, state: Any, operation: Operation) -> tuple[bool, Any]:

@@ -12,6 +12,7 @@ from itertools import pairwise
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.cluster.network import protocol_of
 from groupkit.experiments.storm.events import changing_rows
 from groupkit.experiments.storm.recovery import answer_counts
 from groupkit.timeline.analysis.periods import periods_of
@@ -36,6 +37,7 @@ class Reached(NamedTuple):
     leader_changes: int | None
     messages: int = 0
     early_messages: int = 0  # the messages that were sent before the faults ended
+    rejected: int = 0  # how many of the ``asked`` requests were refused, or were sent to a peer that was down
 
 
 def reached_by(cluster: Cluster, plan: Plan | NodePlan) -> Reached:
@@ -51,14 +53,23 @@ def reached_by(cluster: Cluster, plan: Plan | NodePlan) -> Reached:
     changes = sum(before != after for before, after in pairwise(leaders))
     messages = recorder.dropped_messages + len(recorder.sent)
     early = recorder.dropped_messages + bisect_right(recorder.sent, plan.length, key=itemgetter(1))  # 1: its time
-    return Reached(*answer_counts(cluster), len(faults), changes if leaders else None, messages, early)
+    answered, asked = answer_counts(cluster)
+    rejected = _rejected_count(cluster, asked) if answered < asked else 0
+    return Reached(answered, asked, len(faults), changes if leaders else None, messages, early, rejected)
+
+
+def _rejected_count(cluster: Cluster, asked: int) -> int:
+    """Returns how many requests no peer accepted. A deep storm can send thousands of these while it seeks a leader."""
+    rejected = sum(call.output in ("refused", "offline") for call in protocol_of(cluster).failed_calls(weak=True))
+    return min(rejected, asked - len(cluster.history()))  # ``asked`` omits refused requests from nodes
 
 
 def total(counts: Sequence[Reached]) -> Reached:
     """Returns the sums of the counts of several storms."""
-    answered, asked, faults, changes, messages, early = zip(*counts)
+    answered, asked, faults, changes, messages, early, rejected = zip(*counts)
     known = [count for count in changes if count is not None]
-    return Reached(sum(answered), sum(asked), sum(faults), sum(known) if known else None, sum(messages), sum(early))
+    all_changes = sum(known) if known else None
+    return Reached(sum(answered), sum(asked), sum(faults), all_changes, sum(messages), sum(early), sum(rejected))
 
 
 def count_rows(invariants: Sequence[str], reached: Reached, *, elects: bool = False) -> list[tuple[str, str]]:
@@ -67,12 +78,15 @@ def count_rows(invariants: Sequence[str], reached: Reached, *, elects: bool = Fa
     If no leader was seen, that is mentioned only if the protocol ``elects`` leaders.
     """
     no_leader = "no leader was seen" if elects else ""
+    requests = f"{reached.answered:,} of {reached.asked - reached.rejected:,}"
+    if reached.rejected:
+        requests += f" (not counting {reached.rejected:,} refused or sent to a dead peer)"
     messages = f"{reached.messages:,}"
     if reached.early_messages < reached.messages:
         messages += f" ({reached.early_messages:,} before the faults ended)"
     return [
         ("Invariants checked:", ", ".join(invariants) or "none"),
-        ("Requests answered:", f"{reached.answered:,} of {reached.asked:,}"),
+        ("Requests answered:", requests),
         ("Faults injected:", f"{reached.faults:,}"),
         ("Leader changes:", no_leader if reached.leader_changes is None else f"{reached.leader_changes:,}"),
         ("Messages:", messages),

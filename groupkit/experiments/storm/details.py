@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
-from groupkit.experiments.storm.secrets import HIDDEN, has_secret_key, masked
+from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, hide, masked
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -22,6 +22,7 @@ class Details:
     advice: tuple[str, ...] = ()
     tables: tuple[tuple[str, ...], ...] = ()  # The lines of each section of evidence, starting with its heading.
     has_final_command: bool = False  # Whether the storm had sent its own command to check that the group recovers.
+    secrets: Secrets = field(default=frozenset(), repr=False)  # The strings that the report must not show.
 
     def __post_init__(self) -> None:
         is_secret = has_secret_key(self.headline)  # The values are results of a call such as query("password").
@@ -30,4 +31,15 @@ class Details:
             seen=masked(self.seen),
             contrast=tuple((label, HIDDEN if is_secret else masked(value)) for label, value in self.contrast),
             advice=tuple(map(masked, self.advice)),
+        )
+
+    def hiding(self, secrets: Secrets) -> Details:
+        """Returns a copy whose sentences do not contain the ``secrets``."""
+        return replace(
+            self,
+            headline=hide(self.headline, secrets),
+            seen=hide(self.seen, secrets),
+            contrast=tuple((label, hide(value, secrets)) for label, value in self.contrast),
+            advice=tuple(hide(text, secrets) for text in self.advice),
+            secrets=secrets,
         )

@@ -13,7 +13,7 @@ from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import raft_of, run_of
 from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.runs import Failure, NodeRun, RaftRun
-from groupkit.experiments.storm.secrets import HIDDEN, has_secret_key, is_secret, masked
+from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, is_secret, masked
 from groupkit.history.operation import Operation
 from groupkit.plain import short_repr
 from groupkit.plain.text import cut
@@ -28,13 +28,13 @@ MAX_CELL_CHARS: Final = 60  # the maximum length of a value in the table of requ
 TIME_DIGITS: Final = 6  # A history separates simultaneous requests by nanoseconds, which the recorded rows do not.
 
 
-def diagnose(played: RaftRun | NodeRun, failure: Failure) -> Details:
+def diagnose(played: RaftRun | NodeRun, failure: Failure, secrets: Secrets) -> Details:
     """Describes ``failure``. The result has a table only if the clients' history is not linearizable."""
     cluster = played.cluster
     if cluster.violations:
-        return _of_violation(played, cluster.violations[0])
+        return _of_violation(played, cluster.violations[0], secrets)
     if failure.history is not None:
-        details = _of_history(played, "the history is not linearizable", failure.history)
+        details = _of_history(played, "the history is not linearizable", failure.history, secrets)
     elif failure.machines_differ:
         seen = "Peers that have applied the same log should end in the same state."
         details = Details(headline="the machines are not equal", seen=seen)
@@ -52,11 +52,11 @@ def _with_lost_writes(details: Details, cluster: Cluster) -> Details:
     return replace(details, advice=(remark, *details.advice)) if peers else details
 
 
-def _of_violation(played: RaftRun | NodeRun, violation: Violation) -> Details:
+def _of_violation(played: RaftRun | NodeRun, violation: Violation, secrets: Secrets) -> Details:
     by = f" by {' and '.join(violation.peers)}" if violation.peers else ""
     headline = f"{violation.property} violated at {violation.time:.3f} s{by}"
     if reason_code(violation.reason) == "invariant":
-        return _with_lost_writes(_of_invariant(played, headline, violation), played.cluster)
+        return _with_lost_writes(_of_invariant(played, headline, violation, secrets), played.cluster)
 
     summary, values, causes = violation_report.details(violation)
     expected = "" if values else violation_report.EXPECTED.get(violation.property, "")
@@ -69,12 +69,12 @@ def _of_violation(played: RaftRun | NodeRun, violation: Violation) -> Details:
     return Details(headline=headline, seen=seen, contrast=tuple(values), suspects=tuple(causes))
 
 
-def _of_invariant(played: RaftRun | NodeRun, headline: str, violation: Violation) -> Details:
+def _of_invariant(played: RaftRun | NodeRun, headline: str, violation: Violation, secrets: Secrets) -> Details:
     changes = run_of(played.cluster).changes
     broken = None if changes is None else changes.monitor.first_broken
     error = None if broken is None else broken.failed_assert
     if (history := result_behind(error)) is not None:
-        return _of_history(played, headline, history)
+        return _of_history(played, headline, history, secrets)
     if error is None:
         return Details(headline=headline, seen="The invariant returned False.")
     reason = violation.reason[:2]  # Only its code and its text; the caller reports any lost writes.
@@ -82,13 +82,13 @@ def _of_invariant(played: RaftRun | NodeRun, headline: str, violation: Violation
     return Details(headline=headline, seen=message or "An assertion in the invariant failed.")
 
 
-def _of_history(played: RaftRun | NodeRun, headline: str, history: LinearizabilityResult) -> Details:
+def _of_history(played: RaftRun | NodeRun, headline: str, history: LinearizabilityResult, secrets: Secrets) -> Details:
     # In a table, a value is no longer next to the key that identifies it as a secret.
     hides_values = any(has_secret_key(short_repr(operation.input)) for operation in history.prefix)
 
     def show(value: Any) -> str:
         is_key = isinstance(value, str) and value == history.key
-        return HIDDEN if hides_values and not is_key else cut(masked(short_repr(value)), MAX_CELL_CHARS)
+        return HIDDEN if hides_values and not is_key else cut(masked(short_repr(value), secrets), MAX_CELL_CHARS)
 
     # With the built-in Raft, the storm's clients are already named after their peers.
     peer_of = _peer_finder(played.cluster) if isinstance(played, NodeRun) else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from groupkit.experiments.storm.play import Storm, play
+from groupkit.experiments.storm.play import FailedTry, Storm, play_try
 from groupkit.experiments.storm.shrink import Outcome, smallest_run
 from groupkit.internal.printing import silence
 
@@ -27,7 +27,9 @@ def explain_failure(failed: Storm, *, shrink: bool, director: Director | None = 
         return failed
 
     with silence(logs=True):
-        shrunk, outcome = smallest_run(failed, play, director)
+        shrunk, outcome = smallest_run(failed, play_try, director)
+        if isinstance(shrunk, FailedTry):
+            shrunk = shrunk.completed()
     repeats = outcome is not Outcome.NOT_REPEATED
     return replace(with_shrunk(failed, shrunk), note=outcome.value, repeats=repeats)
 

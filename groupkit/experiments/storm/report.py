@@ -21,7 +21,8 @@ from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.event_texts import latency_text
 from groupkit.experiments.storm.plan import NodePlan, Plan
-from groupkit.experiments.storm.secrets import masked, without_secrets
+from groupkit.experiments.storm.run_secrets import secrets_of
+from groupkit.experiments.storm.secrets import Secrets, hide, masked, without_secrets
 from groupkit.experiments.storm.trace import location_of
 from groupkit.experiments.storm.twins.trials import Step
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
@@ -55,16 +56,17 @@ def report(storm: Storm, again: str = "") -> str:
     """
     run = storm if storm.shown is None else storm.shown
     details = run.details or _stored_details(run)
-    notes = remarks([*_warnings(storm), *_outside_memories(run), *_shrunk_to(storm, details), storm.note])
+    secrets = secrets_of(storm) | secrets_of(run)
+    notes = remarks([*_warnings(storm), *_outside_memories(run), *_shrunk_to(storm, details), storm.note], secrets)
     text = join_sections(
         [*_verdict(details), *notes],
         _where(run, details),
         *details.tables,
-        _steps(run),
+        _steps(run, secrets),
         [
-            *([f"again: {without_secrets(again)}"] if again else []),
+            *([f"again: {hide(without_secrets(again), secrets)}"] if again else []),
             *_locations(run.plan),
-            *remarks([_hash_seed_remark(storm), f"settings: {settings_text(storm.plan)}"]),
+            *remarks([_hash_seed_remark(storm), f"settings: {settings_text(storm.plan)}"], secrets),
         ],
     )
     # Programs can find the code by looking for the first empty line, so each blank line before it contains a space.
@@ -82,9 +84,9 @@ def unknown_report(storm: Storm) -> str:
     )
 
 
-def remarks(texts: Iterable[str]) -> list[str]:
+def remarks(texts: Iterable[str], secrets: Secrets = frozenset()) -> list[str]:
     """Masks and wraps each text. Continuation lines are indented, so that the start of each text stands out."""
-    return [line for text in texts for line in paragraph(masked(text), hanging="  ")]
+    return [line for text in texts for line in paragraph(masked(text, secrets), hanging="  ")]
 
 
 def settings_text(plan: Plan | NodePlan) -> str:
@@ -155,7 +157,7 @@ def _where(run: Storm, details: Details) -> tuple[str, ...]:
     return (*lines, *paragraph(masked(error), "  ", "    "))
 
 
-def _steps(run: Storm) -> list[str]:
+def _steps(run: Storm, secrets: Secrets) -> list[str]:
     """Returns the steps after which machines outside the group differ. The last step reveals the difference."""
     if run.twin_trial is not None:
         heading, steps = "steps on two new machines:", run.twin_trial.steps
@@ -168,7 +170,7 @@ def _steps(run: Storm) -> list[str]:
     rows = [("", "...", "", f"{counted(omitted, 'step')} omitted")] if omitted else []
     for number, step in enumerate(steps[omitted:], omitted + 1):
         who, template = STEP_TEXTS[step.verb]
-        text = template.format(masked(short_repr(step.value)))
+        text = template.format(masked(short_repr(step.value), secrets))
         rows.append((">" if number == len(steps) else "", str(number), "" if run.compared else who, text))
     return [heading, *table(rows, right={1})]
 

@@ -1,33 +1,70 @@
 """Masks passwords in the text of a storm's result, because that text can end up in public logs.
 
-Masking is applied to text, so it covers variables, states, messages, exceptions and printed lines alike. A value is
-masked if it follows a name that suggests a secret, as in ``{'password': 'x'}``. Wrapping a line or splitting it into
-columns can separate the two, so always mask a text before laying it out.
+Masking is applied to text, so it covers variables, states, messages, exceptions and printed lines alike. It works in
+two ways:
+
+- By name. ``masked`` hides a value that is next to a name that suggests a secret, as in ``{'password': 'x'}``.
+- By value. ``secret_strings`` collects the strings in such values, and ``hide`` masks them wherever else they appear,
+  for example as the result of a later command.
+
+Wrapping a line or splitting it into columns can break up a name and its value, so always mask a text before laying it
+out.
 """
 
 from __future__ import annotations
 
+import ast
 import re
+import warnings
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import lru_cache
 from typing import Final
 
-SECRET: Final = r"passw|secret|api[_-]?key"  # a name that contains this pattern suggests a secret
+Secrets = frozenset[str]
+_Span = tuple[int, int]  # the start and the end of a part of a text
+
+SECRET: Final = r"passw|secret(?!ar[iy])|api[ _-]?key"  # a name with this pattern suggests a secret
+MIN_SECRET_CHARS: Final = 4  # A shorter string would also be found in unrelated words, so it is masked only by name.
+EXCERPT_CHARS: Final = 12  # Any part of a secret that is this long is masked.
+MAX_FIELD_CHARS: Final = 20  # enough for any name in ``_OPERATION_FIELD``
 HIDDEN: Final = "***"
 _TEXT: Final = r"""b?(?:'(?:\\.|[^'\n])*'?|"(?:\\.|[^"\n])*"?)"""  # a truncated value has no closing quote
 _NAME: Final = re.compile(  # a secret name and its separator, if followed by a literal or a call that starts with one
     rf"""(?:{SECRET})[\w-]*(?:['"]: |['"]\] is | = |=)(?=(?:[\w.]+\()?(?:b?['"]|[-\d\[({{]))""", re.IGNORECASE
 )
 _TOKEN: Final = re.compile(rf"{_TEXT}|\*\*\*|[\w.-]+\(?|.")
-_KEY: Final = re.compile(rf"'[\w./:-]*(?:{SECRET})[\w./:-]*'(?!:)", re.IGNORECASE)  # a secret name passed as a value
+_KEY: Final = re.compile(  # a secret name passed as a value. Text between two strings has outer spaces
+    rf"'(?! )[\w ./:-]*(?:{SECRET})[\w ./:-]*(?<! )'(?!:)", re.IGNORECASE
+)
+_VALUE_FIELD: Final = re.compile(r"(?:\b(?:value|val|new|old|data)=|'(?:value|val|new|old|data)': )")
+_OPERATION_FIELD: Final = re.compile(r"\b(?:op|operation|verb|kind|type|action|cmd|command|f)(?:=|': )$")
+_STRING: Final = re.compile(rf"({_TEXT})(:?)")  # with the colon that follows the key of a dict
+_ELLIPSIS: Final = re.compile(r"…|\.\.\.")
 _NEXT_ARGUMENT: Final = re.compile(r", (?:\w+=|'\w+': |(?=(?:[\w.]+\()?(?:b?['\"]|[-*\d\[({])|None|True|False))")
 
 
 def without_secrets(text: str) -> str:
     """Returns ``text`` with each secret value replaced by ``***``."""
-    parts, place = [], 0
-    while name := _NAME.search(text, place):
-        parts += [text[place : name.end()], HIDDEN]
-        place = _end_of_value(text, name.end())
-    return "".join([*parts, text[place:]])
+    return _replaced(text, _after_names(text))
+
+
+def _after_names(text: str) -> Iterator[_Span]:
+    """Yields the values that directly follow a secret name, as in ``password='x'``."""
+    position = 0
+    while name := _NAME.search(text, position):
+        position = _end_of_value(text, name.end())
+        yield name.end(), position
+
+
+def _replaced(text: str, spans: Iterable[_Span]) -> str:
+    """Returns ``text`` with ``***`` in place of each span. Overlapping spans are replaced together."""
+    parts, position = [], 0
+    for start, end in sorted(spans):
+        if start >= position:
+            parts += [text[position:start], HIDDEN]
+        position = max(position, end)
+    return "".join([*parts, text[position:]])
 
 
 def _end_of_value(text: str, place: int) -> int:
@@ -45,20 +82,91 @@ def _end_of_value(text: str, place: int) -> int:
     return place
 
 
-def masked(text: str) -> str:
-    """Like ``without_secrets``, but also masks the values after a secret key, as in ``('put', 'password', 'x')``.
+def masked(text: str, secrets: Secrets = frozenset()) -> str:
+    """Like ``without_secrets``, but also masks the values of a secret key, as in ``('put', 'password', 'x')``.
 
-    Reports use this for the clients' requests, and for the messages that carry them.
+    Reports use this for the clients' requests, and for the messages that carry them. ``secrets`` are masked as well.
     """
     text = without_secrets(text)
-    parts, position = [], 0
-    while key := _KEY.search(text, position):
-        parts.append(text[position : key.end()])
-        position = key.end()
-        while separator := _NEXT_ARGUMENT.match(text, position):
-            parts += [separator[0], HIDDEN]
-            position = _end_of_value(text, separator.end())
-    return "".join([*parts, text[position:]])
+    return hide(_replaced(text, _beside_keys(text)), secrets)
+
+
+def _beside_keys(text: str) -> Iterator[_Span]:
+    """Yields all arguments that follow a secret key, and those before it that have a name such as ``value``."""
+    keys = list(_KEY.finditer(text))
+    for key in keys:
+        yield from _next_arguments(text, key.end())
+
+    key_spans = {key.span() for key in keys}
+    for field in _VALUE_FIELD.finditer(text) if keys else ():
+        end = _end_of_value(text, field.end())
+        if not key_spans.isdisjoint(_next_arguments(text, end)):
+            yield field.end(), end
+
+
+def _next_arguments(text: str, position: int) -> Iterator[_Span]:
+    """Yields the values of the remaining arguments or items, after the one that ends at ``position``."""
+    while separator := _NEXT_ARGUMENT.match(text, position):
+        position = _end_of_value(text, separator.end())
+        yield separator.end(), position
+
+
+def secret_strings(texts: Iterable[str]) -> Secrets:
+    """Returns the strings in the values that ``masked`` would hide, both as they are printed and as in a ``repr``."""
+    found: set[str] = set()
+    for text in filter(is_secret, texts):
+        for start, end in [*_after_names(text), *_beside_keys(text)]:
+            if not _OPERATION_FIELD.search(text, max(0, start - MAX_FIELD_CHARS), start):  # "write" is not a password
+                found.update(_strings_in(text[start:end]))
+    return frozenset(secret for secret in found if len(secret) >= MIN_SECRET_CHARS)
+
+
+def _strings_in(value: str) -> Iterator[str]:
+    """Yields the strings in the text of a value. The keys of a dict, such as the names of users, are not secret."""
+    for literal, colon in _STRING.findall(value):
+        if colon:
+            continue
+        quoted = literal.removeprefix("b")
+        yield quoted[1:].removesuffix(quoted[0]).removesuffix("…")
+        if "\\" in quoted:
+            with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):  # It may be truncated.
+                yield ast.literal_eval(quoted)
+
+
+def hide(text: str, secrets: Secrets) -> str:
+    """Returns ``text`` with ``***`` in place of each of the ``secrets``, even if only a part of it is left.
+
+    Many values are shortened when they are recorded, which is before the secrets are known. What remains is next to an
+    ellipsis, or is an excerpt that shows where two long values differ.
+    """
+    if not secrets:
+        return text
+    excerpts = _excerpts(secrets)
+    spans = [(at, at + EXCERPT_CHARS) for at in range(len(text)) if text[at : at + EXCERPT_CHARS] in excerpts]
+    ellipses = [ellipsis.span() for ellipsis in _ELLIPSIS.finditer(text)]
+    for secret in secrets:
+        if secret in text:
+            spans += [found.span() for found in re.finditer(re.escape(secret), text)]
+        for start, end in ellipses:
+            if length := _part_at_end(text[:start], secret):
+                spans.append((start - length, start))
+            if length := _part_at_end(text[end:][::-1], secret[::-1]):
+                spans.append((end, end + length))
+    return _replaced(text, spans)
+
+
+@lru_cache(maxsize=1)
+def _excerpts(secrets: Secrets) -> set[str]:
+    return {secret[at : at + EXCERPT_CHARS] for secret in secrets for at in range(len(secret) - EXCERPT_CHARS + 1)}
+
+
+def _part_at_end(text: str, secret: str) -> int:
+    """Returns the length of the beginning of ``secret`` with which ``text`` ends, or 0."""
+    for length in range(min(len(secret), len(text)), 0, -1):
+        begins_string = text.endswith(("'", '"'), 0, len(text) - length)
+        if (length >= MIN_SECRET_CHARS or begins_string) and text.endswith(secret[:length]):
+            return length
+    return 0
 
 
 def has_secret_key(text: str) -> bool:

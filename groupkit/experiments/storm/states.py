@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import run_of
-from groupkit.experiments.storm.secrets import masked
+from groupkit.experiments.storm.secrets import Secrets, masked
 from groupkit.experiments.storm.trace import named_value
 from groupkit.internal.report_layout import REPORT_WIDTH, labelled, paragraph
 from groupkit.nodes.adapter import declared_state
@@ -42,6 +42,11 @@ def states_of(cluster: Cluster) -> States:
     return groups
 
 
+def full_texts(states: States) -> list[str]:
+    """Returns each attribute as the text of a pair ``(name, value)``, neither shortened nor masked."""
+    return [attribute.full for state in states for attribute in state]
+
+
 def state_lines(states: States) -> tuple[str, ...]:
     """Returns the value of ``Storm.states``: each group of peers, followed by one line per attribute."""
     lines = []
@@ -50,7 +55,7 @@ def state_lines(states: States) -> tuple[str, ...]:
     return tuple(lines)
 
 
-def state_table(states: States) -> list[str]:
+def state_table(states: States, secrets: Secrets) -> list[str]:
     """Returns the report's section. An attribute that is equal in all states is shown only once."""
     if not states:
         return []
@@ -61,17 +66,17 @@ def state_table(states: States) -> list[str]:
         rows.append((", ".join(peers), [attribute for attribute in state if attribute not in common]))
 
     width = REPORT_WIDTH - max(len(f"  {label}  ") for label, _ in rows)
-    lines = labelled((label, _packed(own, width) or "no other attributes") for label, own in rows)
+    lines = labelled((label, _packed(own, width, secrets) or "no other attributes") for label, own in rows)
     if omitted := [peer for peers in list(states.values())[MAX_STATES:] for peer in peers]:
         lines += paragraph(f"... omitted: {', '.join(omitted)}", "  ")
     return ["the state at the end:", *lines]
 
 
-def _packed(state: Iterable[_Attribute], width: int) -> str:
+def _packed(state: Iterable[_Attribute], width: int, secrets: Secrets) -> str:
     """Puts as many whole attributes on each line as fit into ``width`` characters."""
     lines: list[str] = []
     for attribute in state:
-        text = masked(attribute.shown)
+        text = masked(attribute.shown, secrets)
         if lines and len(f"{lines[-1]}; {text}") <= width:
             lines[-1] += f"; {text}"
         else:

@@ -62,6 +62,12 @@ def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
     return trace
 
 
+def secret_variables(error: BaseException | None) -> dict[str, Any]:
+    """Returns the local variables with a secret name in the tracebacks of ``error`` and of its causes."""
+    frames = [frame for link in _chain(error) for frame, _ in walk_tb(link.__traceback__)]
+    return {name: value for frame in frames for name, value in frame.f_locals.items() if is_secret(name)}
+
+
 def trace_of_function(function: Any) -> Trace:
     """Returns the source of a check or an invariant that returned False, along with the values that it reads."""
     while isinstance(function, partial):

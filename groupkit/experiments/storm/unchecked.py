@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.check import Linearizable
 from groupkit.check.formats.reading import NAMES
-from groupkit.check.history_warnings import kind_of_call, name_of_call, unread_writes
+from groupkit.check.history_warnings import has_revealing_write, kind_of_call, name_of_call, unread_writes
 from groupkit.cluster.invariant_checks.invariants import checked_invariants, name_of
 from groupkit.cluster.network import nodes_of
 from groupkit.cluster.protocols.time_and_random import USE_ADAPTER, log_once
@@ -204,12 +204,18 @@ def only_writes(plan: Plan | NodePlan, cluster: Cluster, make_value: MakeValue |
         possible_reads = asked - writes - CHANGES
         if not writes or possible_reads:
             return ""
-    # This run contains only writes. Do not warn if the user's function can also generate another kind of call.
+    if make_value is None:
+        return ONLY_WRITES
+
+    # This run contains only writes. Do not warn if the user's function can also generate another kind of call, or a
+    # write that would have changed one of the responses.
     sent = {kind_of_call(value) for action in plan.actions for value in action.sent_values}
-    random = Random(plan.seed)
-    if make_value is not None and any(kind_of_call(make_value(random, 0.0)) not in sent for _ in range(FURTHER_VALUES)):
-        return ""
-    return ONLY_WRITES
+    random, further = Random(plan.seed), []
+    for _ in range(FURTHER_VALUES):
+        further.append(make_value(random, 0.0))
+        if kind_of_call(further[-1]) not in sent:
+            return ""
+    return "" if any(has_revealing_write(history, further, model) for model in models) else ONLY_WRITES
 
 
 def _answered(cluster: Cluster) -> set[str]:

@@ -274,7 +274,9 @@ def test_a_pass_says_what_it_has_reached():
     kills = sum(row[1] == "fault" and row[3] == "kill" for row in result.cluster.recorder.rows)
     leaders = list(timeline.leadership()["leader"])
     changes = sum(leaders[place] != leaders[place - 1] for place in range(1, len(leaders)))
-    counts = f"{answered} of {len(result.plan.requests)} Faults injected: {kills} Leader changes: {changes}"
+    accepted = len(result.cluster.history())
+    requests = f"{accepted} (not counting {len(result.plan.requests) - accepted} refused or sent to a dead peer)"
+    counts = f"{answered} of {requests} Faults injected: {kills} Leader changes: {changes}"
     sent = timeline.messages()["sent"]
     messages = f"Messages: {len(sent):,} ({sum(sent <= result.plan.length):,} before the faults ended)"
     assert f"Requests answered: {counts} {messages} " in unwrapped(result) and min(answered, kills, changes) > 0

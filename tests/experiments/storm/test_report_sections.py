@@ -38,7 +38,9 @@ def test_each_kind_of_failure_has_the_verdict_first_and_the_settings_last(name):
     report = report_of(result)
     lines = report.splitlines()
     assert report.startswith("FAILED: ") and report.count("FAILED") == 1 and report.count("violat") <= 1
-    assert len(lines) <= 40 and f"again: {result.replay_line}" in lines
+    events = max(len(part.splitlines()) for part in report.split("\n\n"))  # A short run is shown whole.
+    assert len(lines) <= 40 or (events <= 80 and len(lines) - events <= 30)
+    assert f"again: {result.replay_line}" in lines
     assert re.search(r"\nsettings: .*(\n  .*)*\Z", report) and str(result).partition("\n\n")[2] == result.script
     prose = re.sub(r"where:\n(.+\n)*|(again|code): .*", "", report)
     assert max(map(len, prose.splitlines())) <= 80
@@ -86,7 +88,7 @@ def test_the_wrong_response_is_marked_among_the_requests(seed):
     result = stale_read(seed, "x", 40 + seed)
     put, get = result.smallest.actions
     _, _, first, second = map(unwrapped, section(report_of(result), "requests").splitlines())
-    assert re.fullmatch(rf"1 {put.peer} {put.time}\d* \S+ put 'x', {40 + seed} {40 + seed}", first)
+    assert re.fullmatch(rf"1 {put.peer} {put.time}\d* \S+ put 'x', {40 + seed} {40 + seed} conflicts with 2", first)
     assert re.fullmatch(rf"> 2 {get.peer} {get.time}\d* \S+ get 'x' None expected {40 + seed}", second)
     assert f"returned None; expected {40 + seed}." in str(result).splitlines()[1]
 

@@ -1,0 +1,55 @@
+"""Finds the strings that a failed storm has seen under a secret name, so that ``secrets.hide`` can mask them."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.experiments.storm.secrets import Secrets, secret_strings
+from groupkit.nodes.messages import NodeMessage
+from groupkit.plain import short_repr
+from groupkit.plain.text import full_repr
+
+if TYPE_CHECKING:
+    from groupkit.experiments.storm.play import Storm
+    from groupkit.sim.recorder import Recorder, Row
+
+# A report shows only the end of a long run, and each message or state may contain a whole log.
+MAX_SEARCHED: Final = 500  # how many of the last messages, and of the last states of nodes, are searched
+
+
+def secrets_in_values(values: Iterable[Any]) -> Secrets:
+    """Returns the secrets in the user's values, such as commands."""
+    return secret_strings(short_repr(value, sys.maxsize) for value in values)
+
+
+def secrets_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
+    """Returns the secrets in the requests, responses, printed lines, messages and shown attributes of a run."""
+    values, texts, states = [], [], []
+    for row in rows:
+        match row:
+            case (_, "call" | "command", _, _, "submitted", (_, requests)):
+                values += requests
+            case (_, "query", _, _, _, value) | (_, "answer", _, _, value):
+                values.append(value)
+            case (_, "print", _, text) | (_, "call", _, _, "answered", text):
+                texts.append(text)
+            case (_, "values", _, state):
+                states.append(dict(state))
+    values += [result for results in recorder.results.values() for result in results]
+    texts += map(full_repr, [*states[-MAX_SEARCHED:], *_last_messages(recorder)])
+    return secrets_in_values(values) | secret_strings(texts)
+
+
+def _last_messages(recorder: Recorder) -> Iterator[dict[str, Any]]:
+    for *_, message in recorder.sent[-MAX_SEARCHED:]:
+        if isinstance(message, NodeMessage):  # The messages of the built-in Raft are not shown.
+            yield message.fields
+
+
+def secrets_of(storm: Storm) -> Secrets:
+    """Returns the secrets of the run, and those in the steps of any machines outside the group."""
+    steps = () if storm.twin_trial is None else storm.twin_trial.steps
+    of_steps = secrets_in_values([*storm.compared, *[step.value for step in steps]])
+    return of_steps if storm.details is None else of_steps | storm.details.secrets
