@@ -13,6 +13,7 @@ from groupkit.experiments.explore.models.model import Action, ProtocolModel, Wro
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.notes import limits_text
 from groupkit.experiments.explore.sequence import picture
+from groupkit.experiments.explore.sequence.rows import Diagram
 from groupkit.experiments.explore.sequence.values import LONGEST
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
 from groupkit.internal.wording import counted
@@ -37,25 +38,30 @@ class ReportFacts(NamedTuple):
 
 def as_text(result: Exploration) -> str:
     """Returns the printed report."""
-    headline, *seen = _verdict(result)
-    verdict = _wrapped([headline]) + [line for text in seen for line in paragraph(text)]
     if result.verdict != "broken":
-        return "\n".join(verdict + _wrapped([*_remarks(result), *_settings(result)]))
+        return "\n".join(_wrapped([*_verdict(result), *_remarks(result), *_settings(result)]))
+
+    diagram, _, mask = result._masked()
+    headline, *seen = map(mask.text, _verdict(result))
+    verdict = _wrapped([headline]) + [line for text in seen for line in paragraph(text)]
+    steps = [[*cells, mask.text(event)] for *cells, event in _step_rows(result)]
     replay = "To draw these steps, call .plot(). To replay them, use .cluster."
     return join_sections(
-        verdict + table(_step_rows(result), right={1}),
-        _final_state(result),
-        _wrapped([*_remarks(result), replay, *_settings(result)]),
+        verdict + table(steps, right={1}),
+        _final_state(result, diagram),
+        _wrapped([*map(mask.text, _remarks(result)), replay, *_settings(result)]),
     )
 
 
 def as_html(result: Exploration) -> str:
     """Returns the report as static HTML. All values are escaped."""
-    headline, *seen = map(escape, _verdict(result))
-    blocks = [f"<strong>{headline}</strong>", *seen]
+    verdict, remarks, figures = _verdict(result), _remarks(result), []
     if result.verdict == "broken":
-        blocks.append(picture.as_html(result._diagram(), result._steps_with_replies()))
-    blocks += map(escape, [*_remarks(result), *_settings(result)])
+        diagram, steps, mask = result._masked()
+        verdict, remarks = list(map(mask.text, verdict)), list(map(mask.text, remarks))
+        figures.append(picture.as_html(diagram, steps))
+    headline, *seen = map(escape, verdict)
+    blocks = [f"<strong>{headline}</strong>", *seen, *figures, *map(escape, [*remarks, *_settings(result)])]
     return f"<div>{''.join(f'<div>{block}</div>' for block in blocks)}</div>"
 
 
@@ -106,7 +112,8 @@ def _settings(result: Exploration) -> list[str]:
     if facts.walks is not None:
         searched += f" (all up to step {facts.depth}) and {counted(facts.walks, 'random walk', ',')}"
     searched += f" in {result.seconds:.1f} s"
-    return [*assumed, f"limits: {limits_text(result._model, result._limits)}", searched]
+    order = "" if result._subject.ordered else ", ordered=False"
+    return [*assumed, f"limits: {limits_text(result._model, result._limits)}{order}", searched]
 
 
 def _step_rows(result: Exploration) -> Iterator[list[str]]:
@@ -141,15 +148,13 @@ def _event(model: ProtocolModel, action: Action) -> tuple[str, str]:
     return action.peer, PEER_EVENTS[action.kind]
 
 
-def _final_state(result: Exploration) -> list[str]:
+def _final_state(result: Exploration, diagram: Diagram) -> list[str]:
     """Returns the attributes of the running peers, with one row for peers whose attributes are equal."""
-    from groupkit.experiments.storm.secrets import without_secrets  # local, because storms import this package
-
     peers_by_state: dict[tuple[str, ...], list[str]] = {}
-    for peer, values in result._diagram().last.items():
+    for peer, values in diagram.last.items():
         peers_by_state.setdefault(tuple(f"{name}={value}" for name, value in values.items()), []).append(peer)
     rows = labelled(
-        (", ".join(peers), ", ".join(cut(without_secrets(attribute), LONGEST) for attribute in state))
+        (", ".join(peers), ", ".join(cut(attribute, LONGEST) for attribute in state))
         for state, peers in peers_by_state.items()
     )
     title = "State before the exception:" if result._stopped else "Final state:"

@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import Any
 
 from groupkit.experiments.explore.live_run import STEP, run_live
+from groupkit.experiments.explore.masking import Mask
 from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.report import ReportFacts, as_html, as_text
@@ -121,7 +122,8 @@ class Exploration:
         if options:
             return plot_steps(self.timeline, len(self.steps), options)
         self._check_broken()
-        return as_figure(self._diagram(), self._steps_with_replies())
+        diagram, steps, _ = self._masked()
+        return as_figure(diagram, steps)
 
     def _diagram(self) -> Diagram:
         wrong = self._facts.wrong_response
@@ -129,6 +131,12 @@ class Exploration:
 
     def _steps_with_replies(self) -> list[str]:
         return with_replies(self.steps, self._replies)
+
+    def _masked(self) -> tuple[Diagram, list[str], Mask]:
+        """Returns the diagram and the steps without their passwords, and the mask for any further text."""
+        diagram, steps = self._diagram(), self._steps_with_replies()
+        mask = Mask(diagram, steps)
+        return mask.diagram(diagram), [mask.text(step) for step in steps], mask
 
     def __repr__(self) -> str:
         return as_text(self)

@@ -67,3 +67,8 @@ def test_a_search_that_reaches_its_limit_suggests_next_steps():
     assert result.verdict == "gave up" and max(map(len, str(result).splitlines())) <= 80
     assert "first only losses=2, then only crashes=1" in unwrapped(result) and "start=result" in str(result)
     assert "next:" not in str(explore(Unreplicated))  # nothing can happen, so a longer search would not help
+
+
+def test_the_limits_say_if_messages_may_be_reordered():
+    result = explore(Unreplicated, requests=REQUESTS, invariants=[LINEARIZABLE], ordered=False)
+    assert "timers=0, ordered=False" in unwrapped(result)
