@@ -12,7 +12,7 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from groupkit.plot.narrow_image import narrow_image
+from groupkit.plot.narrow_image import allow_narrow_image, narrow_image
 
 
 class Story(Artist):
@@ -35,17 +35,23 @@ def describe(ax: Axes, text: str) -> None:
     figure.savefig = partial(_save_with_title, figure)
 
 
+def display_with_narrow_image(figure: Any, text: str) -> None:
+    """Gives a new figure that has no alt text a narrow image in a notebook. ``text`` is the ``alt`` of its images."""
+    allow_narrow_image(figure)
+    figure._repr_mimebundle_ = partial(_image_with_alt, figure, text)
+
+
 def alternative(figure: Figure) -> str:
     """Joins the alt texts of all axes in a figure. Each text is prefixed with the user's title for its axes, if any."""
     stories = [(story.axes.get_title(), story.text) for story in figure.findobj(Story) if isinstance(story.axes, Axes)]
     return " ".join(f"{title}: {text}" if title else text for title, text in stories)
 
 
-def _image_with_alt(figure: Figure, **_: Any) -> tuple[dict[str, str], dict[str, Any]] | None:
+def _image_with_alt(figure: Figure, default_text: str = "", **_: Any) -> tuple[dict[str, str], dict[str, Any]] | None:
     """Returns the figure as an HTML ``<img>``, because JupyterLab displays a plain image without an ``alt``."""
     from IPython.core.getipython import get_ipython  # only IPython calls this function
 
-    shell, text = get_ipython(), alternative(figure)
+    shell, text = get_ipython(), alternative(figure) or default_text
     if shell is None or shell.display_formatter is None or not text:
         return None
     image = shell.display_formatter.formatters["image/png"](figure)  # respects the user's inline backend settings

@@ -10,6 +10,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from groupkit.internal.colours import leader_colour, term_colour
+from groupkit.plot.alt_text import display_with_narrow_image
 from groupkit.plot.checks import check_run, window
 from groupkit.plot.scene import (
     LegendEntry,
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 MAX_COLUMNS = 36
+MAX_NARROW_COLUMNS = 7  # the most columns whose labels fit into the narrow image beside a dashboard
 MAX_HORIZONTAL_LABELS = 12  # with more columns than this, the labels are rotated
 
 
@@ -81,8 +83,11 @@ def elections(
     _draw_crosses(scene, shown, lane_of)
     outcomes = [column.election.outcome for column in columns if not column.election.pre]
     omitted = f"; the newest {len(shown)} columns of {len(columns)}" if len(shown) < len(columns) else ""
-    add_title(scene, f"Elections: {len(outcomes)} held, {outcomes.count('won')} won{omitted}")
+    title = f"Elections: {len(outcomes)} held, {outcomes.count('won')} won{omitted}"
+    add_title(scene, title)
     add_legend(scene, _legend(scene), 118 if len(shown) > MAX_HORIZONTAL_LABELS else 56)
+    if ax is None and len(shown) <= MAX_NARROW_COLUMNS:
+        display_with_narrow_image(scene.ax.figure, title)
     return scene.ax
 
 

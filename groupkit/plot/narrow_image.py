@@ -21,7 +21,7 @@ _default_widths: weakref.WeakKeyDictionary[Figure, float] = weakref.WeakKeyDicti
 
 
 def allow_narrow_image(figure: Figure) -> None:
-    """Marks a new figure of the default size, whose labels adapt to its width each time it is drawn."""
+    """Marks a new figure of the default size, whose labels also fit if it is drawn narrower."""
     _default_widths[figure] = figure.get_figwidth()
 
 

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 SETUP = """
 import io, threading, groupkit_widgets, matplotlib.pyplot as plt
-from groupkit import Cluster, Counter
+from groupkit import Cluster, Counter, plot
 cluster = Cluster(3, machine=Counter, seed=7)
 cluster.clock.pause()
 cluster.client(every=0.5)
@@ -47,6 +47,11 @@ def test_default_figure_gets_a_narrow_image_and_is_itself_unchanged(front):
     assert 480 < narrow < 550
     assert image_widths(front, "reference = timeline.plot()", allow_stdin=False) == [wide]  # as under nbconvert
     assert front.run("print(state(shown) == state(reference), plt.get_fignums())") == "True []"
+
+
+def test_plot_of_a_few_elections_gets_a_narrow_image(front):
+    wide, narrow = image_widths(front, "plot.elections(timeline);")
+    assert narrow < 0.7 * wide
 
 
 @pytest.mark.parametrize(
