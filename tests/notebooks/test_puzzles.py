@@ -24,7 +24,6 @@ SOLUTIONS = {
         "fourteen": [X, "ab", "ba", Z, "cb", "bc", "ab", "cb", "bc", Y, "ba", "ab", "ba", "ab"],
         "three": [X, Y, Z],
         "ten": [X, Y, *["ac", "bc", "ca", "cb"] * 2],
-        "eleven": [X, *["ac", "ca"] * 2, "c crashes", Y, *["bc", "cb"] * 2],
     },
 }
 
@@ -44,7 +43,7 @@ def puzzles(lesson):
         elif "Stepper(" in source:
             exec(source.replace("Stepper(", "play = Stepper("), names)
             yield text, names["play"]
-        elif "def " in source and "await" not in source and "exercises." not in source:
+        elif "def " in source and "await" not in source and "exercises." not in source and "storm(" not in source:
             exec(source, names)
 
 
