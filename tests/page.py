@@ -63,7 +63,7 @@ class Page:
     ``lingering``, ``falls``, ``headline`` and ``sentence``; ``absent``: when a peer cannot be behind; ``bars``, after
     a full frame; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
-    ``tall``, (start, end, width, start of an overview, is zoomed), for the shapes of ``commit_plot`` and
+    ``tall``, (start, end, width, start of a crowded run, is zoomed), for the shapes of ``commit_plot`` and
     ``leadership``, and the ``rows`` of the latter, whose present ``roles`` are always there;
     ``logs``, a list of (struck ranges, widths, focus), for their columns; ``labelled``, a list of peers, for their logs
     with the labels of the cells;

@@ -31,13 +31,13 @@ def wait_shown(nb, low, high):
 
 
 def wait_close_up(nb, time):
-    nb.wait_text(".gk-close-up", "^Past: ")
-    nb.wait_text(".gk-close-up p", r"^2 outages, .* s in all. The longest, .* s at 100 s: the leader . was killed")
+    nb.wait_text(".gk-close-up", "^8 min ago Past: ")
+    nb.wait_text(".gk-close-up p", r"^1 outage, .* s. From 100.0 s: the leader . was killed")
     low, high = numbers(nb, "window")
     assert low < time and time + 2 < high < time + 10
 
 
-def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
+def test_the_whole_run_ends_at_now_and_a_close_up_lasts_until_it_is_ended_or_a_fault_follows(notebook):
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
     nb.wait_text(".gk-heading strong", "^No outage so far")
     nb.run_cell(1)
@@ -45,13 +45,14 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
         if reload:
             nb.reload()
         wait_attribute(nb, ".gk", "data-now", "600.000000")
+        nb.click("Whole run")
         wait_window(nb, 0, 600)
     nb.wait_text(".gk-heading strong", r"^Two .* s in all$")
     assert value(nb, CHART, "aria-description").count("outage") == 2
     chart, mouse = nb.locator(CHART), nb.page.mouse
     chart.scroll_into_view_if_needed()
 
-    acts = [lambda: nb.click("Whole run"), lambda: nb.click("Write"), lambda: nb.run_cell(2)]
+    acts = [lambda: nb.click("End zoom"), lambda: nb.click("Whole run"), lambda: nb.run_cell(2)]
     for act in acts:
         nb.click("Zoom")
         wait_close_up(nb, 100)
@@ -80,7 +81,7 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
     wait_shown(nb, 300, 303)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader")
     chart.press("+")
-    nb.wait_text(".gk-close-up", "^Past: 151")
+    nb.wait_text(".gk-close-up", "Past: 151")
     chart.press("End")
     wait_window(nb, 0, 600)
     wait_attribute(nb, ".gk", "data-state", "paused")

@@ -43,18 +43,17 @@ def test_all_of_a_crowded_run_can_be_reached(notebook, widget):
     wait_attribute(nb, CHART, "data-window", "0.000 300.000")  # the summary
 
     chart.click(position={"x": 90, "y": 100})
-    wait_attribute(nb, CHART, "data-window", "0.000 10.000")
-    expect(chart).to_have_attribute("aria-valuenow", re.compile(r"^\d\.\d$"), timeout=30_000)
-    chart.click(position={"x": 200, "y": 50})  # in the overview
-    expect(chart).to_have_attribute("data-window", re.compile(r"^[1-9]0\.000 "), timeout=30_000)
+    wait_attribute(nb, CHART, "data-window", "0.000 30.000")
+    expect(nb.locator(".gk-summary-hint")).to_be_hidden()
+    strip = nb.locator(".gk-strip")
+    strip.click(position={"x": strip.bounding_box()["width"] / 2, "y": 10})
+    expect(chart).to_have_attribute("data-window", re.compile(r"^1[2-4]\d\.\d+ 1[5-8]\d\."), timeout=30_000)
     chart.press("End")
     wait_attribute(nb, CHART, "data-window", "0.000 300.000")
 
-    nb.click("watch the last 10 s")
-    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
-    expect(nb.locator(".gk-summary-hint")).to_be_hidden()
-    for _ in range(5):
-        chart.press("-")
-    wait_attribute(nb, CHART, "data-window", "0.000 300.000")
-    nb.click("End zoom")
+    nb.click_on("[data-view=now]")
+    wait_attribute(nb, CHART, "data-window", "270.000 300.000")
+    chart.press("-")
+    wait_attribute(nb, CHART, "data-window", "240.000 300.000")
+    nb.click("Whole run")
     expect(nb.locator(".gk-summary-hint")).to_be_visible()

@@ -176,8 +176,12 @@ def test_the_cells_of_the_readme_and_the_explanation_of_their_outage(notebook):
     assert plot.root.bounding_box()["width"] < 520
 
     explain_outage(nb, plot)
-    nb.click("Initial window")
     plot.shows(start, end)
+
+    plot.mouse.click(*plot.point(float(ask(nb, "float(live_plot.timeline.outages().start.iloc[0])")) + 0.5))
+    nb.page.locator(".gk-side [data-do=close-card]").click()
+    plot.shows(start, end)
+    assert ask(nb, "live_plot.window, live_plot.time") == f"({(start, end)}, inf)"
 
     window = plot.select(start + 1, start + 7)
     shift_enter(nb, 2)
@@ -186,7 +190,7 @@ def test_the_cells_of_the_readme_and_the_explanation_of_their_outage(notebook):
 
     nb.run_cell(3)
     plot.shows(*window)
-    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections?Initial"), timeout=PATIENCE)
+    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›Initial"), timeout=PATIENCE)
 
 
 def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
@@ -232,12 +236,14 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
     nb.wait_text(".gk-heading p", r"At [\d.]+ s: . leads")
     nb.page.keyboard.press("Escape")
     plot.has_height(460)
+    plot.shows(0, 20)
+    assert ask(nb, "plot.window, plot.time") == "((0.0, inf), inf)"
 
     ask(nb, "setattr(plot, 'window', (60, 70)), setattr(plot, 'title', '<b>$1 or $2</b>')")
     plot.shows(60, 70)
     expect(plot.heading).to_contain_text("still to come")
     expect(plot.root.locator(".gk-plot-title")).to_have_text("<b>$1 or $2</b>")
-    nb.click("Whole run")
+    nb.click_on("[data-do=whole-run]")
     plot.shows(0, 20)
 
     for height in 600, 400:

@@ -6,7 +6,7 @@ import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js"
 import { indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
 import { SharedView } from "../../groupkit/pictures/js/run/shared_view.js";
 import { Store } from "../../groupkit/pictures/js/run/store.js";
-import { findingsIn, laterText } from "../../groupkit/pictures/js/tall/window_words.js";
+import { findingsIn, laterText } from "../../groupkit/pictures/js/chart/window_words.js";
 
 const stores = [];
 const sent = [];
@@ -31,7 +31,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
 
   if (message) store.receive(message);
   if (select) view.choose(select);
-  if (reset) view.reset();
+  if (reset) view.reset("whole");
   if (rewind !== undefined) {
     store.lookAt(rewind);
     view.reportTime();

@@ -16,16 +16,18 @@ const factsOf = (chart) => {
   return { shapes, height, top, bottom, axis, named: shapes.map(({ y }) => chart.rowAt(y)?.names ?? null) };
 };
 
+// `crowdedFrom` is the start of a crowded run. A chart that begins there is also drawn as a summary.
 // With `options`, {show, height, shownTime}, the result also has the chart of TimelinePlot as `combined`.
 // As in a panel, that chart gets what the one before it has seen.
-export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false, options = null]) => {
+export const tallOf = (store, [low, high, width, crowdedFrom = null, isZoomed = false, options = null]) => {
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const { election } = store.meta;
   const content = contentOf(store, store.time);
-  const setting = { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, seen: nothingSeen() };
+  const isCrowded = crowdedFrom !== null && !isZoomed;
+  const setting = { content, bands, low, high, election, width, measure, isCrowded, isZoomed, seen: nothingSeen() };
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
-  const chartOfTimeline = overviewFrom === low ? timelineSummary : timelineChart;
+  const chartOfTimeline = crowdedFrom === low ? timelineSummary : timelineChart;
   const seen = store.seenByChart ?? nothingSeen();
   const combined = options && chartOfTimeline({ ...setting, seen }, { rows, shownTime: Infinity, ...options });
   store.seenByChart = combined?.seen;
@@ -34,6 +36,6 @@ export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed =
     combined: combined && factsOf(combined),
     commit_plot: commitChart(setting, Infinity).shapes(),
     leadership: leadershipChart(setting, rows).shapes(),
-    summaries: overviewFrom === low ? [commitSummary(setting).shapes(), leadershipSummary(setting).shapes()] : [],
+    summaries: crowdedFrom === low ? [commitSummary(setting).shapes(), leadershipSummary(setting).shapes()] : [],
   };
 };

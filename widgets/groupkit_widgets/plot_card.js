@@ -46,7 +46,7 @@ export class PlotCard extends OpenCard {
     const [low, high] = view.endsAt(time);
     const end = band.open ? time : band.end;
     const margin = Math.max(end - band.start, meta.election);
-    if (band.start < low || end > high) view.choose(windowFrom(band.start - margin, end + margin));
+    if (band.start < low || end > high) view.chooseTemporarily(windowFrom(band.start - margin, end + margin));
     super.openAndRewind(band);
   }
 

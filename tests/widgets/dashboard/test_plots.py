@@ -316,24 +316,6 @@ def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("seed", range(3))
-def test_the_title_of_a_window_counts_its_outages(seed):
-    async def main():
-        async with Cluster(5, machine=Counter) as cluster:
-            await cluster.clock.advance(5)
-            cluster.random_faults(seed)
-            await cluster.clock.advance(85)
-            outages = cluster.timeline.outages()
-            for start in 40, 60, 75:
-                count = (outages["end"].fillna(90) >= start).sum()
-                texts = texts_of(page_of(cluster, start, overview=0).leadership)
-                (title,) = (text for text in texts if "enlarged" in text)
-                assert f"enlarged: {count or 'no'} outage" in title
-
-    run(main, seed=seed)
-
-
-@pytest.mark.further
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))])
 def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
     async def main():
@@ -529,13 +511,13 @@ def test_each_chart_that_leaves_out_the_start_says_so():
             for seconds, is_cut in (55, False), (1900, True):
                 await cluster.clock.advance(seconds)
                 now, first = cluster.clock.now, page_of(cluster).first
-                page = page_of(cluster, now - 30, overview=first, chart=[first, now, 600, 200])
+                page = page_of(cluster, first, chart=[first, now, 600, 200])
                 summaries = page_of(cluster, first, overview=first).summaries
                 for shapes in page.shapes, page.commit_plot, page.leadership, *summaries:
                     assert any("left out" in text for text in texts_of(shapes)) == is_cut
                 if not is_cut:
                     longest = cluster.timeline.outages()["duration"].max()
-                    assert f"longest outage, {longest:.1f} s" in texts_of(page.commit_plot)
+                    assert f"longest outage, {longest:.1f} s" in texts_of(summaries[0])
                 for part in "timeline", "leadership":
                     assert any("leaves out" in text for text in still_texts(cluster, part)) == is_cut
 

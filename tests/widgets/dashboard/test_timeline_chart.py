@@ -159,7 +159,7 @@ def test_no_labels_touch_in_any_window_of_any_run(seed):
 
 
 @pytest.mark.slow
-def test_a_crowded_run_has_a_summary_of_both_halves_and_an_overview():
+def test_a_crowded_run_has_a_summary_of_both_halves_and_a_curve_in_a_window():
     async def main():
         cluster = Cluster(5, machine=Counter)
         cluster.random_faults(1)
@@ -174,5 +174,5 @@ def test_a_crowded_run_has_a_summary_of_both_halves_and_an_overview():
     check_layout(page.combined, WIDTH)
 
     window = drawn(frame, 100, 115, overview=0).combined
-    assert "Outages in the whole run" in texts_of(window["shapes"]) and curve_of(window)
+    assert curve_of(window)
     check_layout(window, WIDTH)

@@ -15,6 +15,7 @@ export const FAULT_LANES = {
   "duplicate": "Duplicates",
   "reorder": "Reordering"
 };
+export const FOLLOWED_TIMEOUTS = 30;
 export const MAX_OUTAGES = 100;
 export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;
@@ -27,6 +28,7 @@ export const PHASE_COLOURS = {
   "election": "#62cdbc",
   "unknown": "#d4d4d4"
 };
+export const QUIET_TIMEOUTS = 4;
 export const ROUNDS_TO_ZERO = 0.0005;
 export const STYLES_WITHOUT_LENGTH = [
   "down",

@@ -77,7 +77,8 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * - `absences`: periods in which a peer is not considered to be behind, for example because it has diverged.
  * - `original`: in a fork, the commit index of the original run.
  * - `lingering`: periods in which a client was still waiting after an outage, but too briefly to get a band.
- * @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[], lingering: [start: number, end: number, wait: Band][]}} Commits
+ * - `isApproximate`: the period on screen has only samples so far; see exact_commits.js.
+ * @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[], lingering: [start: number, end: number, wait: Band][], isApproximate?: boolean}} Commits
  */
 /**
  * A history that conflicts with the group's; see groupkit/timeline/analysis/branches.py. `end` and `until` are null
@@ -96,7 +97,7 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
 /**
  * The vertical positions of the parts of a chart.
  * @typedef {object} Places
- * @property {number} ceiling anything above this, such as an overview, does not use the chart's time scale
+ * @property {number} ceiling anything above this, such as the sentences of a summary, does not use the chart's time scale
  * @property {number} top the top of the body, which is the plot or the rows of the peers
  * @property {number} bottom the bottom of the body
  * @property {Lane[]} lanes the lanes below the body

@@ -9,8 +9,8 @@
 
 import { indexAt } from "./chart_layout.js";
 import { LabelRoom } from "./label_room.js";
-import { clamp, listNames } from "../base/drawing.js";
-import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } from "../base/shapes.js";
+import { clamp, formatTime, listNames } from "../base/drawing.js";
+import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range, timeText } from "../base/shapes.js";
 
 /** @import {Bar, Branch, Commits, Fall, Steps} from "./chart_layout.js" */
 /** @import {View} from "./chart_view.js" */
@@ -119,7 +119,7 @@ export class Plot {
       ...(explains && !detailed ? rates.flatMap((rate) => this.rateLabel(...rate)) : []),
     ];
     const lags = detailed ? this.lagShapes() : []; // Their labels get whatever space is left.
-    return [...this.total(...this.counts(shownTime)), ...areas, ...lags, ...lines, ...signs];
+    return [...this.total(shownTime), ...areas, ...lags, ...lines, ...signs];
   }
 
   // Returns the lines of all histories, and the areas below them. Call this before placing any label, so that the
@@ -158,20 +158,27 @@ export class Plot {
   counts(shownTime) {
     const { now } = this.view.content;
     const total = this.own[this.own.length - 1];
-    const [count, all] = shownTime < now ? ownIndexes(this.commits, [shownTime, now]) : [total, total];
+    const isRewound = shownTime < (this.view.isHeld ? this.view.time.high : now);
+    const [count, all] = isRewound ? ownIndexes(this.commits, [shownTime, now]) : [total, total];
     return [count, all];
   }
 
   /**
-   * Returns the labels for the number of commits: `count` at the time being shown, out of `all`.
-   * @type {(count: number, all: number) => Shape[]}
+   * Returns the labels for the number of commits by `shownTime`. A held chart says which time that is.
+   * @type {(shownTime: number) => Shape[]}
    */
-  total(count, all) {
+  total(shownTime) {
     const { top } = this.strip;
+    const { isHeld, time } = this.view;
+    const [count, all] = this.counts(shownTime);
+    const ofAll = count === all ? "" : `of ${all.toLocaleString("en")}`;
+    const when = shownTime < time.high ? formatTime(shownTime) : endText(time.high);
+    const note = isHeld ? `by ${when}` : ofAll;
+    const number = `${this.commits.isApproximate ? "≈" : ""}${count.toLocaleString("en")}`;
     return [
       label("Commits", 0, top + 8, "quiet", "left"),
-      label(count.toLocaleString("en"), 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
-      ...(count === all ? [] : [label(`of ${all.toLocaleString("en")}`, 0, top + 41, "quiet", "left")]),
+      label(number, 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
+      ...(note ? [label(note, 0, top + 41, "quiet", "left")] : []),
     ];
   }
 
@@ -454,14 +461,28 @@ export class Plot {
       const places = [true, false].flatMap((isBelow) => this.placesAlong(first, indexes, isBelow));
       const name = this.labels.place([`${listNames(names, 3)} behind`], places, "quiet");
       if (!name.length) return [];
-      return [this.line(this.path(indexes, first), "idle", 1, Math.min(...indexes) < this.index.low), ...name];
+      const points = this.view.isLive ? this.pathOnAxis(indexes, first) : this.path(indexes, first);
+      const isDashed = !this.view.isLive && Math.min(...indexes) < this.index.low;
+      return [...(points.length ? [this.line(points, "idle", 1, isDashed)] : []), ...name];
     });
+  }
+
+  /**
+   * Returns the vertices of a lag's line, from where it last enters the range of the axis. A line along the bottom edge
+   * would be read as the peers' index.
+   * @type {(indexes: number[], first: number) => Point[]}
+   */
+  pathOnAxis(indexes, first) {
+    const hidden = indexes.findLastIndex((value) => value < this.index.low) + 1;
+    return hidden < indexes.length ? this.path(indexes.slice(hidden), first + hidden) : [];
   }
 
   // Returns the periods in which peers are visibly behind the group, longest first. Peers that fall behind together
   // share one `Lag`.
   lags() {
     const { own, times, index, commits } = this;
+    if (commits.isApproximate) return []; // Between two samples, a sudden catch-up would look gradual.
+
     /** @type {Map<string, Lag>} */
     const lags = new Map();
     // A mark with the subject "fault" means that a peer restarted with an empty disk.
@@ -489,6 +510,16 @@ export class Plot {
     }
     return [...lags.values()].sort((one, other) => other.indexes.length - one.indexes.length);
   }
+}
+
+/**
+ * Formats the end of a time range. A round time keeps all its digits, so that a count agrees with the DataFrames.
+ * @param {number} time
+ */
+export function endText(time) {
+  const text = formatTime(time);
+  const hasMoreDigits = parseFloat(text) !== time && Number(time.toFixed(4)) === time;
+  return hasMoreDigits ? timeText(time) : text;
 }
 
 /**

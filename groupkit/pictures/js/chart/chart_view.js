@@ -13,6 +13,7 @@ import { range } from "../base/shapes.js";
  * @property {Scale} time
  * @property {Measure} measure
  * @property {boolean} detailed whether to show the details of a close-up; always true for a tall chart
+ * @property {boolean} [isLive] whether the chart belongs to a live widget, rather than to the player of a recording
  * @property {boolean} hadOldLeader whether an earlier redraw had the lane for leaders without a majority. If so, the
  *   lane stays even when its bars become narrow.
  */
@@ -25,11 +26,13 @@ const MOST_LEADER_ROWS = 3;
 
 export class View {
   /** @param {ViewSetting} setting */
-  constructor({ content, bands, time, measure, detailed, hadOldLeader }) {
+  constructor({ content, bands, time, measure, detailed, isLive = false, hadOldLeader }) {
     this.content = content;
     this.time = time;
     this.measure = measure;
     this.detailed = detailed;
+    this.isLive = isLive;
+    this.isHeld = isLive && time.high < content.now; // The run has gone on, but the chart shows the past.
 
     this.bands = this.visible(bands);
     this.outages = this.bands.filter(({ look }) => look === "outage");

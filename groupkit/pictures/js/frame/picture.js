@@ -81,11 +81,9 @@ export class Picture {
   // What Escape closes inside the picture. Returns whether there was something.
   escape() {
     const open = !this.legend.element.hidden;
-    const { closeUp } = this.store;
     if (open) this.legend.toggle(false);
-    else this.store.closeUp = null;
     this.dirty = true;
-    return open || closeUp !== null;
+    return open || this.store.framing.zoomOut();
   }
 
   updateVisibility(inView) {

@@ -9,13 +9,17 @@
 // The time to which the plot is rewound is kept in the store, where any panel can read and change it. `reportTime`
 // detects such changes. A linked dashboard can also change the time; see widgets/groupkit_widgets/time_link.js.
 //
+// The view that the plot shows without a window (see framing.js) is not a trait, but travels with them as `choice`.
+//
 // Times are in virtual seconds.
+
+/** @import {ViewName} from "./framing.js" */
 
 /**
  * If `end` is null, the window extends to the present, and a negative `start` is relative to the present.
  * @typedef {[start: number, end: number | null]} TimeWindow
  */
-/** @typedef {{window: TimeWindow, time: number | null, title: string}} View */
+/** @typedef {{window: TimeWindow, time: number | null, title: string, choice: ViewName | null}} View */
 
 /** @type {TimeWindow} */
 export const WHOLE_RUN = [0, null];
@@ -40,11 +44,15 @@ export class SharedView {
   awaited = null;
   hasUnsentTime = false; // A linked dashboard has changed `time`, and the kernel has not been told yet.
   /**
-   * The time that a replay in a linked dashboard has reached. It is shown instead of `time`, but not sent to the
-   * kernel.
+   * The time that a dashboard's replay has reached, or the time of its card. It is shown instead of `time`, but not
+   * sent to the kernel.
    * @type {number | null}
    */
   replayTime = null;
+  /** @type {TimeWindow | null} The window that a click on an outage replaced, unless the window has changed since. */
+  replacedWindow = null;
+  /** @type {Set<string>} The dashboards of this cluster that are showing a fork. */
+  forkingDashboards = new Set();
   /** @type {(isGesture: boolean) => void} Called when the user has moved the time, or while the plot plays the past. */
   onUserMove = () => {};
   exactFrom = Infinity; // From this time on, the history has every commit, even if the store dropped the rows.
@@ -94,8 +102,33 @@ export class SharedView {
   /** @param {TimeWindow} window */
   setWindow(window) {
     this.window = window;
-    this.send({ window });
+    this.replacedWindow = null;
+    this.send({ window, choice: this.store.framing.chosen });
     this.loadRows();
+  }
+
+  /** @param {TimeWindow} window Zooms in on an outage or a wait, until the user returns to the present. */
+  chooseTemporarily(window) {
+    const replaced = this.replacedWindow ?? this.window;
+    this.choose(window);
+    this.replacedWindow = replaced;
+  }
+
+  /** @param {ViewName} view */
+  chooseView(view) {
+    this.store.framing.choose(view);
+    this.setWindow(WHOLE_RUN);
+  }
+
+  // Returns to the present, and to what the plot showed before the user went into the past.
+  backToNow() {
+    this.rewind(null);
+    this.restoreView();
+  }
+
+  restoreView() {
+    this.store.framing.endPick();
+    if (this.replacedWindow) this.setWindow(this.replacedWindow);
   }
 
   /** @param {number | null} time the time that the user has chosen in the plot, or null for the present */
@@ -105,12 +138,13 @@ export class SharedView {
     this.onUserMove(true);
   }
 
-  // Returns to the whole run and the present.
-  reset() {
+  /** @param {ViewName | null} view Clears the window, and returns to this view and to the present. */
+  reset(view) {
     this.rewind(null);
+    this.store.framing.choose(view);
     this.window = WHOLE_RUN;
-    this.time = this.agreedTime = null;
-    this.send({ window: this.window, time: null });
+    this.time = this.agreedTime = this.replacedWindow = null;
+    this.send({ window: this.window, time: null, choice: view });
   }
 
   // Sends the time to the kernel if it has changed. A drag changes the time on every redraw, so this waits for the
@@ -142,9 +176,10 @@ export class SharedView {
     this.hasUnsentTime = true;
     this.showTime();
     this.reportTime();
+    if (time === null) this.restoreView();
   }
 
-  /** @param {number | null} time the time that the dashboard's replay has reached, or null when the replay has ended */
+  /** @param {number | null} time the time of the dashboard's replay or card, or null when that has ended */
   showReplay(time) {
     this.replayTime = time;
     if (this.storeTime === this.agreedTime) this.showTime();
@@ -165,11 +200,22 @@ export class SharedView {
     if (k === "full") this.forgetRows();
     // A full update may mean that messages were lost, possibly including the notice, so stop waiting for a response.
     if (isAnswer || k === "full") this.awaited = null;
-    if (view && this.awaited === null) Object.assign(this, view, this.hasUnsentTime && { time: this.time });
+    if (view && this.awaited === null) this.adopt(view, isAnswer);
 
     if (this.storeTime === this.agreedTime) this.showTime();
     this.reportTime();
     this.loadRows();
+  }
+
+  /** @type {(view: View, isAnswer: boolean) => void} Takes the kernel's values. */
+  adopt({ window, time, title, choice }, isAnswer) {
+    const { framing } = this.store;
+    // In a response, the window differs only because an observer, such as a slider, has adjusted the user's choice.
+    if (!isAnswer && window.join() !== this.window.join()) this.replacedWindow = null;
+    if (choice !== framing.chosen) framing.choose(choice);
+    if (!this.hasUnsentTime) this.time = time;
+    this.window = window;
+    this.title = title;
   }
 
   // Moves the store to the wanted time. If that is later than the store's latest time, the present is shown instead.

@@ -1,7 +1,6 @@
 // The three possible bodies of a tall chart: the rows of the peers, the curve of the commit index, or both.
 // tall_chart.js explains what a tall chart is, and describes its other parts. Lengths are in pixels.
 
-import { outagesOnly, smallCurve, smallRows } from "./chart_overview.js";
 import { clientLanes } from "./client_lanes.js";
 import { curveShapes, curveSign, lagSign } from "./curve.js";
 import { clamp } from "../base/drawing.js";
@@ -15,7 +14,6 @@ import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./t
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
 /** @import {Band, Places} from "../chart/chart_layout.js" */
-/** @import {BodyOf} from "./chart_overview.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
@@ -30,7 +28,6 @@ import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./t
  * @property {Lane[]} lanes lanes for the information that the body does not show itself
  * @property {Sign[]} signs its entries in the legend
  * @property {Standstill[]} standstills
- * @property {BodyOf} inSmall draws the small version of the body, for the overview of a crowded run
  * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip, lagSign?: Sign}} draw
  */
 
@@ -48,8 +45,8 @@ export function rowsAboveCurve(view, options) {
   const marks = view.marks.filter(({ look }) => look !== "violation"); // Violations are drawn on the curve.
 
   /** @param {Places} places */
-  function draw({ ceiling, top, bottom }) {
-    const wanted = Math.min(ROWS_SHARE * (options.height - ceiling), bottom - top - GAP - LEAST_CURVE);
+  function draw({ top, bottom }) {
+    const wanted = Math.min(ROWS_SHARE * options.height, bottom - top - GAP - LEAST_CURVE);
     const count = Math.max(1, rows.rows.length);
     const rowHeight = Math.floor(clamp(wanted, rows.leastHeight, rows.usualHeight) / count);
     const rowStrip = { top, bottom: top + rowHeight * count, rows: rows.rows };
@@ -71,7 +68,6 @@ export function rowsAboveCurve(view, options) {
     ],
     signs: [...rows.signs, curveSign(view, "committed"), standstillSign(standstills)],
     standstills,
-    inSmall: outagesOnly,
     draw,
   };
 }
@@ -85,7 +81,6 @@ export function rowsAlone(view, peerRows) {
     lanes: lanesBelowRows(view),
     signs: rows.signs,
     standstills: [],
-    inSmall: smallRows,
     draw: ({ top, bottom }) => ({
       shapes: rowShapes(view, { top, bottom }, rows),
       rowStrip: { top, bottom, rows: rows.rows },
@@ -115,7 +110,6 @@ export function curveAlone(view, shownTime) {
     lanes: lanesBelowCurve(view, waits),
     signs: [curveSign(view, "committed, in the leader's colour"), standstillSign(standstills)],
     standstills,
-    inSmall: smallCurve,
     draw,
   };
 }

@@ -1,8 +1,7 @@
-// Decides whether a run is *crowded*, and provides the helpers that its summary and its overview share.
+// Decides whether a run is *crowded*, and provides the helpers for its summary.
 //
-// A run is crowded if it has too many leaderships and faults to read in one chart. Such a run is shown as a summary
-// (tall_summary.js). If the user enlarges a time window, an overview above that window shows the whole run at a small
-// scale (chart_overview.js).
+// A run is crowded if it has too many leaderships and faults to read in one chart. The whole of such a run is shown as
+// a summary (tall_summary.js).
 
 import { ownIndexes } from "../chart/chart_plot.js";
 import { MAX_OUTAGES } from "../base/constants.js";
@@ -13,27 +12,24 @@ import { Scale, lengthOf, range } from "../base/shapes.js";
 /** @typedef {{names: string[], bars: Bar[]}} LeaderRow */
 
 const CROWDED_BARS = 60; // A run with more bars (leaderships, faults and marks) than this is crowded.
-const BARS_IN_WINDOW = 7; // The window is long enough to contain at least this many bars on average.
-const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
+const DETAILED_BARS = 20; // A part of a crowded run with more bars than this is drawn with fewer details.
 const MAX_LEADER_ROWS = 9; // If more peers than this have led, they all share one row.
 
-/**
- * Returns the length in seconds of the window for a run with this many bars, or null if the whole run should be shown.
- * @type {(bars: number, seconds: number) => number | null}
- */
-export function windowSpan(bars, seconds) {
-  if (bars <= CROWDED_BARS) return null;
-  return WINDOW_SECONDS.find((span) => span >= (seconds * BARS_IN_WINDOW) / bars && span < seconds) ?? null;
-}
+/** @param {Bar[]} bars all bars of a run */
+export const isCrowded = (bars) => bars.length > CROWDED_BARS;
+
+/** @type {(bars: Bar[], low: number, high: number) => boolean} */
+export const isCrowdedBetween = (bars, low, high) =>
+  isCrowded(bars) && bars.filter(({ start, end }) => start <= high && end >= low).length > DETAILED_BARS;
 
 /**
- * Returns the time at which an overview or a summary starts.
+ * Returns the time at which a summary starts.
  *
  * The page receives only the most recent outages and waits. Before this time some may be missing, so the run would
  * wrongly look healthy.
  * @type {(bands: Band[], first: number) => number}
  */
-export function overviewStart(bands, first) {
+export function summaryStart(bands, first) {
   const kinds = ["outage", "stuck"].map((look) => bands.filter((band) => band.look === look));
   return Math.max(first, ...kinds.filter((some) => some.length >= MAX_OUTAGES).map(([{ start }]) => start));
 }

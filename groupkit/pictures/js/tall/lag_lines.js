@@ -2,12 +2,14 @@
 // up. A lag is omitted if there is no space for its label. Lengths are in pixels.
 
 import { listNames } from "../base/drawing.js";
+import { endText } from "../chart/chart_plot.js";
 import { indexText } from "./index_axis.js";
 import { LEAST_DEPTH } from "./lags.js";
 import { SIZE, area, dot } from "../base/shapes.js";
 
 /** @import {Plot} from "../chart/chart_plot.js" */
 /** @import {Place} from "../chart/label_room.js" */
+/** @import {View} from "../chart/chart_view.js" */
 /** @import {SizedLag} from "./lags.js" */
 /** @import {Point, Shape} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
@@ -34,7 +36,7 @@ export function drawLags(view, plot, lags, standstills) {
     const name = placeName(plot, lag, points, standstills);
     if (!name.length) continue;
     drawn.push(lag);
-    shapes.push(...lineShapes(plot, lag, points), ...name);
+    shapes.push(...lineShapes(plot, lag), ...name);
   }
 
   const hasRoomForMore = drawn.length <= FEW_LAGS && !view.isCrowded;
@@ -61,13 +63,19 @@ function crosses(plot, { first, end, indexes }, others) {
   return crossesLabel || others.some((other) => other.first < end && first < other.end);
 }
 
-/** @type {(plot: Plot, lag: SizedLag, points: Point[]) => Shape[]} */
-function lineShapes(plot, { end, indexes, lasts, catchesUp }, points) {
-  const [x, y] = points[points.length - 1];
+/**
+ * Returns the line of a lag. Where the peers are below the axis, only the tint and the label show the lag.
+ * @type {(plot: Plot, lag: SizedLag) => Shape[]}
+ */
+function lineShapes(plot, { first, end, indexes, lasts, catchesUp }) {
+  const [x, y] = plot.point(end - 1, indexes[indexes.length - 1]);
+  const onAxis = plot.pathOnAxis(indexes, first);
   /** @type {Point[]} */
-  const rise = catchesUp ? [[x, plot.index.clipped(plot.own[end])]] : [];
-  const isBelowAxis = Math.min(...indexes) < plot.index.low;
-  return [plot.line([...points, ...rise], COLOUR, 1.3, isBelowAxis), ...(lasts ? dot(x, y, 2.5, COLOUR) : [])];
+  const points = onAxis.length ? onAxis : [[x, y]];
+  if (catchesUp) points.push([x, plot.index.clipped(plot.own[end])]);
+
+  const line = points.length > 1 ? [plot.line(points, COLOUR, 1.3)] : [];
+  return [...line, ...(lasts && onAxis.length ? dot(x, y, 2.5, COLOUR) : [])];
 }
 
 /** @type {(plot: Plot, lag: SizedLag, points: Point[], standstills: Standstill[]) => Shape[]} */
@@ -88,24 +96,30 @@ function placeName(plot, lag, points, standstills) {
   ];
   if (lag.lasts) places.unshift([right, y + 12, "right"], [right, y + 22, "right"]);
 
-  const { long, short } = lagTexts(lag);
+  const { long, short } = lagTexts(lag, plot.view);
   const texts = [...long.filter((text) => measure(text, SIZE) < right - left + OVERHANG), ...short];
   return plot.labels.place(texts, places, COLOUR);
 }
 
 /**
- * Returns alternative labels for a lag, the most detailed first.
- * @type {(lag: SizedLag) => {long: string[], short: string[]}}
+ * Returns alternative labels for a lag, the most detailed first. A held chart describes its own end, not the present.
+ * @type {(lag: SizedLag, view: View) => {long: string[], short: string[]}}
  */
-function lagTexts({ names, sizes, lasts }) {
+function lagTexts({ names, sizes, lasts }, { isHeld, time }) {
   const who = listNames(names, 3);
   const most = Math.max(...sizes);
   const size = sizes.every((one) => one === most) ? indexText(most) : `up to ${indexText(most)}`;
-  const present = names.length > 1 ? "are" : "is";
-  const clause = `${who} ${lasts ? present : "fell"} ${size}`;
+  const [singular, plural] = isHeld ? ["was", "were"] : ["is", "are"];
+  const clause = `${who} ${!lasts ? "fell" : names.length > 1 ? plural : singular} ${size}`;
+  const dated = lasts && isHeld ? [`${clause} behind at ${endText(time.high)}`] : [];
   const noun = names.length > 1 ? "" : "peer ";
   return {
-    long: [`${noun}${clause} ${most === 1 ? "entry" : "entries"} behind`, `${noun}${clause} behind`],
+    long: [
+      ...dated.map((text) => noun + text),
+      ...dated,
+      `${noun}${clause} ${most === 1 ? "entry" : "entries"} behind`,
+      `${noun}${clause} behind`,
+    ],
     short: [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`],
   };
 }

@@ -22,7 +22,8 @@ export const lengthText = (outage) => `${outage.began_earlier ? "≥ " : ""}${du
  * @type {(view: TallView, outage: Band) => string[][]}
  */
 export function outageTexts(view, outage) {
-  const title = `outage ${lengthText(outage)}${isWhole(view, outage) ? "" : " in all"}`;
+  const extent = isWhole(view, outage) ? "" : outage.open ? " so far" : " in all";
+  const title = `outage ${lengthText(outage)}${extent}`;
   return [...detailsOf(view, outage).map((detail) => [title, detail]), [title]];
 }
 
@@ -36,7 +37,7 @@ export const stallText = (outage, stall) => [
  * Returns alternatives for the second line of a label, the most informative first.
  * @type {(view: TallView, outage: Band) => string[]}
  */
-function detailsOf({ outages, hasOverview, end }, outage) {
+function detailsOf({ outages, isCrowded, end }, outage) {
   const endsHere = outage.end <= end;
   const tie =
     endsHere && outage.terms_without_winner ? `${termsText(...outage.terms_without_winner)} had no winner` : "";
@@ -44,7 +45,7 @@ function detailsOf({ outages, hasOverview, end }, outage) {
   const cause = outage.began_earlier ? "" : outage.why;
 
   // With only one or two outages, the headline already gives their causes, so the cause has a low priority here.
-  if (hasOverview || outages.length > 2)
+  if (isCrowded || outages.length > 2)
     return [cause && tie && `${cause}; ${tie}`, tie, cause, election].filter(Boolean);
   return [tie, election, outages.length > 1 ? cause : ""].filter(Boolean);
 }

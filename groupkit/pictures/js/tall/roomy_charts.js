@@ -2,7 +2,6 @@
 // the chart of a TimelinePlot, they take as much height as they need. See tall_chart.js for the parts of a chart.
 
 import { curveAlone, rowsAlone } from "./chart_bodies.js";
-import { overviewOf } from "./chart_overview.js";
 import { TallChart, arrangeLanes, frameShapes, keyBelow, stack } from "./tall_chart.js";
 import { outageSign } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
@@ -29,14 +28,13 @@ export function leadershipChart(setting, peerRows) {
 
 /** @type {(view: TallView, setting: Setting, body: Body, furtherSigns: Sign[]) => TallChart} */
 function roomyChart(view, setting, body, furtherSigns) {
-  const overview = overviewOf(view, setting, body.inSmall);
   const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
-  const places = stack(overview?.height ?? 0, body.usualHeight, shown);
+  const places = stack(0, body.usualHeight, shown);
   const { tints = [], shapes: ofBody, rowStrip, lagSign } = body.draw(places);
 
   // In the legend, the entry for lags follows the entry for the curve, which is the first in `body.signs`.
   const ownSigns = lagSign ? body.signs.toSpliced(1, 0, lagSign) : body.signs;
   const key = keyBelow(view, places, [...ownSigns, ...furtherSigns], { ...setting.seen, lanes: known });
-  const shapes = [...tints, ...frameShapes(view, places, overview, body.standstills), ...key.shapes, ...ofBody];
-  return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, overview, rowStrip });
+  const shapes = [...tints, ...frameShapes(view, places, body.standstills), ...key.shapes, ...ofBody];
+  return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, rowStrip });
 }

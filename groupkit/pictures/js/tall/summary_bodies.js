@@ -12,7 +12,7 @@ import { shareOf } from "./summary_facts.js";
 /** @import {Period, Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
-const COLOUR = "accent"; // The same as in the overview. A term's colour would suggest one particular leader.
+const COLOUR = "accent"; // A term's colour would suggest one particular leader.
 
 /** @type {Sign} */
 export const LEADER_SIGN = {

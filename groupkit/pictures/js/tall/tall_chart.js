@@ -2,10 +2,9 @@
 // They are more detailed than the dashboard's compact chart, and use the terms defined in chart_layout.js. Lengths are
 // in pixels.
 //
-// From top to bottom, a tall chart has an overview (only if part of a crowded run is enlarged; see crowded_runs.js),
-// the outage labels, the *body*, the lanes, the time axis and the legend. The body contains the rows of the peers
-// (peer_rows.js), the curve of the commit index (curve.js), or both. In the code, the legend is called the *key*, and
-// its entries are *signs*.
+// From top to bottom, a tall chart has the outage labels, the *body*, the lanes, the time axis and the legend. The body
+// contains the rows of the peers (peer_rows.js), the curve of the commit index (curve.js), or both. In the code, the
+// legend is called the *key*, and its entries are *signs*.
 //
 // Each chart is built by one function, such as `commitChart`, in three steps:
 // 1. Find what is in the time window: create the view (tall_view.js) and the lanes.
@@ -21,7 +20,6 @@ import { outageBands, outageLabels } from "./tall_outages.js";
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
 /** @import {Places} from "../chart/chart_layout.js" */
-/** @import {Overview} from "./chart_overview.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
@@ -51,14 +49,12 @@ export class TallChart extends Chart {
    * @param {Shape[]} parts.shapes
    * @param {number} parts.height
    * @param {Seen} parts.seen to be passed to the next redraw
-   * @param {Overview | null} [parts.overview]
    * @param {RowStrip} [parts.rowStrip] present if the chart has the rows of the peers
    */
-  constructor({ view, places, shapes, height, seen, overview = null, rowStrip = { top: 0, bottom: 0, rows: [] } }) {
+  constructor({ view, places, shapes, height, seen, rowStrip = { top: 0, bottom: 0, rows: [] } }) {
     super(view, places, shapes);
     this.height = height;
     this.seen = seen;
-    this.overview = overview;
     this.rows = rowStrip.rows;
     this.#rowStrip = rowStrip;
   }
@@ -121,16 +117,16 @@ export function keyBelow({ isWide, width, measure }, { axis, lanes, row }, signs
 
 /**
  * Yields all shapes of the chart except for the body and the legend.
- * @type {(view: TallView, places: Places, overview: Overview | null, standstills: Standstill[]) => Iterable<Shape>}
+ * @type {(view: TallView, places: Places, standstills: Standstill[]) => Iterable<Shape>}
  */
-export function* frameShapes(view, places, overview, standstills) {
+export function* frameShapes(view, places, standstills) {
   const { time, measure } = view;
-  yield* overview?.shapes ?? lateStart(view, places.axis);
+  yield* lateStart(view, places.axis);
   yield* outageBands(view, places);
   yield* outageLabels(view, places.top, standstills);
 
   // In a crowded run, many lanes separate the body from the time axis, so grid lines connect the two.
-  for (const tick of overview ? timeTicks(time, measure) : [])
+  for (const tick of view.isCrowded ? timeTicks(time, measure) : [])
     yield vertical(Math.round(time.pixel(tick)) + 0.5, places.bottom, places.axis, "grid");
 
   for (const [place, lane] of places.lanes.entries()) {

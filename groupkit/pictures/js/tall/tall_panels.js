@@ -1,12 +1,11 @@
 // The panels of the CommitPlot and Leadership widgets. They inherit the headline, zooming and rewinding from chart.js,
 // and get their shapes from roomy_charts.js.
 //
-// For a crowded run (see crowded_runs.js), they show a summary (tall_summary.js) until the user picks a time. They then
-// show a window that contains it, below an overview of the whole run (chart_overview.js).
+// They show the whole of a crowded run (see crowded_runs.js) as a summary (tall_summary.js), in which a click zooms in.
 
-import { ChartPanel, linkButton, timeAt } from "../chart/chart.js";
-import { overviewStart, windowSpan } from "./crowded_runs.js";
-import { formatTime, h, listNames, pointIn, setAttribute, setText } from "../base/drawing.js";
+import { ChartPanel, timeAt } from "../chart/chart.js";
+import { isCrowded, isCrowdedBetween, summaryStart } from "./crowded_runs.js";
+import { formatTime, h, listNames, setAttribute } from "../base/drawing.js";
 import { roleTexts } from "../run/peer_roles.js";
 import { commitChart, leadershipChart } from "./roomy_charts.js";
 import { TallChart, nothingSeen } from "./tall_chart.js";
@@ -14,6 +13,7 @@ import { commitSummary, leadershipSummary } from "./tall_summary.js";
 
 /** @import {Band, Chart, Content} from "../chart/chart_layout.js" */
 /** @import {Measure} from "../base/shapes.js" */
+/** @import {Period} from "../run/periods.js" */
 /** @import {Setting} from "./tall_view.js" */
 
 const MAX_TOLD_SPELLS = 6; // The maximum number of spells per row in the description for screen readers.
@@ -21,6 +21,7 @@ const MAX_TOLD_NAMES = 30;
 
 export class TallPanel extends ChartPanel {
   seen = nothingSeen();
+  seenIn = ""; // The value of `layoutKey` to which `seen` applies.
 
   /**
    * @param {any} store
@@ -29,10 +30,7 @@ export class TallPanel extends ChartPanel {
   constructor(store, requestDraw) {
     super(store, requestDraw);
     this.element.classList.add("gk-tall");
-    this.watchButton = linkButton("", "watch", () => this.show({ span: this.span ?? 0, end: null }));
-    this.hint = this.element.appendChild(
-      h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it, or ", this.watchButton),
-    );
+    this.hint = this.element.appendChild(h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it"));
   }
 
   // Whether the run has the data that this panel's summary shows.
@@ -41,27 +39,22 @@ export class TallPanel extends ChartPanel {
   }
 
   get isSummary() {
-    return this.span !== null && !this.store.closeUp && this.store.viewTime === null && this.canSumUp;
+    return this.framing.state === "whole" && isCrowded(this.store.history.bars) && this.canSumUp;
   }
 
   // Whether to keep space reserved for the lanes and legend entries of earlier redraws.
   get keepsRoom() {
-    return !this.store.closeUp && !this.isSummary;
+    return !this.isZoomed && !this.isSummary;
   }
 
-  // The time at which the summary and the overview start.
-  get overviewFrom() {
-    return overviewStart(this.store.history.bands, this.store.history.first);
+  // Changes when the chart moves on to another part of the run, which need not keep the space of the earlier lanes.
+  get layoutKey() {
+    const { state, incidents } = this.framing;
+    return state === "whole" ? state : `${state} ${(this.period().incident ?? incidents.at(-1))?.start}`;
   }
 
-  // The length of the window in seconds if the run is crowded, and otherwise null.
-  get span() {
-    const { history, time } = this.store;
-    return windowSpan(history.bars.length, time - history.first);
-  }
-
-  get zoomOutText() {
-    return this.span === null ? super.zoomOutText : "End zoom";
+  get summaryStart() {
+    return summaryStart(this.store.history.bands, this.store.history.first);
   }
 
   /**
@@ -73,7 +66,7 @@ export class TallPanel extends ChartPanel {
    * @param {{kind: string, protocol: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
    */
   lineBelow({ kind, protocol, cause, notes, safe, lasts }) {
-    const isElsewhere = this.span !== null && ["outage", "stuck"].includes(kind) && !lasts;
+    const isElsewhere = isCrowded(this.store.history.bars) && ["outage", "stuck"].includes(kind) && !lasts;
     const text = isElsewhere ? notes : cause;
     const parts = [text, safe && `${safe}.`, protocol && `(${protocol.replace(/, (\d+) /, ",\u00a0$1\u00a0")})`];
     return parts
@@ -82,28 +75,19 @@ export class TallPanel extends ChartPanel {
       .replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // Keep each unit on the same line as its number.
   }
 
-  stretch(present = this.now) {
-    const { store, span, shownTime } = this;
-    if (store.closeUp || span === null) return super.stretch(present);
-    if (this.isSummary) return [this.overviewFrom, present];
-    if (shownTime >= present - span) return [present - span, present];
-
-    // Earlier windows start at multiples of `span`, so that they stay fixed while the user drags the time handle within
-    // them.
-    const low = Math.max(store.history.first, Math.floor(shownTime / span) * span);
-    return [low, low + span];
-  }
-
-  showAll() {
-    if (this.span === null) super.showAll();
-    else this.show({ span: this.now - this.store.history.first, end: null });
+  /** @type {(now?: number) => Period} */
+  period(now = this.now) {
+    return this.isSummary ? { low: this.summaryStart, high: now } : super.period(now);
   }
 
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
   setting(content, low, high, measure) {
-    const { meta, rate } = this.store;
-    const overviewFrom = this.span === null ? null : this.overviewFrom;
+    const { meta, rate, history } = this.store;
+    const { layoutKey } = this;
+    if (layoutKey !== this.seenIn) [this.seen, this.seenIn] = [nothingSeen(), layoutKey];
+
     const seen = this.keepsRoom ? this.seen : nothingSeen();
+    const hasManyBars = isCrowdedBetween(history.bars, low, high);
     return {
       content,
       bands: this.bandsUntil(content.now),
@@ -112,8 +96,8 @@ export class TallPanel extends ChartPanel {
       election: meta.election,
       width: this.box.clientWidth,
       measure,
-      overviewFrom,
-      isZoomed: this.isZoomed,
+      isCrowded: hasManyBars,
+      isZoomed: this.isZoomed && !hasManyBars,
       isPaused: !rate,
       seen,
     };
@@ -125,11 +109,10 @@ export class TallPanel extends ChartPanel {
     if (this.keepsRoom && this.chart instanceof TallChart) this.seen = this.chart.seen;
   }
 
-  /** @type {(low: number, high: number, content: Content) => void} */
-  writeHeading(low, high, content) {
-    super.writeHeading(low, high, content);
+  /** @type {(period: Period, content: Content) => void} */
+  writeHeading(period, content) {
+    super.writeHeading(period, content);
     this.hint.hidden = !this.isSummary;
-    setText(this.watchButton, this.isSummary ? `watch the last ${this.span} s` : "");
   }
 
   // Set the box's height from the chart first, because the canvas then takes its height from the box.
@@ -144,16 +127,6 @@ export class TallPanel extends ChartPanel {
   }
 
   /**
-   * Returns the time at this point in the summary or the overview, or null if the point is outside them.
-   * @type {(x: number, y: number) => number | null}
-   */
-  overviewTime(x, y) {
-    if (this.chart && this.isSummary) return timeAt(this.chart.time, x);
-    const overview = this.chart instanceof TallChart && this.chart.overview;
-    return overview && y < overview.height ? timeAt(overview.time, x) : null;
-  }
-
-  /**
    * Ignores bands in the summary, so that a click there always goes to the time that was clicked.
    * @type {(x: number, y: number) => Band | undefined}
    */
@@ -161,18 +134,18 @@ export class TallPanel extends ChartPanel {
     return this.isSummary ? undefined : super.bandAt(x, y);
   }
 
-  /** @param {PointerEvent} event */
-  press(event) {
-    const [x, y] = pointIn(this.canvas, event);
-    const time = this.overviewTime(x, y);
-    if (time === null) super.press(event);
-    else if (event.button === 0) this.store.lookAt(time < this.store.time ? time : null);
+  /** @type {(x: number, y: number) => boolean} */
+  zoomAt(x, y) {
+    if (!this.chart || !this.isSummary) return super.zoomAt(x, y);
+
+    const { low, high } = this.framing.periodAround(timeAt(this.chart.time, x));
+    this.show({ span: high - low, end: high });
+    return true;
   }
 
   /** @type {(chart: Chart, x: number, y: number) => string[]} */
   factsAt(chart, x, y) {
-    const time = this.overviewTime(x, y);
-    return time === null ? super.factsAt(chart, x, y) : [`Click to look at ${formatTime(time)}`];
+    return this.isSummary ? [`Click to look at ${formatTime(timeAt(chart.time, x))}`] : super.factsAt(chart, x, y);
   }
 }
 

@@ -1,5 +1,5 @@
-// Draws the summary that a tall chart shows for a crowded run (see crowded_runs.js) until the user enlarges a time
-// window. Lengths are in pixels.
+// Draws the summary that a tall chart shows for a crowded run (see crowded_runs.js) while it shows the whole
+// run. Lengths are in pixels.
 //
 // Hundreds of labelled faults would be unreadable. The summary therefore uses only a few symbols, each in a single
 // colour, and singles out only the longest outage, safety violations and lost writes. From top to bottom, it has a few

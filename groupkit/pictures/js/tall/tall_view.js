@@ -20,7 +20,7 @@ import { shortNames } from "./short_names.js";
  * @property {number} election the election timeout
  * @property {number} width
  * @property {Measure} measure
- * @property {number | null} overviewFrom the time at which the overview starts, or null for no overview
+ * @property {boolean} isCrowded whether the window has so many bars that the chart must omit some details
  * @property {boolean} isZoomed
  * @property {boolean} isPaused
  * @property {Seen} seen the lanes and legend entries of earlier redraws
@@ -36,12 +36,12 @@ export class TallView extends View {
    * @param {PeerRow[]} rows the rows of the peers, if the chart has them
    */
   constructor(setting, rows = []) {
-    const { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen } = setting;
+    const { content, bands, low, high, election, width, measure, isCrowded, isZoomed, isPaused, seen } = setting;
     const isWide = width >= WIDE;
     const right = width - (isWide ? WIDE_MARGIN : MARGIN);
     // All tall charts use the same margins, so their time axes line up when they have the same width and window.
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right));
-    super({ content, bands, time, measure, detailed: true, hadOldLeader: seen.lanes.has(OLD_LEADER) });
+    super({ content, bands, time, measure, detailed: true, isLive: true, hadOldLeader: seen.lanes.has(OLD_LEADER) });
 
     this.end = Math.min(high, content.now); // The run may not have reached the end of the window yet.
     this.isInFuture = low > content.now;
@@ -50,8 +50,7 @@ export class TallView extends View {
     this.isWide = isWide;
     this.isZoomed = isZoomed;
     this.isPaused = isPaused;
-    this.hasOverview = overviewFrom !== null;
-    this.isCrowded = this.hasOverview && !isZoomed; // If so, the chart omits some details.
+    this.isCrowded = isCrowded;
     this.marks = content.marks.filter(({ subject }) => subject !== "discard" || !this.isCrowded);
     this.waits = this.bands.filter(({ look }) => look === "stuck");
 

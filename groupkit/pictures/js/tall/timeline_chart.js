@@ -5,7 +5,6 @@
 // that is too little for the labels in the rows or for the curve, the chart grows.
 
 import { curveAlone, rowsAboveCurve, rowsAlone } from "./chart_bodies.js";
-import { overviewOf } from "./chart_overview.js";
 import { TIGHT, TallChart, arrangeLanes, frameShapes, keyBelow, stack } from "./tall_chart.js";
 import { outageSign } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
@@ -23,19 +22,17 @@ import { TallView } from "./tall_view.js";
 export function timelineChart(setting, options) {
   const view = new TallView(setting, options.rows);
   const body = bodyOf(view, options);
-  const overview = overviewOf(view, setting, body.inSmall, { namesWindow: false });
   const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
   const signs = [...body.signs, outageSign(view, "outage")];
   const seen = { ...setting.seen, lanes: known };
 
-  const ceiling = overview?.height ?? 0;
-  const withoutBody = keyBelow(view, stack(ceiling, 0, shown, TIGHT), signs, seen).bottom;
-  const places = stack(ceiling, Math.max(body.leastHeight, options.height - withoutBody), shown, TIGHT);
+  const withoutBody = keyBelow(view, stack(0, 0, shown, TIGHT), signs, seen).bottom;
+  const places = stack(0, Math.max(body.leastHeight, options.height - withoutBody), shown, TIGHT);
 
   const key = keyBelow(view, places, signs, seen);
   const { tints = [], shapes: ofBody, rowStrip } = body.draw(places);
-  const shapes = [...tints, ...frameShapes(view, places, overview, body.standstills), ...ofBody, ...key.shapes];
-  return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, overview, rowStrip });
+  const shapes = [...tints, ...frameShapes(view, places, body.standstills), ...ofBody, ...key.shapes];
+  return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, rowStrip });
 }
 
 /** @type {(view: TallView, options: Options) => Body} */

@@ -1,13 +1,13 @@
-// Builds the heading of a TimelinePlot that is zoomed in on a time window: what happened in the window, and what has
-// happened since. A `Stretch` is the window's time range. Times are in virtual seconds.
+// Describes a part of a run, such as the window of a TimelinePlot: what happened in it, and what has happened since. A
+// `Stretch` is its time range. Times are in virtual seconds.
 
 import { formatTime, plural } from "../base/drawing.js";
 import { durationText, textsOf } from "../base/shapes.js";
 
-/** @import {Band, Content} from "../chart/chart_layout.js" */
+/** @import {Band, Content} from "./chart_layout.js" */
 /**
  * `text` goes in the headline, and `detail` is a sentence for the line below it.
- * @typedef {{text: string, isRed: boolean, detail: string}} Finding
+ * @typedef {{kind: "damage" | "outage" | "wait" | "none", text: string, isRed: boolean, detail: string}} Finding
  */
 /** @typedef {{low: number, high: number}} Stretch */
 
@@ -43,7 +43,7 @@ export function findingsIn(content, bands, stretch) {
 
   // The time before the first leader does not count as an outage, but "no outage" would be misleading there.
   const hasLeader = content.leaders.some((bar) => secondsInside(bar, stretch) >= 0);
-  return [{ text: hasLeader ? "no outage" : "no leader", isRed: false, detail: "" }];
+  return [{ kind: "none", text: hasLeader ? "no outage" : "no leader", isRed: false, detail: "" }];
 }
 
 /**
@@ -67,7 +67,7 @@ function damageIn({ commits, marks, now }, stretch) {
   if (periods.some((period) => secondsInside(period, stretch) > 0))
     findings.push({ text: "peers have diverged", detail: "They have committed different entries." });
 
-  return findings.map((finding) => ({ ...finding, isRed: true }));
+  return findings.map((finding) => ({ ...finding, kind: "damage", isRed: true }));
 }
 
 /** @type {(outages: Band[], stretch: Stretch) => Finding} */
@@ -79,6 +79,7 @@ function outageFinding(outages, stretch) {
   const longest = longestInside(outages, stretch);
   const which = outages.length > 1 ? "The longest, from" : "From";
   return {
+    kind: "outage",
     text: `${plural(outages.length, "outage")}, ${total}`,
     isRed: outages.some(({ open, end }) => open && end <= stretch.high),
     detail: `${which} ${formatTime(longest.start)}: ${longest.why}.`,
@@ -98,7 +99,7 @@ function waitFinding(waits, stretch) {
     (wait) => wait.noun === noun && wait.is_failing === longest.is_failing && (wait.open || !lasts),
   );
   const text = areSeveral ? `${noun}s ${lasts ? "are" : "were"} ${word}` : ofOne;
-  return { text, isRed: false, detail: `${capitalised(ofOne)} from ${formatTime(start)}: ${why}.` };
+  return { kind: "wait", text, isRed: false, detail: `${capitalised(ofOne)} from ${formatTime(start)}: ${why}.` };
 }
 
 /** @type {(bands: Band[], stretch: Stretch) => Band} */

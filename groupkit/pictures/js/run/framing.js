@@ -1,0 +1,200 @@
+// `Framing`: decides which time range the chart of a widget shows. All views of one widget on a page share it.
+//
+// Up to three choices are stacked on each other, and the topmost one applies:
+//
+// 1. The *window* of a TimelinePlot, unless it is the whole run. It is a trait, so shared_view.js keeps it.
+// 2. A *pick*: an incident that the user has clicked in the strip, or a close-up. A pick is temporary. It ends when the
+//    user causes a fault, returns to the present, or chooses a view.
+// 3. The *view*: "latest" (the latest incident; see periods.js), "now" (the last few seconds) or "whole". Only the user
+//    changes it. A run that is short enough to read whole offers no views, and "latest" then shows all of it.
+//
+// Times are in virtual seconds.
+
+import { FOLLOWED_TIMEOUTS } from "../base/constants.js";
+import { clamp } from "../base/drawing.js";
+import { RECENT_TIMEOUTS, contains, periodAround, periodOf } from "./periods.js";
+
+/** @import {Incident, Period, Run} from "./periods.js" */
+/** @typedef {"latest" | "now" | "whole"} ViewName */
+/** @typedef {"window" | "close-up" | "picked" | ViewName} State */
+/**
+ * The last `span` seconds before `end`, or before the present if `end` is null.
+ * @typedef {{span: number, end: number | null}} CloseUp
+ */
+/** @typedef {{kind: "picked", time: number} | ({kind: "close-up"} & CloseUp)} Pick */
+
+const MIN_SPAN = 1e-3; // A run that has just begun still needs an axis.
+
+export class Framing {
+  /** @type {ViewName | null} The view that the user has chosen, if any. */
+  chosen = null;
+  /** @type {number | null} The length of the view Now, if the user has changed it. */
+  #nowSpan = null;
+  /** @type {Pick | null} */
+  #pick = null;
+  #faultsAtPick = 0; // How many faults the user had caused when the pick was made.
+  /** @type {Period | null} The period that was last shown. It stays while the user rewinds within it. */
+  #lastPeriod = null;
+  /** @type {number | null} The time of the handle when the last period was chosen. */
+  #lastHandleTime = null;
+
+  /** @param {any} store */
+  constructor(store) {
+    this.store = store;
+  }
+
+  // -- the state
+
+  // Whether the run is too long to read whole. The player of a recording has no views.
+  get isLong() {
+    const { isLive, time, history, meta } = this.store;
+    return isLive && time - history.first > FOLLOWED_TIMEOUTS * meta.election;
+  }
+
+  /** @returns {ViewName} Random faults leave no pause between incidents, so the whole run is the calmer default. */
+  get view() {
+    return this.chosen ?? (this.store.randomFaults === null ? "latest" : "whole");
+  }
+
+  get pick() {
+    return this.store.history.user_faults === this.#faultsAtPick ? this.#pick : null;
+  }
+
+  /** @returns {Incident[]} the incidents that are recent enough for the chart to have their data */
+  get incidents() {
+    const { incidents, first } = this.store.history;
+    return incidents.filter((/** @type {Incident} */ { end }) => end >= first);
+  }
+
+  /** @returns {State} what the chart shows */
+  get state() {
+    const { pick, view } = this;
+    if (this.store.view?.isWholeRun === false) return "window";
+    if (pick) return pick.kind;
+    return view === "latest" && !(this.isLong && this.incidents.length) ? "whole" : view;
+  }
+
+  // Whether the user has zoomed in. In a short run, the view Now counts as that, because only zooming leads to it.
+  get isZoomed() {
+    const { state } = this;
+    return state === "window" || state === "close-up" || (state === "now" && !this.isLong);
+  }
+
+  // -- the user's choices
+
+  /** @param {ViewName | null} view null for the default */
+  choose(view) {
+    this.chosen = view;
+    this.endPick();
+  }
+
+  /** @param {number} span Chooses the view Now, with this length. */
+  showRecent(span) {
+    this.#nowSpan = span;
+    this.choose("now");
+  }
+
+  /** @param {number} time Picks the incident at this time. In the view Latest, the latest one needs no pick. */
+  pickTime(time) {
+    const run = this.#run(this.store.time);
+    const latest = run.incidents.at(-1);
+    const isLatest = latest && time >= latest.start && contains(periodOf(latest, run), time);
+    this.#setPick(isLatest && this.view === "latest" ? null : { kind: "picked", time });
+  }
+
+  /** @param {CloseUp} closeUp */
+  zoomTo(closeUp) {
+    this.#setPick({ kind: "close-up", ...closeUp });
+  }
+
+  endPick() {
+    this.#setPick(null);
+  }
+
+  // Ends a pick or, in a short run, any zoom. Returns whether there was something to end.
+  zoomOut() {
+    const { pick, state, isLong } = this;
+    if (pick) this.endPick();
+    else if (state === "now" && !isLong) {
+      this.#nowSpan = null;
+      this.choose(null);
+    } else return false;
+    return true;
+  }
+
+  /** @param {Pick | null} pick */
+  #setPick(pick) {
+    this.#pick = pick;
+    this.#faultsAtPick = this.store.history.user_faults;
+    this.#lastPeriod = null;
+    this.store.version += 1;
+  }
+
+  // -- the period
+
+  /**
+   * Returns the period to show, unless a window overrides it. `present` is the time at which the chart is drawn.
+   * @type {(present: number) => Period}
+   */
+  periodAt(present) {
+    const { store, pick, state } = this;
+    const run = this.#run(present);
+    const handleTime = store.viewTime !== null || !store.isLive ? store.handleTime : null;
+
+    let period = { low: run.first, high: run.now };
+    if (pick?.kind === "close-up") period = this.#closeUpPeriod(pick, run, handleTime);
+    else if (state !== "whole" && state !== "window")
+      period = this.#withHandle(this.#followedPeriod(run), run, handleTime);
+
+    this.#lastPeriod = state === "whole" || state === "window" ? null : period;
+    this.#lastHandleTime = store.handleTime;
+    return period;
+  }
+
+  /** @type {(time: number) => Period} Returns the period that a click on `time` leads to. */
+  periodAround(time) {
+    return periodAround(time, this.#run(this.store.time));
+  }
+
+  /** @type {(present: number) => Run} */
+  #run(present) {
+    const { history, meta } = this.store;
+    const { first } = history;
+    return { incidents: this.incidents, first, now: Math.max(present, first + MIN_SPAN), election: meta.election };
+  }
+
+  /** @type {(run: Run) => Period} */
+  #followedPeriod(run) {
+    const { pick } = this;
+    if (pick?.kind === "picked") return periodAround(pick.time, run);
+    if (this.view === "latest") return periodOf(run.incidents[run.incidents.length - 1], run);
+
+    const span = this.#nowSpan ?? RECENT_TIMEOUTS * run.election;
+    return { low: Math.max(run.first, run.now - span), high: run.now };
+  }
+
+  /**
+   * Returns `period`, or another one if the widget is rewound to a time outside it.
+   * @type {(period: Period, run: Run, handleTime: number | null) => Period}
+   */
+  #withHandle(period, run, handleTime) {
+    if (handleTime === null || contains(period, handleTime)) return period;
+    const last = this.#lastPeriod;
+    return last && contains(last, handleTime) ? last : periodAround(handleTime, run);
+  }
+
+  /**
+   * If the handle moves out of a close-up, the close-up follows it.
+   * @type {(closeUp: CloseUp, run: Run, handleTime: number | null) => Period}
+   */
+  #closeUpPeriod(closeUp, { first, now }, handleTime) {
+    const { span, end } = closeUp;
+    let high = clamp(end ?? now, Math.min(first + span, now), now);
+    const hasMoved = handleTime !== null && this.#lastHandleTime !== null && handleTime !== this.#lastHandleTime;
+    if (hasMoved && !contains({ low: high - span, high }, handleTime)) {
+      high = clamp(high, handleTime, handleTime + span);
+      closeUp.end = high;
+    }
+    return { low: Math.max(first, high - span), high };
+  }
+}
