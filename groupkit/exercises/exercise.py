@@ -43,7 +43,7 @@ from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
 from groupkit.exercises.feedback import CaseFacts, Feedback
-from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback, with_stderr
+from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback, with_notes
 from groupkit.exercises.notebook_stderr import captured_stderr, summary
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
@@ -130,6 +130,9 @@ class Exercise:
     advice : sequence of Section, optional
         Extra parts that go beyond the task and are worth no points. They are run only if the solution has full marks,
         and each one that finds a bug adds a warning to the grade.
+    remarks : sequence of Section, optional
+        Like ``advice``, but what they find appears only in the printed or displayed grade. It is not added to
+        ``Grade.warnings`` or to the grader's JSON and CSV files.
     """
 
     Start: type[Any]
@@ -151,10 +154,11 @@ class Exercise:
         names: Sequence[str] = (),
         own: Sequence[str] = (),
         advice: Sequence[Section] = (),
+        remarks: Sequence[Section] = (),
     ) -> None:
         _check_sections(trial, parts)
-        if advice:
-            _check_sections(trial, advice)
+        for extra_parts in filter(None, (advice, remarks)):
+            _check_sections(trial, extra_parts)
         _check_names(takes=takes, attributes=attributes, methods=methods, names=names, own=own)
         self.name = name
         time = f"{minutes} minutes" if minutes < 120 else f"{minutes // 60} hours"
@@ -170,6 +174,7 @@ class Exercise:
         self._trial = trial
         self._parts = parts
         self._advice = advice
+        self._remarks = remarks
         self.attributes = attributes  # the attributes that every node must have
         self.methods = methods  # the methods that the student must write
         if start is not None:
@@ -204,7 +209,7 @@ class Exercise:
         global_state = Outside(solution, variables=False)
         # The nodes' printed output is silenced here. It is still recorded in the timeline.
         with signals_end_it(), silence(), captured_stderr() as stderr, _watching_warnings() as warned:
-            parts, advice = run(self._check, solution, seed, seed=0)
+            parts, advice, remarks = run(self._check, solution, seed, seed=0)
         likely = [text for cls in solution for text in likely_mistakes(cls)]  # independent of the warning filters
         asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # in a whole protocol, check all methods
         grade = Grade(
@@ -216,7 +221,9 @@ class Exercise:
             shared=global_state.changed(),
             warnings=tuple(dict.fromkeys([*likely, *self._warnings, *warned, *advice])),
         )
-        return with_stderr(grade, summary(stderr.getvalue()))
+        remark_notes = [f"Note: {text}" for text in remarks]
+        output_notes = [f"Output: {line}" for line in summary(stderr.getvalue())]
+        return with_notes(grade, (*remark_notes, *output_notes))
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
         """Returns the names that the class inherits from ``textbook.Raft``, although the task is to write them."""
@@ -259,25 +266,31 @@ class Exercise:
                 raise TypeError(f"{call} takes a class that inherits from Node, not {short_repr(cls)}")
         whole(seed, "seed")
 
-    async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[tuple[Part, ...], list[str]]:
-        """Returns the result of each part, and the warnings produced by the ``advice`` parts."""
+    async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[tuple[Part, ...], list[str], list[str]]:
+        """Returns the result of each part, and the texts produced by the ``advice`` and by the ``remarks``."""
         with pending_errors():  # errors are reported in the grade
             with seeded(0):
                 unusable = self._why_unusable(solution)
             if unusable:
-                return self.failed(unusable).parts, []
+                return self.failed(unusable).parts, [], []
             solution = (adapted(solution[0], self._called_methods), *solution[1:])
             shared: dict[str, Any] = {}  # a cache for all trials of this check, e.g. for a measured timeout
             try:
                 parts = tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
             except NotRepeated as error:
-                return self.failed(str(error)).parts, []
-            return parts, await self._check_advice(solution, seed, shared) if all(part.passed for part in parts) else []
+                return self.failed(str(error)).parts, [], []
+            if not all(part.passed for part in parts):
+                return parts, [], []
+            advice = await self._check_extra_parts(self._advice, solution, seed, shared)
+            remarks = await self._check_extra_parts(self._remarks, solution, seed, shared)
+            return parts, advice, remarks
 
-    async def _check_advice(self, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> list[str]:
-        """Returns a warning for each ``advice`` part that finds a bug."""
+    async def _check_extra_parts(
+        self, sections: Sequence[Section], solution: tuple[Any, ...], seed: int, shared: dict[str, Any]
+    ) -> list[str]:
+        """Checks parts that are worth no points, and returns a text for each one that finds a bug."""
         texts = []
-        for section in self._advice:
+        for section in sections:
             with suppress(NotRepeated):
                 part = await self._check_part(section, solution, seed, shared)
                 if not part.passed and not part.missed:

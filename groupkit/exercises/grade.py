@@ -248,7 +248,7 @@ class Grade(_FeedbackSlot):
         if len(with_bugs) > 1:
             notes.append(f'One bug can fail several parts. Fix "{with_bugs[0].name}" first.')
         notes += [f"Warning: {text}" for text in self.warnings]
-        notes += [f"Output: {line}" for line in getattr(self, "_feedback", None) or ()]
+        notes += getattr(self, "_feedback", None) or ()  # see ``with_notes``
         if self.shared:
             notes.append(f"Not graded: {self._sharing_text}")
         if self.taken:
@@ -284,8 +284,8 @@ class Grade(_FeedbackSlot):
         return f"<div><strong>{escape(self._headline)}</strong><table>{''.join(rows)}</table>{note}</div>"
 
 
-def with_stderr(grade: Grade, lines: tuple[str, ...]) -> Grade:
-    """Returns a copy of ``grade`` that also displays ``lines``, which were written to stderr during the check."""
+def with_notes(grade: Grade, notes: tuple[str, ...]) -> Grade:
+    """Returns a copy of ``grade`` that also displays ``notes``. They are not part of its data."""
     copy = replace(grade)
-    object.__setattr__(copy, "_feedback", lines)
+    object.__setattr__(copy, "_feedback", notes)
     return copy

@@ -136,6 +136,7 @@ def small_states_only(name, *bases):
     exercise = copy(getattr(exercises, name))
     parts = [part._replace(runs=[run for run in part.runs if isinstance(run, Rule)]) for part in exercise._parts]
     exercise._parts, exercise._advice = [part for part in parts if part.runs], ()
+    exercise._remarks = ()
     return exercise.check(type("Mine", bases, {}))
 
 

@@ -35,6 +35,8 @@ def test_a_correct_solution_passes(name, solution):
     grade = getattr(exercises, name).check(*solution)
     assert grade, grade
     assert grade.score == 1 and not grade.taken and not grade.warnings
+    restarts_timer_for_each_new_term = solution == (raft.Server,)
+    assert ("should not restart the election timer" in unwrapped(grade)) == restarts_timer_for_each_new_term
 
 
 @pytest.mark.slow
@@ -53,7 +55,7 @@ def only(name: str, part: str):
     """The exercise with this part only, which is quicker."""
     exercise = copy(getattr(exercises, name))
     exercise._parts = [one for one in exercise._parts if one.name == part]
-    exercise._advice = ()
+    exercise._advice = exercise._remarks = ()
     return exercise
 
 

@@ -66,5 +66,6 @@ def first_failure(exercise: str, solution: tuple[type, ...], runs: Sequence) -> 
 
     whole = copy(getattr(exercises, exercise))
     whole._parts, whole._advice = [Section("all", "", [*map(noted, runs)])], ()
+    whole._remarks = ()
     (part,) = whole.check(*solution).parts
     return "" if part.passed or part.missed else f"{begun[-1]}: {part.text.splitlines()[0]}"

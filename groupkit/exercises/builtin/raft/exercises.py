@@ -8,6 +8,7 @@ from groupkit.exercises.builtin.raft import generated_runs as generated
 from groupkit.exercises.builtin.raft import written_runs as runs
 from groupkit.exercises.builtin.raft.small_states import Rule, appends, commits, needless_attributes, votes
 from groupkit.exercises.builtin.raft.steps import Servers
+from groupkit.exercises.builtin.raft.timer_restarts import refused_candidate
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.parameters import adapters
 from groupkit.exercises.small_cases import SmallCases
@@ -82,6 +83,12 @@ class DiskStart(Start):
     durable = ()  # type: ignore[assignment]
 
 
+TIMER_RESTART = Section(
+    "a refused vote should not restart the election timer",
+    '"Rules for Servers" in figure 2 of the Raft paper',
+    (refused_candidate,),
+)
+
 vote = Exercise(
     "vote",
     """
@@ -131,6 +138,7 @@ vote = Exercise(
     methods=("grants_vote",),
     start=VoteStart,
     names=("MyVote",),
+    remarks=(TIMER_RESTART,),
     minutes=20,
 )
 
@@ -436,5 +444,6 @@ raft = Exercise(
     own=("grants_vote", "election_timeout", "fits", "take", "can_commit", "durable"),
     names=("MyRaft",),
     advice=(Section("a refusal should mean that the command has no effect", "", (runs.committed_by_the_next_leader,)),),
+    remarks=(TIMER_RESTART,),
     minutes=300,
 )
