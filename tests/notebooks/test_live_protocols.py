@@ -289,13 +289,13 @@ async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(read
 @quick_or_slow
 @virtual
 async def test_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
-    says(17, "the promise from `a` is on its way", "`c` still shows no chosen value")
+    says(17, "the promises from `a` and `c` are on their way", "`c` still shows no chosen value")
     student = Student(17, reading)
     for _ in range(2):
         assert await student.run("node=Paxos") == "x\n"
         cluster = student["cluster"]
         assert cluster.clock.paused and cluster["b"].node.ballot == 2 and cluster["a"].node.accepted == (1, "x")
-        assert ("a", "b", "promise") in [(m.src, m.dst, m.kind) for m in cluster.in_flight()]
+        assert {(m.src, m.kind) for m in cluster.in_flight()} == {("a", "promise"), ("c", "promise")}
         assert [*cluster["b"].node.promises] == ["b"]
 
         assert await student.run("await second") == "x\n"

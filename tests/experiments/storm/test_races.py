@@ -15,7 +15,7 @@ import groupkit
 from benchmarks.known_mistakes.__main__ import requests
 from benchmarks.known_mistakes.invalidation import CountsAcksTwice, Invalidation
 from benchmarks.known_mistakes.quorums import LastArrivalWins, NoWriteBack, Quorums
-from groupkit import KeyValue, Node, StormWarning, check, storm
+from groupkit import Adapter, KeyValue, Node, StormWarning, check, storm
 from groupkit.experiments.storm import command
 from groupkit.experiments.storm.plan import NodePlan
 from groupkit.experiments.storm.play import play
@@ -103,7 +103,8 @@ def unwrapped(text):
 
 @pytest.mark.parametrize("faults", [ALL_FAULTS, ("crash", "reorder", "slow")])
 @pytest.mark.parametrize("seed", seeds(4))
-def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults):
+def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults, monkeypatch):
+    monkeypatch.setattr("groupkit.experiments.storm.races.race.DUPLICATE_CHANCES", [0.3])
     plan, end, in_race = run_race(Chatty, seed, faults)
 
     replayed = [[event for event in peer.node.events if event[0] <= end + 1e-7] for peer in play(plan).cluster]
@@ -174,6 +175,21 @@ def test_a_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
     exec("\n    ".join(["async def main():", *lines, f"return {last}"]), names)
     violations, _ = groupkit.run(names["main"])
     assert violations[0].time == pytest.approx(result.shown.time)
+
+
+@pytest.mark.further
+def test_an_adapter_runs_in_races_with_its_simulated_clock():
+    class Wrapper(Adapter):
+        def on_client_request(self, request, value):
+            self.broadcast("stamp", sent=time.monotonic())
+            self.answer(request)
+
+        def on_stamp(self, sender, sent):
+            assert time.monotonic() - sent < 0.005, "late"
+
+    result = storm(1, node=Wrapper, requests=digit, invariants=[], races=True, shrink=False)
+
+    assert not result and result.repeats and "late" in result.harm
 
 
 def test_an_exception_in_a_handler_fails_the_storm():
