@@ -50,8 +50,7 @@ class SlowReader:
 
     async def run(self, fragment):
         """Runs the one cell that has this code, and then waits. Returns the value of the cell's last line."""
-        sources = [cell.source for cell in self.cells if cell.cell_type == "code" and fragment in cell.source]
-        (source,) = [fragment] if fragment in sources else sources  # a whole cell may also be part of a longer one
+        (source,) = [cell.source for cell in self.cells if cell.cell_type == "code" and fragment in cell.source]
         tree = ast.parse(source)
         if isinstance(tree.body[-1], ast.Expr):
             tree.body[-1] = ast.Assign([ast.Name("cell_value", ast.Store())], tree.body[-1].value)

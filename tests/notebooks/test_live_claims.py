@@ -93,7 +93,9 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         await reader.run("cluster.client(")
         term, value, crash = reader["group"].term(), max(counters(cluster)), cluster.clock.now
         changed = reader["group"].when().leader_changed()  # only a kernel lets the lesson call it afterwards
-        await reader.run("cluster.kill(leader)")
+        await reader.run("pause()\ncluster.kill(")
+        assert cluster.clock.paused and not leaders(cluster)
+        cluster.clock.resume()
         assert await changed != reader["leader"] and reader["group"].term() > term
         await cluster.clock.advance(3)
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
