@@ -32,7 +32,7 @@ RAFT_VERBS: Final[dict[str, Description]] = {
         world_row="due+",  # one or more pairs (peer, deadline)
         acts_on="network",
         is_momentary=True,
-        words=Words(named="election timers aligned"),
+        words=Words(named="election timers aligned", active="the election timers had been aligned"),
     ),
     "spread_timers": Description(world_row="due+", acts_on="network"),
     "fail_disk": Description(
@@ -64,6 +64,8 @@ DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].h
 PAUSING: Final = DISABLING - CUTTING - {"kill"}  # The peer keeps its state, and is shown as frozen.
 LOSING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "loses")
 DELAYING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "delays")
+# The kinds of fault that can start or prolong an outage.
+HINDERING: Final = frozenset(kind for kind, one in KINDS.items() if one.effect or one.halts or one.stops or one.cuts)
 # The instantaneous faults. Other verbs without a duration are repairs, or change a setting.
 MOMENTARY: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.is_momentary)
 
@@ -71,6 +73,14 @@ MOMENTARY: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
     """Returns the (source, destination) pairs that a recorded fault cuts. For most verbs, the set is empty."""
     return set(DESCRIPTIONS[verb].directions_cut(peer, args, peers))
+
+
+def kind_of(verb: str, args: Sequence[Any]) -> str:
+    """Returns the kind of a recorded fault, which is a key of ``KINDS``."""
+    if verb == "link":
+        _, setting, _ = args
+        return str(setting)
+    return "latency" if verb == "set_latency" else verb
 
 
 def word_of(kind: str) -> str:

@@ -33,6 +33,7 @@ async def test_deafen_the_leader():
     run = cluster.timeline
     assert run.outages()[["why", "reason", "faults"]].values.tolist() == [["the leader a was deafened", "deafen", [1]]]
     assert run.faults()[["verb", "peer", "open"]].values.tolist()[1] == ["deafen", "a", True]
+    assert "The leader a was deafened." in str(run.explain()) and "a deafened: from 2.00 s" in str(run.explain())
     assert "a no longer receives messages" in set(run.events()["text"])
     page = Page(whole_run(run))
     assert {(link["src"], link["dst"]) for link in page.links if link["cut"]} == {("b", "a"), ("c", "a")}

@@ -24,10 +24,20 @@ def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world
     "deafen": Description(
         "", cuts=lambda peer, args: [(EACH_OTHER_PEER, peer)],
         menu=("Deafen",), word="deafened", lasted=("was deafened", "were deafened"),
+        sentence="{who} no longer receives messages", file_version=99,
+        words=Words(
+            noun=("a deaf peer", "deaf peers"), lane="Deaf", one="{who} was deafened", several="{who} were deafened",
+            named="{who} deafened", active="{who} {was} deaf", repaired="{who} could hear again",
+        ),
     ),
     "line_up": Description(
         world_row="name*", acts_on="links", word="severed",
         cuts=lambda peer, line: [(a, b) for a in line for b in line if abs(line.index(a) - line.index(b)) > 1],
+        sentence="the peers stand in a line", file_version=99,
+        words=Words(
+            noun=("a line of peers",), lane="Line", named="line of peers", active="the peers stood in a line",
+            repaired="the line ended",
+        ),
     ),
 """,
     },
@@ -41,14 +51,6 @@ def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world
         """Cut all links except those between neighbours in the alphabet."""
         self._run.apply_fault("line_up")
 ''',
-    },
-    "timeline/sentences.py": {
-        '            return "all links were healed"': """
-        case "deafen", _:
-            return f"{peer} no longer receives messages"
-        case "line_up", _:
-            return "the peers stand in a line"
-""",
     },
 }
 

@@ -10,12 +10,13 @@ from groupkit.timeline.analysis.downtime.evidence import Evidence
 from groupkit.timeline.analysis.outages import Outage, attempts_of, needs_leader, outages_of, outages_since
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.times import duration_text
-from groupkit.timeline.postmortem import cause_text, client_text, phase_text
+from groupkit.timeline.postmortem import cause_text, client_text, operation_text, phase_text, summary_text
 from groupkit.timeline.postmortem.card import Card, Note
 from groupkit.timeline.postmortem.fault_bars import fault_bars
 from groupkit.timeline.postmortem.steps import steps_of
 from groupkit.timeline.postmortem.words import code, interval_text, sentences, time_text
 from groupkit.timeline.recording import Recording, note_on_rows
+from groupkit.timeline.sentences import lost_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.phases import Analysis
@@ -38,14 +39,18 @@ def group_card(analysis: Analysis) -> Card:
         "Limits": _limits(analysis),
     }
     settled = rival.end + evidence.timeout if rival else outage.end
+    lost = client_text.lost_count(evidence, outage.start, settled)
+    onset = cause_text.onset(analysis)
+    summary = summary_text.summary(analysis, onset)
+    actions = operation_text.describe(analysis, {*onset.faults, *summary.faults}, has_lost_writes=lost > 0)
     return Card(
         kind="group",
-        title=_title("Outage", outage),
+        title=_with_losses(_title("Outage", outage), lost),
         when=interval_text(outage.start, outage.end),
         start=outage.start,
         end=outage.end,
         is_ongoing=outage.open,
-        cause=sentences(cause_text.cause(analysis)),
+        cause=sentences([*onset.clauses, *summary.clauses, *actions]),
         steps=steps_of(analysis),
         faults=fault_bars(evidence, outage.start, outage.end),
         notes=_notes(evidence, notes, outage.start, settled),
@@ -88,7 +93,7 @@ def client_card(run: Recording, wait: Outage) -> Card:
     opening = f"{client_text.client_name(wait)} had no successful request"
     return Card(
         kind="client",
-        title=_title("Client outage", wait),
+        title=_with_losses(_title("Client outage", wait), client_text.lost_count(evidence, wait.start, wait.end)),
         when=interval_text(wait.start, wait.end),
         start=wait.start,
         end=wait.end,
@@ -125,9 +130,11 @@ def card_without_outage(run: Recording, at: float | None) -> Card:
         nearest = min(outages, key=lambda outage: max(outage.start - at, at - outage.end))
         notes["Outages"] = [f"the nearest one began at {time_text(nearest.start)}"]
     is_slow = latency and usual and latency > SLOWDOWN_FACTOR * usual
+    covered = (run.start, run.end) if at is None else (start, end)
+    title = "No outage, but slow writes" if is_slow else "No outage"
     return Card(
         kind="none",
-        title="No outage, but slow writes" if is_slow else "No outage",
+        title=_with_losses(title, client_text.lost_count(evidence, *covered)),
         when=interval_text(start, end),
         start=start,
         end=end,
@@ -135,7 +142,7 @@ def card_without_outage(run: Recording, at: float | None) -> Card:
         cause=sentences(cause),
         steps=(),
         faults=faults,
-        notes=_notes(evidence, notes, run.start, run.end) if at is None else _notes(evidence, notes, start, end),
+        notes=_notes(evidence, notes, *covered),
     )
 
 
@@ -164,6 +171,10 @@ def _latency(evidence: Evidence, interval: impact.Interval) -> str:
 
 def _title(noun: str, outage: Outage) -> str:
     return f"{noun} of {'at least ' if outage.open or outage.is_partial else ''}{time_text(duration_of(outage))}"
+
+
+def _with_losses(title: str, count: int) -> str:
+    return f"{title}; {lost_text(count)} lost" if count else title
 
 
 def _notes(evidence: Evidence, clauses: Mapping[str, Iterable[str]], start: float, end: float) -> tuple[Note, ...]:

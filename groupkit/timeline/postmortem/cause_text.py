@@ -2,33 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.downtime import mechanisms
+from groupkit.timeline.analysis.downtime import blame, mechanisms
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text, with_names_marked
-from groupkit.timeline.verbs import CUTTING, DISABLING
+from groupkit.timeline.verbs import CUTTING, DISABLING, PAUSING, word_of
 
 if TYPE_CHECKING:
+    from groupkit.timeline.analysis.downtime.evidence import Evidence
     from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
     from groupkit.timeline.analysis.downtime.phases import Analysis
     from groupkit.timeline.analysis.leaderships import LeaderSpan
 
 
-def cause(analysis: Analysis) -> Iterator[str]:
-    """Yields the clauses that open the card."""
+class Account(NamedTuple):
+    """Some ``clauses`` of a card's opening, and the ``faults`` that they blame."""
+
+    clauses: Sequence[str]
+    faults: Sequence[FaultSpan] = ()
+
+
+def onset(analysis: Analysis) -> Account:
+    """Returns the clauses that open the card."""
     outage, evidence, old = analysis.outage, analysis.evidence, analysis.old_leader
     recorded = with_names_marked(outage.brief or outage.why, evidence.peers)
-    if old is None or outage.is_partial:
-        yield recorded
-        if outage.is_partial:
-            yield "the outage was already under way when this recording began"
-        return
+    if outage.is_partial:
+        return Account([recorded, "the outage was already under way when this recording began"])
+    if old is None:
+        return Account([recorded])
 
     new = [
         span
@@ -37,17 +44,19 @@ def cause(analysis: Analysis) -> Iterator[str]:
     ]
     quorum = analysis.views.at(outage.start).quorum(old.leader)
     if own := [span for span in new if span.peer == old.leader and span.kind in DISABLING]:
-        yield from _leader_fault(analysis, own[0], new)
-    elif outage.reason in ("later_term", "timeout_now"):
-        yield from _deposed(analysis, old)
-    elif quorum.connected and not quorum.is_majority:
-        yield from _lost_voters(analysis, old.leader, new)
-    elif outage.reason == "no_quorum":
-        yield from _lost_contact(analysis, old.leader)
-    else:
-        yield recorded
-        if quorum.is_majority and outage.reason in DISABLING | CUTTING:
-            yield f"this cost the leader {code(old.leader)} its majority, since other voters had already given up on it"
+        return _leader_fault(analysis, own[0], new)
+    if outage.reason in ("later_term", "timeout_now"):
+        return _deposed(analysis, old)
+    if quorum.connected and not quorum.is_majority:
+        return _lost_voters(analysis, old.leader, new)
+    if outage.reason == "no_quorum":
+        return _lost_contact(analysis, old.leader)
+
+    clauses = [recorded]
+    if quorum.is_majority and outage.reason in DISABLING | CUTTING:
+        leader = code(old.leader)
+        clauses.append(f"this cost the leader {leader} its majority, since other voters had already given up on it")
+    return Account(clauses, [span for span in new if span.kind in DISABLING or span.blocks_links])
 
 
 def voter_change(analysis: Analysis, peer: str, time: float) -> str:
@@ -62,74 +71,88 @@ def voter_change(analysis: Analysis, peer: str, time: float) -> str:
     return f"a membership change {listed(changes)}"
 
 
-def _leader_fault(analysis: Analysis, own: FaultSpan, new: list[FaultSpan]) -> Iterator[str]:
+def _leader_fault(analysis: Analysis, own: FaultSpan, new: list[FaultSpan]) -> Account:
     evidence = analysis.evidence
-    others = {span.peer for span in new if (span.kind, span.size) == (own.kind, own.size)} - {own.peer}
-    yield f"the leader {fault_text.beginning([own], evidence.peers)}" + (
-        f", along with {names(others)}" if others else ""
-    )
+    alike = [span for span in new if (span.kind, span.size) == (own.kind, own.size)]
+    others = {span.peer for span in alike} - {own.peer}
+    company = f", along with {names(others)}" if others else ""
+    clauses = [f"the leader {fault_text.beginning([own], evidence.peers)}{company}"]
 
-    is_brief = own.end < min(analysis.outage.end, own.start + evidence.timeout)
+    _, end = evidence.faults.extent(own)
+    is_brief = end < min(analysis.outage.end, own.start + evidence.timeout)
     if own.kind == "kill" and is_brief and evidence.is_raft:
-        when = "immediately" if own.end == own.start else f"after {duration_text(own.end - own.start)}"
-        yield f"{code(own.peer)} restarted {when}, but a leader restarts as a follower, so an election was still needed"
+        when = "immediately" if end == own.start else f"after {duration_text(end - own.start)}"
+        restart = f"{code(own.peer)} restarted {when}"
+        clauses.append(f"{restart}, but a leader restarts as a follower, so an election was still needed")
+    return Account(clauses, alike)
 
 
-def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Iterator[str]:
+def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Account:
     evidence, start = analysis.evidence, analysis.outage.start
-    blocking = [span for span in new if span.kind in DISABLING | CUTTING]
-    if blocking:
-        yield listed([fault_text.beginning(alike, evidence.peers) for alike in fault_text.grouped(blocking)])
-    yield voter_change(analysis, leader, start)
+    blocking = [span for span in new if span.kind in DISABLING or span.blocks_links]
+    clauses = [
+        listed([fault_text.beginning(alike, evidence.peers) for alike in fault_text.grouped(blocking)]),
+        voter_change(analysis, leader, start),
+    ]
 
     view = analysis.views.at(start)
     count, voters = view.quorum(leader)
     clause = f"the leader {code(leader)} was left with only {count} of {voters} voters, including itself"
     is_explained = blocking and not analysis.views.before(start).absences(leader)
     if is_explained or not view.linked:  # Without any majority, the first step lists the missing voters.
-        yield clause
-    else:
-        yield f"{clause}: {vote_text.missing_voters(evidence, view, leader)}"
+        return Account([*clauses, clause], blocking)
+    clause += f": {vote_text.missing_voters(evidence, view, leader)}"
+    return Account([*clauses, clause], [*blocking, *blame.obstacles(evidence, view, leader, start)])
 
 
-def _lost_contact(analysis: Analysis, leader: str) -> Iterator[str]:
+def _lost_contact(analysis: Analysis, leader: str) -> Account:
     evidence, outage, pause = analysis.evidence, analysis.outage, analysis.heartbeats.pause
     view = analysis.views.at(outage.start)
     voters = view.electorates[leader].voters & view.electorates[leader].reachable
-    if pause:
-        yield f"the leader {code(leader)} sent no heartbeats for {duration_text(pause)} of this outage"
-    else:
-        yield f"the leader {code(leader)} lost contact with its majority"
-        yield vote_text.missing_voters(evidence, view, leader)
-
     until = min(outage.end, outage.start + evidence.timeout)
-    found = mechanisms.of_contact(evidence, leader, () if pause else voters, outage.start, until)
-    yield from mechanism_text.describe(evidence, found)
-    yield from _timing(analysis, leader, voters)
+
+    # A pause in the heartbeats is the whole cause only if it could make a follower's timer expire.
+    is_only_silent = pause >= evidence.timeout
+    found = mechanisms.of_contact(evidence, leader, () if is_only_silent else voters, outage.start, until)
+    if is_only_silent:
+        clauses, absent = (
+            [f"the leader {code(leader)} sent no heartbeats for {duration_text(pause)} of this outage"],
+            [],
+        )
+    else:
+        missing = vote_text.missing_voters(evidence, view, leader)
+        clauses = [f"the leader {code(leader)} lost contact with its majority", missing]
+        absent = blame.obstacles(evidence, view, leader, outage.start)
+
+    timing = _timing(analysis, leader, voters)
+    clauses += [*mechanism_text.describe(evidence, found), *timing.clauses]
+    return Account(clauses, [*absent, *found.faults, *timing.faults])
 
 
-def _timing(analysis: Analysis, leader: str, voters: frozenset[str]) -> Iterator[str]:
+def _timing(analysis: Analysis, leader: str, voters: frozenset[str]) -> Account:
     """Says if clocks or settings allowed an election timeout to expire between two heartbeats."""
     evidence = analysis.evidence
     config = evidence.run.meta.get("config", {})
     if "heartbeat_interval" not in config:
-        return
+        return Account([])
     drifts = [
         span for span in evidence.faults.at(analysis.outage.start) if span.kind == "drift" and span.peer in voters
     ]
-    rate = next((span.size[0] for span in drifts if span.peer == leader), 1.0)
+    own = [span for span in drifts if span.peer == leader]
+    rate = own[0].size[0] if own else 1.0
     interval = config["heartbeat_interval"] / rate
     longest = interval + config.get("heartbeat_jitter", 0.0) / rate + evidence.usual_round_trip
 
     hasty = [span for span in drifts if span.size[0] > 1 and evidence.timeout / span.size[0] < longest]
-    yield from mechanism_text.describe(evidence, mechanisms.Mechanisms(hasty))
-    if hasty or longest > evidence.timeout:
-        clock = f"the clock of {code(leader)} ran at {rate:.4g}× speed, so " if rate != 1 else ""
-        yield f"{clock}the heartbeat interval was {size_text(interval)}"
+    if not hasty and longest <= evidence.timeout:
+        return Account([])
+    clock = f"the clock of {code(leader)} ran at {rate:.4g}× speed, so " if own else ""
+    clauses = mechanism_text.describe(evidence, mechanisms.Mechanisms(hasty))
+    return Account([*clauses, f"{clock}the heartbeat interval was {size_text(interval)}"], [*hasty, *own])
 
 
-def _deposed(analysis: Analysis, old: LeaderSpan) -> Iterator[str]:
-    """Traces a later term to the candidate that started it, and to the fault that kept that peer from the leader."""
+def _deposed(analysis: Analysis, old: LeaderSpan) -> Account:
+    """Traces a later term to the candidate that started it."""
     evidence, outage = analysis.evidence, analysis.outage
     candidacies = periods_of(evidence.run.recorder).candidacies
     later = [
@@ -137,25 +160,36 @@ def _deposed(analysis: Analysis, old: LeaderSpan) -> Iterator[str]:
     ]
     clause = f"the leader {code(old.leader)} of term {old.term} was displaced by"
     if not later:
-        yield f"{clause} a later term"
-        return
+        return Account([f"{clause} a later term"])
     last = max(later, key=lambda one: one.term)
     peer, own = code(last.peer), [one for one in later if one.peer == last.peer]
-    yield f"{clause} term {last.term}, which {peer} had started"
+    clauses, first = [f"{clause} term {last.term}, which {peer} had started"], own[0].stood
     if outage.reason == "timeout_now":
-        yield f"{peer} had been told to start an election ({code('timeout_now')})"
-        return
+        faults = evidence.faults.touching(first, outage.start)
+        orders = [span for span in faults if (span.kind, span.peer) == ("timeout_now", last.peer)]
+        return Account([*clauses, f"{peer} had been told to start an election ({code('timeout_now')})"], orders)
 
-    first = own[0].stood
-    timer = evidence.timer(last.peer, before=first)
-    since = timer.start if timer else first - evidence.timeout
     if len(own) > 1:
-        yield f"{peer} had made {len(own)} attempts to become the leader since {time_text(first)}"
-    for span in evidence.faults.during(since, first):
-        if span.kind in CUTTING and span.lies_between(last.peer, [old.leader], since):
-            yield f"{fault_text.cut_name(span, evidence.peers)} had separated {peer} from the leader"
-        elif span.kind == "freeze" and span.peer in (last.peer, old.leader):
-            yield f"{code(span.peer)} had been frozen"
-    yield from mechanism_text.describe(evidence, mechanisms.of_contact(evidence, last.peer, [old.leader], since, first))
-    yield from mechanism_text.describe(evidence, mechanisms.Mechanisms(mechanisms.drift_of(evidence, timer)))
-    yield mechanism_text.rule_off(evidence, "pre_vote", "even an attempt that failed raised the term")
+        clauses.append(f"{peer} had made {len(own)} attempts to become the leader since {time_text(first)}")
+    separation = _separation(evidence, last.peer, old.leader, first)
+    rule = mechanism_text.rule_off(evidence, "pre_vote", "even an attempt that failed raised the term")
+    return Account([*clauses, *separation.clauses, rule], separation.faults)
+
+
+def _separation(evidence: Evidence, peer: str, leader: str, until: float) -> Account:
+    """Says what kept ``peer`` from hearing the leader, before its election timer expired at ``until``."""
+    timer = evidence.timer(peer, before=until)
+    since = timer.start if timer else until - evidence.timeout
+    clauses, faults = [], []
+    for span in evidence.faults.during(since, until):
+        if span.kind in CUTTING and span.lies_between(peer, [leader], since):
+            clauses.append(f"{fault_text.cut_name(span, evidence.peers)} had separated {code(peer)} from the leader")
+            faults.append(span)
+        elif span.kind in PAUSING and span.peer in (peer, leader):
+            clauses.append(f"{code(span.peer)} had been {word_of(span.kind)}")
+            faults.append(span)
+    contact = mechanisms.of_contact(evidence, peer, [leader], since, until)
+    for found in contact, mechanisms.Mechanisms(mechanisms.drift_of(evidence, timer)):
+        clauses += mechanism_text.describe(evidence, found)
+        faults += found.faults
+    return Account(clauses, faults)

@@ -11,7 +11,7 @@ from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.analysis.downtime import impact, mechanisms
 from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
-from groupkit.timeline.content.bars.reverts import largest_of, loss_sentence
+from groupkit.timeline.content.bars.reverts import Reverted, largest_of, loss_sentence
 from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.times import duration_text
@@ -55,11 +55,19 @@ def failed_requests(evidence: Evidence, failures: Iterable[Failure]) -> Iterator
 def during_outage(evidence: Evidence, outage: Outage) -> Iterator[str]:
     """Describes the longest wait of any client, and the unsuccessful requests that overlapped the outage."""
     waits = [wait for wait in client_outages_since(evidence.run, outage.start, outage.end) if wait.end > outage.start]
-    if waits:
-        yield from _longest_wait(evidence, outage, max(waits, key=duration_of), len(waits))
+    longest = max(waits, key=duration_of, default=None)
+    if longest:
+        yield from _longest_wait(evidence, outage, longest, len(waits))
     if outage.has_served:
         yield "at least one request still succeeded during the outage"
-    yield from failed_requests(evidence, attempts_of(evidence.run).failures_of(outage.start, outage.end))
+
+    attempts = attempts_of(evidence.run)
+    failures = attempts.failures_of(outage.start, outage.end)
+    counts = list(failed_requests(evidence, failures))
+    if counts and longest and not set(failures).issuperset(attempts.failures_of(longest.start, longest.end)):
+        yield f"of the requests that overlapped this outage, {'; '.join(counts)}"  # The whole wait had more failures.
+    else:
+        yield from counts
 
 
 def _longest_wait(evidence: Evidence, outage: Outage, wait: Outage, count: int) -> Iterator[str]:
@@ -123,16 +131,27 @@ def _state(evidence: Evidence, fault: FaultSpan, stay: impact.Stay) -> str:
     return f"{state} until {time_text(fault.end)}" if fault.end < stay.end else state
 
 
-def lost_writes(evidence: Evidence, start: float, end: float) -> str:
-    """Reports the writes that were acknowledged by ``end``, and lost between ``start`` and the next outage."""
+def _losses(evidence: Evidence, start: float, end: float) -> list[Reverted]:
+    """Returns the losses of writes that were acknowledged by ``end``, between ``start`` and the next outage."""
     run = evidence.run
     if not losses_of(run.recorder):  # This is much faster than finding the bars.
-        return ""
+        return []
     losses = []
     for loss in run_bars_of(run.recorder).reverts.bars:
         overlaps = loss.start <= end and loss.newest.time >= start - TIME_TOLERANCE
         if overlaps and not any(outage.start > end for outage in outages_since(run, end, loss.time)):
             losses.append(loss)
+    return losses
+
+
+def lost_count(evidence: Evidence, start: float, end: float) -> int:
+    """Returns the number of writes that ``lost_writes`` reports."""
+    return sum(loss.count for loss in _losses(evidence, start, end))
+
+
+def lost_writes(evidence: Evidence, start: float, end: float) -> str:
+    """Reports the writes that were acknowledged by ``end``, and lost between ``start`` and the next outage."""
+    losses = _losses(evidence, start, end)
     if not losses:
         return ""
     count, largest = sum(loss.count for loss in losses), largest_of(losses)

@@ -23,18 +23,28 @@ TINT: Final = "background-color:rgba(128,128,128,0.16)"
 QUIET: Final = "opacity:0.8"
 
 
+def _alarms(card: Card) -> list[Note]:
+    """Returns the notes that directly follow the opening, because they explain the title."""
+    return [note for note in card.notes if note.is_alarm]
+
+
+def _other_notes(card: Card) -> list[Note]:
+    return [note for note in card.notes if not note.is_alarm]
+
+
 # Plain text
 
 
 def as_text(card: Card) -> str:
     """Returns the card as plain text, for a terminal."""
     head = [f"{card.title} ({card.when})", _wrapped("", "".join(card.cause))]
+    head += [_wrapped("", "".join(note.text)) for note in _alarms(card)]
     steps = [_wrapped(f"{step.duration:>8}  ", f"{step.title}. {''.join(step.text)}") for step in card.steps]
     facts: list[str] = []
     for fault in card.faults:
         heading = "" if facts else "Faults:"
         facts.append(_wrapped(f"{heading:<10}", f"{''.join(fault.label)}: {fault.when}"))
-    facts += [_wrapped(f"{note.heading + ':':<10}", "".join(note.text)) for note in card.notes]
+    facts += [_wrapped(f"{note.heading + ':':<10}", "".join(note.text)) for note in _other_notes(card)]
     return "\n\n".join("\n".join(lines) for lines in (head, steps, facts) if lines)
 
 
@@ -55,12 +65,13 @@ def _unbroken(text: str) -> str:
 def as_markdown(card: Card) -> str:
     """Returns the card as Markdown."""
     blocks = [f"**{card.title}** ({card.when})", _markdown(card.cause)]
+    blocks += [_markdown(note.text) for note in _alarms(card)]
     if card.steps:
         items = [f"**{step.title}** ({step.duration}). {_markdown(step.text)}" for step in card.steps]
         blocks.append("\n".join(f"{number}. {item}" for number, item in enumerate(items, 1)))
     if card.faults:
         blocks += ["**Faults:**", "\n".join(f"- {_markdown(fault.label)}: {fault.when}" for fault in card.faults)]
-    blocks += [f"**{note.heading}:** {_markdown(note.text)}" for note in card.notes]
+    blocks += [f"**{note.heading}:** {_markdown(note.text)}" for note in _other_notes(card)]
     return "\n\n".join(blocks) + "\n"
 
 
@@ -90,12 +101,13 @@ def as_html(card: Card) -> str:
         _div(escape(card.title), "font-size:17px;line-height:24px;font-weight:600"),
         _div(_html(card.cause), "font-size:14px;margin-top:2px;margin-bottom:8px"),
     ]
+    parts += [_div(_note_row(note), "margin-bottom:8px") for note in _alarms(card)]
     if card.steps:
         parts.append(_phase_bar(card))
     parts += [_fault_row(card, fault) for fault in card.faults]
     parts += [_step_row(number, step) for number, step in enumerate(card.steps, 1)]
-    if card.notes:
-        parts.append(_div("".join(map(_note_row, card.notes)), f"border-top:{BORDER};margin-top:10px;padding-top:4px"))
+    if notes := _other_notes(card):
+        parts.append(_div("".join(map(_note_row, notes)), f"border-top:{BORDER};margin-top:10px;padding-top:4px"))
     style = (
         f"box-sizing:content-box;max-width:{CONTENT_PIXELS}px;padding:13px 16px;border:{BORDER};border-radius:10px;"
         "font-size:13px;line-height:1.45;word-wrap:break-word"

@@ -11,7 +11,8 @@ from typing import Final
 
 from groupkit.internal.wording import counted, listed
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.downtime import mechanisms, timeouts
+from groupkit.timeline.analysis.downtime import mechanisms, operations, timeouts
+from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
 from groupkit.timeline.analysis.downtime.rounds import Round
@@ -20,7 +21,7 @@ from groupkit.timeline.analysis.outage_causes import MAX_NAMES
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import cause_text, fault_text, mechanism_text, timer_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, time_text, were
-from groupkit.timeline.verbs import CUTTING, DISABLING
+from groupkit.timeline.verbs import CUTTING, DISABLING, HINDERING
 
 MAX_EXAMPLES: Final = 2  # The most failed rounds that a phase describes in full, each with a different reason.
 MANY_FAILURES: Final = 8  # With this many failed rounds, it describes only the most typical one.
@@ -49,6 +50,21 @@ def missing_details(analysis: Analysis) -> str:
     if evidence.is_raft and evidence.run.dropped.messages and not evidence.has_messages(analysis.outage.start):
         return "the recording lacks messages and timers from the start of this outage, so some details are missing"
     return ""
+
+
+def outcome(analysis: Analysis, phase: Phase) -> Iterator[str]:
+    """Yields only the events of a phase, for one that is too short to describe."""
+    yield from vote_text.brief_leaders(analysis.brief_leaders(phase))
+    yield from _events(analysis, phase, Mechanisms())
+    if phase.end == analysis.outage.end:
+        yield from _ending(analysis)
+
+
+def has_leader_resigned(analysis: Analysis, phase: Phase) -> bool:
+    """Whether an "old_leader" phase consists only of heartbeats that were still on their way."""
+    old = analysis.old_leader
+    has_ended = old is not None and not old.open and old.end <= phase.start + TIME_TOLERANCE
+    return has_ended and not analysis.views.at(phase.start).held
 
 
 # What the group was waiting for
@@ -93,7 +109,11 @@ def _old_leader(analysis: Analysis, phase: Phase) -> Iterator[str]:
         yield f"{names(leaders)} had no majority, but would not vote for another peer while it was the leader"
     elif analysis.old_leader:
         leader = code(analysis.old_leader.leader)
-        yield f"heartbeats from {leader} still arrived, and reset its followers' election timers"
+        if has_leader_resigned(analysis, phase):
+            since = time_text(analysis.old_leader.end)
+            yield f"{leader} had stopped leading at {since}, but its delayed heartbeats still reset the election timers"
+        else:
+            yield f"heartbeats from {leader} still arrived, and reset its followers' election timers"
 
     if refused := [one for one in analysis.rounds_in(phase) if one.result == "leader_alive"]:
         yield vote_text.failure(evidence, max(refused, key=_votes_granted))
@@ -218,12 +238,12 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):
         # If several faults were repaired together, any of them may have been the one that mattered.
-        is_relevant = fault.end in repair_times or fault.end >= phase.end - TIME_TOLERANCE
+        is_relevant = fault.kind in HINDERING and (fault.end in repair_times or fault.end >= phase.end - TIME_TOLERANCE)
         ends_in_phase = phase.start < fault.end <= phase.end + TIME_TOLERANCE
         if is_relevant and ends_in_phase and not evidence.faults.was_replaced(fault):
             repaired[min(fault.end, phase.end)].append(fault)
 
-    events = defaultdict(list, {time: fault_text.repairs(faults, evidence.peers) for time, faults in repaired.items()})
+    events = defaultdict(list, {time: _repairs(analysis, faults, time) for time, faults in repaired.items()})
     events[phase.end] += _changes_at_end(analysis, phase)
     following = timeouts.next_round(analysis, phase)
     for leader in analysis.step_downs(phase):
@@ -234,6 +254,15 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     for time, clauses in sorted(events.items()):
         if clauses:
             yield f"at {time_text(time)}, {listed(clauses)}"
+
+
+def _repairs(analysis: Analysis, faults: Sequence[FaultSpan], time: float) -> list[str]:
+    wiped = {wipe.peer for wipe in operations.wipes(analysis, time, time)}
+    others = [fault for fault in faults if fault.kind != "kill" or fault.peer not in wiped]
+    clauses = fault_text.repairs(others, analysis.evidence.peers)
+    if peers := {fault.peer for fault in faults if fault not in others}:
+        clauses.append(f"{names(peers)} restarted with an empty disk")
+    return clauses
 
 
 def _changes_at_end(analysis: Analysis, phase: Phase) -> Iterator[str]:

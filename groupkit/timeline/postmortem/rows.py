@@ -37,5 +37,6 @@ def phase_rows(analysis: Analysis, label: int) -> Iterator[PhaseRow]:
     """Yields the rows of one outage, which has this ``label`` in ``Timeline.outages``."""
     for phase in analysis.phases:
         why = "".join(sentences([*phase_text.describe(analysis, phase), phase_text.missing_details(analysis)]))
-        faults = tuple(fault.number for fault in analysis.evidence.faults.during(phase.start, phase.end))
+        spans = analysis.evidence.faults.during(phase.start, phase.end, with_benign=True)
+        faults = tuple(span.number for span in spans)
         yield PhaseRow(label, phase.kind, phase.start, phase.end, phase.reason, why, faults)

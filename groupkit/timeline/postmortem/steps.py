@@ -1,11 +1,13 @@
 """Turns the phases of an outage into the numbered steps of its card.
 
-Each phase is one step, with one exception. Under heavy packet loss, for example, failed elections can alternate with
-other phases dozens of times. Such a series becomes a single step.
+Each phase is one step, with two exceptions. Under heavy packet loss, for example, failed elections can alternate with
+other phases dozens of times. Such a series becomes a single step. And a negligible phase, such as the few milliseconds
+of reconnecting after a restart, is folded into a neighbouring step.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -19,6 +21,8 @@ from groupkit.timeline.postmortem.words import sentences, time_text
 from groupkit.timeline.schema import KIND, TIME
 
 MIN_FAILURES_IN_SERIES: Final = 4
+NEGLIGIBLE_TIMEOUTS: Final = 0.1  # A phase is negligible if it is shorter than this many election timeouts,
+NEGLIGIBLE_SHARE: Final = 0.05  # and shorter than this fraction of its outage.
 MICROSECOND: Final = 1e-6
 TIMEOUT_SHOWN_AT: Final = 0.8  # A timeout is shown when this share of it has passed.
 SETTLING_ROUND_TRIPS: Final = 3  # A new leader is shown after its first heartbeats have been answered.
@@ -52,7 +56,46 @@ INTERLUDES: Final = {  # the phases that a series of failures may include
 
 def steps_of(analysis: Analysis) -> tuple[Step, ...]:
     """Returns the steps in time order."""
-    return tuple(_step(analysis, phases) for phases in _grouped(analysis.phases))
+    groups = list(_grouped(analysis.phases))
+    kept = [position for position, phases in enumerate(groups) if not _is_negligible(analysis, phases)]
+    if not kept:  # The outage consists of very many short phases.
+        kept = list(range(len(groups)))
+
+    before: dict[int, list[Phase]] = defaultdict(list)  # the phases that are folded into each kept group
+    after: dict[int, list[Phase]] = defaultdict(list)
+    for position, phases in enumerate(groups):
+        if position not in kept:
+            host = _host(groups, kept, position)
+            (before if position < host else after)[host] += phases
+    return tuple(_step(analysis, before[position], groups[position], after[position]) for position in kept)
+
+
+def failure_name(analysis: Analysis, phase: Phase) -> str:
+    """Returns why the elections of a phase failed, such as "mainly split vote", or "" if that is not recorded."""
+    if phase.reason not in FAILURES:
+        return ""
+    return f"{'mainly ' if _is_mixed(analysis, phase) else ''}{FAILURES[phase.reason]}"
+
+
+def _is_mixed(analysis: Analysis, phase: Phase) -> bool:
+    """Whether a phase consists of several successive elections that failed for different reasons."""
+    reasons = {one.result for one in analysis.rounds_in(phase) if one.is_costly and one.has_failed}
+    return len(reasons) > 1 and phase.duration > 2 * analysis.evidence.timeout
+
+
+def _is_negligible(analysis: Analysis, phases: Sequence[Phase]) -> bool:
+    """An election is never negligible, because it shows how the outage ended."""
+    outage, seconds = analysis.outage, phases[-1].end - phases[0].start
+    limit = min(NEGLIGIBLE_TIMEOUTS * analysis.evidence.timeout, NEGLIGIBLE_SHARE * (outage.end - outage.start))
+    return seconds < limit and phases[0].kind != "election"
+
+
+def _host(groups: Sequence[Sequence[Phase]], kept: Sequence[int], position: int) -> int:
+    """Returns the position of the group that takes a negligible one: the next one, unless that is an election."""
+    following = bisect_right(kept, position)
+    if following == len(kept) or (following > 0 and groups[kept[following]][0].kind == "election"):
+        return kept[following - 1]
+    return kept[following]
 
 
 def _grouped(phases: Sequence[Phase]) -> Iterator[Sequence[Phase]]:
@@ -66,15 +109,20 @@ def _grouped(phases: Sequence[Phase]) -> Iterator[Sequence[Phase]]:
         yield from ([phase] for phase in adjacent)
 
 
-def _step(analysis: Analysis, phases: Sequence[Phase]) -> Step:
+def _step(analysis: Analysis, before: Sequence[Phase], phases: Sequence[Phase], after: Sequence[Phase]) -> Step:
+    """Returns the step for ``phases``, extended by the negligible phases ``before`` and ``after`` them."""
     whole = joined([phase for phase in phases if phase.kind == phases[0].kind])
+    start, end = [*before, whole][0].start, [whole, *after][-1].end
+    clauses = [clause for phase in before for clause in phase_text.outcome(analysis, phase)]
+    clauses += [*phase_text.describe(analysis, whole), _interludes(phases)]
+    clauses += [clause for phase in after for clause in phase_text.outcome(analysis, phase)]
     return Step(
         phase=whole.kind,
         title=_title(analysis, whole),
-        start=whole.start,
-        end=whole.end,
-        duration=time_text(whole.duration),
-        text=sentences([*phase_text.describe(analysis, whole), _interludes(phases)]),
+        start=start,
+        end=end,
+        duration=time_text(end - start),
+        text=sentences(clauses),
         instant=_telling_instant(analysis, whole),
     )
 
@@ -89,12 +137,11 @@ def _interludes(phases: Sequence[Phase]) -> str:
 
 
 def _title(analysis: Analysis, phase: Phase) -> str:
-    if phase.kind != "failed_election" or phase.reason not in FAILURES:
-        return TITLES[phase.kind]
-    reasons = {one.result for one in analysis.rounds_in(phase) if one.is_costly and one.has_failed}
-    if len(reasons) > 1 and phase.duration > 2 * analysis.evidence.timeout:
-        return f"Failed elections: mainly {FAILURES[phase.reason]}"
-    return f"Failed election: {FAILURES[phase.reason]}"
+    if phase.kind == "old_leader" and phase_text.has_leader_resigned(analysis, phase):
+        return "Delayed heartbeats"
+    if phase.kind == "failed_election" and phase.reason in FAILURES:
+        return f"Failed election{'s' if _is_mixed(analysis, phase) else ''}: {failure_name(analysis, phase)}"
+    return TITLES[phase.kind]
 
 
 def _telling_instant(analysis: Analysis, phase: Phase) -> float:

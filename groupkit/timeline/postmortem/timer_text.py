@@ -52,13 +52,23 @@ def wait(analysis: Analysis, phase: Phase) -> Iterator[str]:
             yield f"the next one, {code(timer.peer)}'s, was not due until {time_text(timer.due)}"
 
 
-def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
-    cause = timeouts.reset_cause(analysis, timer)
-    is_offset = abs(timer.start - phase.start) > NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout
-    if not is_offset and cause != "step_down":
+def late_start(analysis: Analysis, phase: Phase) -> str:
+    """Says if the timer that the group waited for was set long after the phase had begun, or else returns ""."""
+    timer = timeouts.awaited_timer(analysis, phase)
+    if timer is None or timer.start - phase.start <= NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout:
         return ""
-    event = RESETS[cause].format(peer=code(timer.peer), time=time_text(timer.start))
-    return f", which had been running since {event}"
+    return f"{code(timer.peer)}'s timer had been running only since {_reset(analysis, timer)}"
+
+
+def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
+    is_offset = abs(timer.start - phase.start) > NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout
+    if not is_offset and timeouts.reset_cause(analysis, timer) != "step_down":
+        return ""
+    return f", which had been running since {_reset(analysis, timer)}"
+
+
+def _reset(analysis: Analysis, timer: Timer) -> str:
+    return RESETS[timeouts.reset_cause(analysis, timer)].format(peer=code(timer.peer), time=time_text(timer.start))
 
 
 def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.internal.wording import counted
 from groupkit.timeline.analysis.downtime.mechanisms import delayed_heartbeats, round_trips
+from groupkit.timeline.analysis.downtime.timeouts import alignment
 from groupkit.timeline.analysis.downtime.votes import Vote
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text
@@ -119,16 +120,18 @@ def failure_count(rounds: Sequence[Round]) -> str:
 def split_causes(analysis: Analysis, one: Round) -> Iterator[str]:
     """Says why several peers were candidates in the same term."""
     evidence, term = analysis.evidence, one.election.term
-    rivals = [other for other in analysis.rounds if other.election.term == term and not other.election.pre]
+    # A peer can start an election for this term much later, without having taken any of these votes.
+    candidates = {one.candidate, *(one.tally.votes[voter].rival for voter in one.tally.voters("split_vote"))}
+    same_term = [other for other in analysis.rounds if other.election.term == term and not other.election.pre]
+    rivals = [other for other in same_term if other.candidate in candidates]
     if len(rivals) > 1:
         starts = [other.election.start for other in rivals]
         gap = max(starts) - min(starts)
         when = f"within {duration_text(gap)} of each other" if gap >= 0.001 else "simultaneously"
         yield f"{names([other.candidate for other in rivals])} had started elections for that term {when}"
 
-    timer = evidence.timer(one.candidate, before=one.start)
-    if timer and any(span.kind == "align_timers" for span in evidence.faults.touching(timer.start, timer.start)):
-        yield f"the election timers had been aligned at {time_text(timer.start)}"
+    if aligned := alignment(evidence, one):
+        yield f"{fault_text.active([aligned], evidence.peers)} at {time_text(aligned.start)}"
     if rule := rule_off(evidence, "timers_randomised", "the election timeout had no random jitter"):
         yield rule
     elif evidence.timeouts:

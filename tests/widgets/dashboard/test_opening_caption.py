@@ -37,6 +37,39 @@ def test_the_cause_includes_every_fault_of_its_instant(text):
     in_wall_time(main)
 
 
+@pytest.mark.parametrize("delay", [0, 0.1], ids=["simultaneous", "later"])
+def test_the_replay_of_an_outage_opens_with_the_fault_that_its_card_blames(delay):
+    async def main(_):
+        cluster = await paused_cluster(seconds=4.5)
+        leader = cluster.leader()
+        cluster.set_loss(0.7, peer=leader)
+        await cluster.clock.advance(delay)
+        cluster.unsynced_disk("a", 1)
+        await cluster.clock.advance(15)
+
+        card = cluster.timeline.explain(cluster.timeline.outages().iloc[0])
+        assert "70% packet loss" in " ".join(str(card).split()).partition("Faults:")[0]
+        cause = episode_at(cluster.timeline, card.start).cause
+        assert (cause.time, cause.text) == (4.5, f"packet loss on all links of {leader} became 70 %")
+
+    in_wall_time(main)
+
+
+def test_the_replay_opens_with_the_words_of_the_card_if_the_blamed_fault_is_old():
+    async def main(_):
+        cluster = await paused_cluster(seconds=5, size=3)
+        cluster.set_loss(0.6)
+        for step in range(100):
+            cluster.unsynced_disk("a", 1 + step)  # The latest fault is always an irrelevant one.
+            await cluster.clock.advance(3)
+
+        late = cluster.timeline.outages().query("start > 15 and reason == 'no_quorum'").iloc[0]
+        cause = episode_at(cluster.timeline, late.start).cause
+        assert cause.time == late.start and cause.text.endswith("lost contact with its majority")
+
+    in_wall_time(main)
+
+
 def test_the_opening_caption_stays_until_it_has_been_read():
     async def main(_):
         cluster = await paused_cluster()

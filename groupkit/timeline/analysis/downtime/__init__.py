@@ -8,6 +8,8 @@ This package finds facts, and ``timeline/postmortem/`` turns them into sentences
 - ``heartbeats.py``: how long a leader without a majority kept sending heartbeats.
 - ``timeouts.py``: which election timer the group was waiting for, and what delayed it.
 - ``mechanisms.py``: the slow disks, slow links, packet loss and clock drift that affected a phase.
+- ``blame.py``: which kinds of phase made an outage long, and which faults were responsible.
+- ``operations.py``: the transfers, changes of the voters and wiped disks that shaped an outage.
 - ``impact.py``: what clients experienced.
 - ``evidence.py``: looks up the states, votes, messages and timers of an interval, without rereading the whole run.
 - ``connectivity.py``: which voters could communicate at a point in time.

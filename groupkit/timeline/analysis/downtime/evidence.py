@@ -106,6 +106,11 @@ class Evidence:
         """Returns a voter's decisions in order. A candidate's repeated pre-votes for one term share this list."""
         return self._index.decisions.get((voter, election.peer, election.term, election.pre), ())
 
+    def operations(self, start: float, end: float) -> list[Row]:
+        """Returns the rows of transfers, membership changes, faults and repairs from ``start`` to ``end``."""
+        rows, key = self._index.operations, itemgetter(TIME)
+        return rows[bisect_left(rows, start, key=key) : bisect_right(rows, end, key=key)]
+
     def has_messages(self, time: float) -> bool:
         """Whether the recording has the built-in Raft's messages from ``time`` on."""
         sent = self.run.recorder.sent
@@ -134,7 +139,7 @@ class Evidence:
 
     def round_trip(self, peer: str, other: str, time: float) -> tuple[float, float]:
         """Returns the shortest and the longest round trip that the latency of a link allowed at ``time``."""
-        changes = [span for span in self.faults.at(time) if span.kind == "latency"]
+        changes = [span for span in self.faults.at(time, with_benign=True) if span.kind == "latency"]
         shortest = longest = 0.0
         for pair in (peer, other), (other, peer):
             sizes = [span.size for span in changes if not span.pairs or pair in span.pairs]
@@ -144,7 +149,7 @@ class Evidence:
 
 
 class _Index:
-    """A reader that collects the votes, the faults and the ``rows`` of ``STATE_KINDS``."""
+    """A reader that collects the votes, the faults, an operator's actions and the ``rows`` of ``STATE_KINDS``."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._state = RunState(
@@ -153,6 +158,7 @@ class _Index:
         self.faults = FaultSpans(self._state.faults)
         self.rows: list[Row] = []
         self.checkpoints: list[list[Row]] = [[]]  # Item n summarises the first n * ROWS_PER_CHECKPOINT rows.
+        self.operations: list[Row] = []
         self.decisions: dict[tuple[str, str, int, bool], list[Decision]] = {}
 
     def take(self, row: Row) -> None:
@@ -162,6 +168,8 @@ class _Index:
             self.rows.append(row)
             if len(self.rows) % ROWS_PER_CHECKPOINT == 0:
                 self.checkpoints.append(self._state.rows(row[TIME]))
+        if kind in ("transfer", "change", "fault"):
+            self.operations.append(row)
         if kind in ("fault", "stall"):
             self.faults.take(row)
         elif kind == "vote":

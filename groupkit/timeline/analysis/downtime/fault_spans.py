@@ -15,7 +15,7 @@ from groupkit.sim.verbs import Pair, both_ways
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, Faults
 from groupkit.timeline.schema import KIND, TIME
-from groupkit.timeline.verbs import CUTTING, MOMENTARY
+from groupkit.timeline.verbs import CUTTING, KINDS, MOMENTARY
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -33,6 +33,12 @@ class FaultSpan:
     end: float = math.inf
     pairs: set[Pair] = field(default_factory=set)  # the link directions that it applies to, if only to some
     healed_at: dict[Pair, float] = field(default_factory=dict)  # the directions that were healed before ``end``
+    is_benign: bool = False  # whether it sets a latency that is no higher than the usual one
+
+    @property
+    def blocks_links(self) -> bool:
+        """Whether no message gets through its ``pairs``."""
+        return self.kind in CUTTING or (self.kind, self.size) == ("loss", (1,))
 
     def pairs_at(self, time: float) -> set[Pair]:
         """Returns those of its ``pairs`` that had not been healed separately by ``time``."""
@@ -42,7 +48,9 @@ class FaultSpan:
         """Whether the fault applied to a link between ``peer`` and one of the ``others`` at ``time``."""
         if self.pairs:
             return not self.pairs_at(time).isdisjoint(both_ways(peer, others))
-        return bool(others) and self.kind in ("latency", "drop")
+        if KINDS[self.kind].acts_on == "peer":
+            return bool(others) and (self.peer == peer or self.peer in others)
+        return bool(others) and not self.peer
 
 
 class FaultSpans:
@@ -61,7 +69,8 @@ class FaultSpans:
         if row[KIND] == "stall" or new is None:
             return
 
-        self._spans[new.number] = _span_of(new)
+        span = self._spans[new.number] = _span_of(new)
+        span.is_benign = span.kind == "latency" and max(span.size, default=0) <= self._usual_latency(span)
         remaining = {fault.number for fault in self._history.lasting}
         for fault in before:
             span = self._spans[fault.number]
@@ -74,24 +83,31 @@ class FaultSpans:
                 for pair in span.pairs - fault.pairs:
                     span.healed_at.setdefault(pair, row[TIME])
 
-    def touching(self, start: float, end: float) -> list[FaultSpan]:
+    def _usual_latency(self, span: FaultSpan) -> float:
+        """Returns the highest initial latency of the links of ``span``, or of the fastest one if they differ."""
+        links = self._faults.links
+        pairs = span.pairs or links.tuned
+        return min((max(links.built.between(*pair)) for pair in pairs), default=max(links.built.extremes()))
+
+    def touching(self, start: float, end: float, *, with_benign: bool = False) -> list[FaultSpan]:
         """Returns the faults that overlap the interval, even if only at its first or last instant, in order."""
         first, last = self._history.mark_at(start - TIME_TOLERANCE), self._history.mark_at(end + TIME_TOLERANCE)
         spans = [self._spans[fault.number] for fault in self._history.between(first, last)]
-        return [span for span in spans if span.end >= start - TIME_TOLERANCE]
+        return [span for span in spans if span.end >= start - TIME_TOLERANCE and (with_benign or not span.is_benign)]
 
-    def during(self, start: float, end: float) -> list[FaultSpan]:
+    def during(self, start: float, end: float, *, with_benign: bool = False) -> list[FaultSpan]:
         """Like ``touching``, but omits earlier faults that ended at ``start``, and those that began only at ``end``."""
         return [
             span
-            for span in self.touching(start, end)
+            for span in self.touching(start, end, with_benign=with_benign)
             if abs(span.start - start) <= TIME_TOLERANCE
             or (span.start < end - TIME_TOLERANCE and span.end > start + TIME_TOLERANCE)
         ]
 
-    def at(self, time: float) -> list[FaultSpan]:
+    def at(self, time: float, *, with_benign: bool = False) -> list[FaultSpan]:
         """Returns the faults that were in effect just after ``time``."""
-        return [span for span in self.touching(time, time) if span.end > time + TIME_TOLERANCE]
+        spans = self.touching(time, time, with_benign=with_benign)
+        return [span for span in spans if span.end > time + TIME_TOLERANCE]
 
     def of_peer(self, peer: str, kind: str, time: float) -> FaultSpan | None:
         """Returns the fault of this kind that ``peer`` had just after ``time``, if any."""
@@ -107,9 +123,32 @@ class FaultSpans:
                     return True
         return False
 
+    def is_failed_restart(self, span: FaultSpan) -> bool:
+        """Whether a peer crashed by itself at the instant of its restart."""
+        return bool(span.size) and any(other.number < span.number for other in self._kills_at(span, span.start))
+
+    def extent(self, span: FaultSpan) -> tuple[float, float]:
+        """Returns the start and the end of a fault. A peer stays down across failed restarts."""
+        start, end = span.start, span.end
+        while earlier := [other.start for other in self._kills_at(span, start) if other.start < start]:
+            start = min(earlier)
+        while end < math.inf and (later := [other.end for other in self._kills_at(span, end) if other.end > end]):
+            end = max(later)
+        return start, end
+
+    def _kills_at(self, kill: FaultSpan, time: float) -> list[FaultSpan]:
+        """Returns the kills of the same peer that touch ``time``, or [] if ``kill`` is another kind of fault."""
+        if kill.kind != "kill":
+            return []
+        return [span for span in self.touching(time, time) if (span.kind, span.peer) == ("kill", kill.peer)]
+
+    def halting(self, peer: str, time: float) -> FaultSpan | None:
+        """Returns the fault that had stopped ``peer`` just after ``time``, if any."""
+        return next((span for span in self.at(time) if span.peer == peer and KINDS[span.kind].halts), None)
+
     def cutting(self, peer: str, other: str, time: float) -> FaultSpan | None:
         """Returns the oldest fault that cut the link between two peers just after ``time``, if any."""
-        cuts = (span for span in self.at(time) if span.kind in CUTTING or (span.kind, span.size) == ("loss", (1,)))
+        cuts = (span for span in self.at(time) if span.blocks_links)
         return next((span for span in cuts if span.lies_between(peer, [other], time)), None)
 
 

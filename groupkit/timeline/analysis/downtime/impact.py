@@ -84,7 +84,7 @@ def steady_interval(evidence: Evidence, outages: Sequence[Outage], at: float | N
     run = evidence.run
     changes = {time for span in evidence.faults.touching(run.start, run.end) for time in (span.start, span.end)}
     changes |= {time for outage in outages for time in (outage.start, outage.end)}
-    changes |= {span.start for span in evidence.leaderships}
+    changes |= {time for span in evidence.leaderships for time in (span.start, span.end)}
     starts = [run.start, *sorted(time for time in changes if run.start < time < run.end)]
     has_faults = [bool(evidence.faults.at(start)) for start in starts]
 

@@ -6,6 +6,7 @@ an explanation compares with the election timeout.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 from operator import attrgetter
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
 from groupkit.timeline.analysis.downtime.votes import ABSENT, Vote
-from groupkit.timeline.verbs import LOSING
+from groupkit.timeline.verbs import DELAYING, LOSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.rounds import Round
 
 MIN_DELAY_IN_TIMEOUTS: Final = 0.05  # A shorter disk write or round trip explains nothing.
+MIN_USUAL_DELAY_IN_TIMEOUTS: Final = 0.5  # the same limit for a round trip whose latency nobody has changed
 MAX_BACKLOG_IN_TIMEOUTS: Final = 20  # How far to look back for a latency whose messages are still on their way.
 
 
@@ -58,6 +60,7 @@ def of_contact(evidence: Evidence, peer: str, others: Collection[str], start: fl
     """Returns what hindered the exchange of messages between ``peer`` and the ``others`` during an interval."""
     others = set(others) - {peer}
     faults = [*_disks(evidence, {peer, *others}, start, end), *_losses(evidence, peer, others, start, end)]
+    faults += _delays(evidence, peer, others, start, end)
     return _with_latency(evidence, faults, peer, others, start)
 
 
@@ -71,8 +74,14 @@ def _of_rounds(evidence: Evidence, rounds: Iterable[Round], typical: Round) -> M
             slow |= tally.voters("granted", "split_vote")
         elif tally.has_majority_of("granted"):  # The candidate has won the pre-vote, and is storing its own vote.
             slow.add(one.candidate)
-        faults += _disks(evidence, slow, one.start, election.end)
-        faults += _losses(evidence, one.candidate, tally.voters("lost", "unknown"), one.start, election.end)
+        # A failed election stays open until the next timer expires, but a fault counts only until the vote was decided.
+        for voter in slow:
+            is_storing = election.pre and voter == one.candidate
+            until = election.end if is_storing or one.result == "won" else tally.votes[voter].time
+            faults += _disks(evidence, [voter], one.start, until)
+        for voter in tally.voters("lost", "unknown"):
+            faults += _losses(evidence, one.candidate, [voter], one.start, tally.votes[voter].time)
+        faults += _delays(evidence, one.candidate, tally.voters("late"), one.start, election.end)
         # A slow clock makes a voter trust a silent leader for longer, and a fast one makes a candidate give up sooner.
         for voter in tally.voters("leader_alive"):
             drifts = drift_of(evidence, evidence.timer(voter, before=tally.votes[voter].time))
@@ -130,10 +139,11 @@ def _with_latency(
     evidence: Evidence, faults: list[FaultSpan], peer: str, others: Collection[str], time: float
 ) -> Mechanisms:
     shortest, longest = round_trips(evidence, peer, others, time)
-    is_slow = longest > MIN_DELAY_IN_TIMEOUTS * evidence.timeout
-    changes = [span for span in evidence.faults.at(time) if is_slow and span.kind == "latency"]
+    changes = [span for span in evidence.faults.at(time) if span.kind == "latency"]
     changes = [span for span in changes if span.lies_between(peer, others, time)]
-    return Mechanisms(sorted({*faults, *changes}, key=attrgetter("number")), (shortest, longest) if is_slow else None)
+    if longest <= (MIN_DELAY_IN_TIMEOUTS if changes else MIN_USUAL_DELAY_IN_TIMEOUTS) * evidence.timeout:
+        return Mechanisms(sorted(set(faults), key=attrgetter("number")))
+    return Mechanisms(sorted({*faults, *changes}, key=attrgetter("number")), (shortest, longest))
 
 
 def _disks(evidence: Evidence, peers: Collection[str], start: float, end: float) -> list[FaultSpan]:
@@ -146,7 +156,24 @@ def _disks(evidence: Evidence, peers: Collection[str], start: float, end: float)
 
 
 def _losses(evidence: Evidence, peer: str, others: Collection[str], start: float, end: float) -> list[FaultSpan]:
-    """Returns the packet loss on these links. One ``set_loss`` is recorded for each link, and is returned whole."""
+    """Returns the packet loss on these links."""
     losses = [span for span in evidence.faults.during(start, end) if span.kind in LOSING]
-    calls = {(span.start, span.size) for span in losses if span.lies_between(peer, others, start)}
-    return [span for span in losses if (span.start, span.size) in calls]
+    return _whole_calls(losses, peer, others, start)
+
+
+def _delays(evidence: Evidence, peer: str, others: Collection[str], start: float, end: float) -> list[FaultSpan]:
+    """Returns the faults other than latency that delay messages on these links, if a message was really held up."""
+    delays = [span for span in evidence.faults.during(start, end) if span.kind in DELAYING - {"latency"}]
+    delays = _whole_calls(delays, peer, others, start)
+    if not delays or not evidence.has_messages(start):
+        return delays
+    _, longest = round_trips(evidence, peer, others, start)
+    limit = longest + MIN_USUAL_DELAY_IN_TIMEOUTS * evidence.timeout
+    messages = (message for sender in (peer, *others) for message in evidence.messages(sender, start, end))
+    return delays if any(limit < message.arrival - message.time < math.inf for message in messages) else []
+
+
+def _whole_calls(faults: Sequence[FaultSpan], peer: str, others: Collection[str], time: float) -> list[FaultSpan]:
+    """Returns the faults on these links. A call such as ``set_loss`` is recorded per link, and is returned whole."""
+    calls = {(span.start, span.size) for span in faults if span.lies_between(peer, others, time)}
+    return [span for span in faults if (span.start, span.size) in calls]

@@ -132,7 +132,6 @@ def _node_stages(evidence: Evidence, outage: Outage) -> Iterator[Stages]:
 def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[Stages]) -> list[Round]:
     """Analyses the rounds that ``stages_in`` has found, and returns them in order of their start."""
     winner = next((stages for stages in reversed(found) if _ends(stages.last, outage)), None)
-    last_attempts = {stages.last.peer: stages for stages in found}
     rounds = []
     for stages in found:
         start = max(stages.start, outage.start)
@@ -143,12 +142,16 @@ def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[
         tally = tally_of(evidence, views, stages.last)
         pre_vote = tally_of(evidence, views, stages.pre_vote) if stages.pre_vote else None
         result = "won" if stages is winner else _result(evidence, views, tally)
-        one = Round(start, tally, pre_vote, result, is_costly=False)
+        rounds.append(Round(start, tally, pre_vote, result, is_costly=False))
 
+    later_results: dict[str, str] = {}  # the result of each candidate's next round
+    for position, stages in reversed(list(enumerate(found))):
+        one = rounds[position]
         # A rival that started almost together with the winner is part of the winning election.
         is_rival = winner is not None and abs(winner.start - stages.start) <= 2 * evidence.usual_round_trip
-        tries_again = last_attempts[one.candidate] is not stages
-        rounds.append(one._replace(is_costly=not is_rival and _is_costly(evidence, views, one, tries_again)))
+        if not is_rival and _is_costly(evidence, views, one, later_results.get(one.candidate)):
+            rounds[position] = one._replace(is_costly=True)
+        later_results[one.candidate] = one.result
     return sorted(rounds, key=attrgetter("start"))
 
 
@@ -164,12 +167,15 @@ def _ends(election: Election, outage: Outage) -> bool:
     ) and election.end <= outage.end + TIME_TOLERANCE
 
 
-def _is_costly(evidence: Evidence, views: Views, one: Round, tries_again: bool) -> bool:
+def _is_costly(evidence: Evidence, views: Views, one: Round, next_result: str | None) -> bool:
+    """``next_result`` is the result of the candidate's next round in this outage, or None if it had none."""
     connected = views.at(one.start).connected
     if one.result == "stale_log":  # Neither the candidate nor those who voted for it could have won.
         return False
     if one.result == "leader_alive":  # Being too early costs nothing, unless the candidate has to try again.
-        return one.candidate in connected and tries_again
+        return one.candidate in connected and next_result is not None
+    if one.result == "stale_term" and one.election.pre:  # A refusal for the term hides whether the log was behind too.
+        return one.candidate in connected and next_result not in (None, "stale_log")
     if one.candidate in connected:
         return True
     # A voter resets its timer when it grants a vote, but not when it grants a pre-vote.

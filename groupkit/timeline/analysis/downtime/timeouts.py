@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from groupkit.sim.world import TIME_TOLERANCE
 
 if TYPE_CHECKING:
-    from groupkit.timeline.analysis.downtime.evidence import Timer
+    from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
     from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
     from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
     from groupkit.timeline.analysis.downtime.rounds import Round
@@ -67,6 +67,13 @@ def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
         if any((message.destination, message.arrival) == (peer, time) for message in messages):
             return "leader"
     return None
+
+
+def alignment(evidence: Evidence, one: Round) -> FaultSpan | None:
+    """Returns the "align_timers" fault that set the timer with which a round began, if there was one."""
+    timer = evidence.timer(one.candidate, before=one.start)
+    faults = evidence.faults.touching(timer.start, timer.start) if timer else []
+    return next((fault for fault in faults if fault.kind == "align_timers"), None)
 
 
 def held_timers(analysis: Analysis, phase: Phase) -> list[HeldTimer]:

@@ -134,7 +134,7 @@ class _Tracer:
         if not decision.is_granted:
             return self._absence(voter, start) or self._refusal(decision)
 
-        kinds = {span.kind for span in self._evidence.faults.touching(start, self._deadline)}
+        kinds = {span.kind for span in self._evidence.faults.touching(start, self._deadline, with_benign=True)}
         is_uncertain = kinds & (LOSING | DELAYING) or self._absence(voter, decision.time)
         return Vote("unknown" if is_uncertain else "granted", decision.time)
 

@@ -1,0 +1,321 @@
+"""Tests the opening of an outage's card, the folding of its steps, and statements that are easy to get wrong.
+
+For generated outages, the expected values come from the schedule of faults, from ``downtime()``, and from runs that
+omit one fault. The staged cases state them directly.
+"""
+
+import random
+import re
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Rules, TransferFailed, run
+from groupkit.timeline.postmortem import card_at
+from tests.seeds import seeds
+
+ETCD = ConsensusConfig(
+    election_timeout=1.0, election_timeout_jitter=1.0, heartbeat_interval=0.1, heartbeat_jitter=0.0, pipelining=True
+)
+FAST = ConsensusConfig(election_timeout=0.3, election_timeout_jitter=0.15, heartbeat_interval=0.05, heartbeat_jitter=0)
+STOPS = {"kill": ("restart", "down"), "freeze": ("thaw", "frozen")}  # verb -> its repair, and its word on a card
+KILL = (5, "kill", "a")
+
+
+def play(script, peers=3, seed=1, start=6, **options):
+    """Returns the timeline of a run in which ``script(cluster)`` begins at ``start``."""
+
+    async def main():
+        async with Cluster(peers, machine=Counter, seed=seed, **options) as cluster:
+            cluster.client(every=0.2)
+            await cluster.clock.advance(start)
+            await script(cluster)
+        return cluster.timeline
+
+    return run(main)
+
+
+def scheduled(faults, until=18, **options):
+    """Returns the timeline of a run with these faults. With three peers and the default seed, a leads at 5 s."""
+
+    async def script(cluster):
+        for fault in faults:
+            cluster.at(*fault)
+        await cluster.clock.advance(until)
+
+    return play(script, start=0, **options)
+
+
+def with_random_faults(seed, seconds):
+    async def script(cluster):
+        cluster.random_faults(seed=seed)
+        await cluster.clock.advance(seconds)
+
+    return script
+
+
+def longest_card(timeline):
+    explanation = timeline.explain()
+    return card_at(timeline, (explanation.start + explanation.end) / 2)
+
+
+def opening_of(timeline):
+    return "".join(longest_card(timeline).cause)
+
+
+def text_of(timeline):
+    return " ".join(str(timeline.explain()).split())
+
+
+def seconds_without_majority(timeline):
+    return timeline.downtime().query("phase == 'no_majority'").duration.sum()
+
+
+# Where the time went
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
+@pytest.mark.parametrize("seed", seeds(8))
+def test_the_opening_names_each_fault_without_which_the_majority_returns_sooner(seed):
+    draw = random.Random(seed)
+    stops = {}  # peer -> its fault and its repair
+    for peer in draw.sample("abcde", 4):
+        verb = draw.choice(list(STOPS))
+        stops[peer] = [(draw.uniform(4, 5), verb, peer), (draw.uniform(10, 20), STOPS[verb][0], peer)]
+
+    def run_without(omitted):
+        faults = [call for peer, calls in stops.items() if peer != omitted for call in calls]
+        return scheduled([(3, "unsynced_disk", "a", 0.01), *faults], until=21, peers=5, seed=seed)
+
+    timeline = run_without(None)
+    seconds = seconds_without_majority(timeline)
+    stated, causes = re.search(
+        r"no majority for ([\d.]+) of these [\d.]+ s, because (.*)", opening_of(timeline)
+    ).groups()
+    assert float(stated) == pytest.approx(seconds, abs=0.051) and "disk" not in causes
+
+    states = re.findall(r"\b([a-e](?:(?:, | and )[a-e])*) (?:was|were) (down|frozen)", causes)
+    named = {peer: state for peers, state in states for peer in re.findall(r"\b[a-e]\b", peers)}
+    assert len(named) >= 3
+    for peer, ((_, verb, _), _) in stops.items():
+        if peer in named:
+            assert named[peer] == STOPS[verb][1]
+        else:
+            assert seconds_without_majority(run_without(peer)) == pytest.approx(seconds)
+
+
+# name -> (faults, options, a sentence of the opening as a regular expression)
+OPENINGS = {
+    "a fault that the majority did not need": (
+        [(4, "cut", "d", "e"), *((5, "kill", peer) for peer in "abc"), (12, "restart", "a")],
+        {"peers": 5},
+        r"There was no majority for 7 of these [\d.]+ s\b(?!.*link)|As a result, there was no majority for 7 of",
+    ),
+    "a partition and a crash": (
+        [(4, "partition", ["c"]), KILL, (12, "heal")],
+        {},
+        r"no majority for 7 of these [\d.]+ s, because the network was partitioned into .*, and a was down\.",
+    ),
+    "packet loss": (
+        [(4.9, "set_loss", 0.8), KILL, (8, "set_loss", 0.9), (14, "set_loss", 0)],
+        {},
+        r"Elections failed for [\d.]+ of these .* \(lost messages\), because there was 80–90% packet loss on ",
+    ),
+    "slow clocks": (
+        [(3, "drift", "b", 0.25), (3, "drift", "c", 0.25), KILL],
+        {},
+        r"Waiting for an election timer took .*, because the clock ran at 0.25× speed on b and c\.",
+    ),
+    "a leader that does not step down": (
+        [(5, "cut", "b", "a", True), (5, "cut", "c", "a", True)],
+        {"rules": Rules(check_quorum=False)},
+        r"The old leader prevented an election for all of this time, because .* cut, and the rule check_quorum was off",
+    ),
+    "a short delay besides a normal timeout": (
+        [KILL, (5, "kill", "b"), (5, "kill", "c"), (6, "restart", "b"), (6, "restart", "c")],
+        {},
+        r"no majority for 1 of these [\d.]+ s\. Waiting for an election timer took [\d.]+ s, as usual\.",
+    ),
+    "a full disk": ([(4, "fail_disk", "b"), KILL], {}, "because b was down after a disk error, and a was down"),
+}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("name", OPENINGS)
+def test_the_opening_of_a_long_outage_says_where_the_time_went_and_why(name):
+    faults, options, pattern = OPENINGS[name]
+    assert re.search(pattern, opening_of(scheduled(faults, **options)))
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", seeds(6))
+def test_the_opening_of_a_crash_is_one_sentence_unless_an_election_failed(seed):
+    async def script(cluster):
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(8)
+
+    timeline = play(script, seed=seed)
+    is_normal = timeline.downtime().phase.tolist() == ["timeout", "election"]
+    assert bool(re.fullmatch(r"The leader . was killed\.", opening_of(timeline))) == is_normal
+
+
+def test_the_card_of_a_power_cut_leads_with_its_lost_writes_failed_restart_and_wipe():
+    faults = [call for peer in "abc" for call in ((4, "unsynced_disk", peer, 9), (10, "kill", peer))]
+    faults += [(13, "fail_disk", "b"), (14, "restart", "b"), (15, "restart", "a", True), (22, "restart", "c")]
+    timeline = scheduled(faults, until=26)
+    card, opening, lost = (
+        longest_card(timeline),
+        opening_of(timeline),
+        (timeline.commands().outcome == "reverted").sum(),
+    )
+
+    assert card.title.endswith(f" s; {lost} acknowledged writes lost")
+    assert re.search(r"no majority for 12 of these 14\.\d s, because b and c were down\.", opening)
+    assert "b failed to restart at 14.00 s" in opening and "a was wiped and restarted at 15.00 s" in opening
+    assert text_of(timeline).index("before their disks had synced") < text_of(timeline).index("No majority.")
+
+    assert "reconnecting" in set(timeline.downtime().phase)
+    assert [step.phase for step in card.steps] == ["no_majority", "timeout", "election"]
+    assert [step.start for step in card.steps[:2]] == [10, 22]
+
+
+# What an operator did
+
+
+def with_slow_transfer(finish):
+    """Returns the opening for a transfer at 8 s, whose order to start an election arrives only at about 9.2 s."""
+
+    async def script(cluster):
+        leader = cluster.leader()
+        target = next(peer.id for peer in cluster if peer.id != leader)
+        cluster.set_latency(0.4, peer=target)
+        await cluster.clock.advance(2)
+        await finish(cluster, leader, cluster[leader].group.transfer_leadership(target))
+        await cluster.clock.advance(10)
+
+    return opening_of(play(script, peers=5, seed=209, config=ETCD))
+
+
+@pytest.mark.further
+def test_the_opening_mentions_a_transfer_that_outlived_its_leader():
+    async def kill_leader(cluster, leader, transfer):
+        await cluster.clock.advance(0.9)
+        transfer.cancel()
+        cluster.kill(leader)
+
+    assert re.search(r"had begun to transfer its leadership to . at 8\.00 s", with_slow_transfer(kill_leader))
+
+
+@pytest.mark.further
+def test_the_opening_mentions_a_transfer_that_took_effect_after_it_had_failed():
+    async def await_failure(cluster, leader, transfer):
+        with pytest.raises(TransferFailed):
+            await transfer
+
+    assert "reported as failed at 9.00 s, but it still took effect" in with_slow_transfer(await_failure)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("victims", ["ab", "abde"], ids=["decisive", "irrelevant"])
+def test_the_opening_mentions_a_change_of_voters_only_if_the_former_voters_had_a_majority(victims):
+    async def script(cluster):
+        await cluster["a"].group.remove_voter("d")
+        await cluster["a"].group.remove_voter("e")
+        await cluster.clock.advance(2)
+        cluster.kill(*victims)
+        await cluster.clock.advance(8)
+
+    opening = opening_of(play(script, peers=5))
+    mentions = re.findall(r"(\w) had been removed at", opening)
+    assert mentions == (["d", "e"] if victims == "ab" else [])
+
+
+# Statements that are easy to get wrong
+
+
+@pytest.mark.further
+def test_a_candidate_that_is_behind_in_term_and_log_causes_no_failed_election():
+    explanation = play(with_random_faults(8862, 20), seed=3746, config=FAST).explain(at=19.3)
+    assert round(explanation.start, 2) == 19.23 and "failed_election" not in set(explanation.phases.phase)
+
+
+@pytest.mark.further
+def test_a_split_vote_states_the_gap_between_the_candidates_that_split_it():
+    timeline = play(with_random_faults(1207, 52), peers=5, seed=9931, rules=Rules(pre_vote=False))
+    assert "c and e had started elections for that term within 3 ms of each other" in text_of(timeline)
+
+
+@pytest.mark.further
+def test_the_opening_blames_all_slow_disks_if_that_of_the_leader_is_too_fast_to_cause_an_outage():
+    def with_slow_disks(only_leader):
+        async def script(cluster):
+            for peer in [cluster.leader()] if only_leader else cluster:
+                cluster.slow_disk(peer, 0.9)
+            await cluster.clock.advance(4)
+
+        return play(script, peers=5, seed=206, config=ETCD)
+
+    assert with_slow_disks(only_leader=True).outages().empty
+    assert "a write took 0.9 s on 5 peers" in opening_of(with_slow_disks(only_leader=False))
+
+
+@pytest.mark.further
+def test_an_unchanged_latency_is_mentioned_only_if_it_is_long_enough_to_defeat_elections():
+    assert "round trip" not in text_of(scheduled([(5, "set_loss", 0.9)], until=7, seed=7, config=FAST))
+    assert "because a round trip took 0.6 s" in opening_of(scheduled([], until=5, config=FAST, latency=0.3))
+
+
+def test_a_drop_rule_is_not_named_by_its_internal_number():
+    def from_leader(message):
+        return message.src == "a"
+
+    assert "drop rule from_leader: from 5.00 s" in text_of(scheduled([(5, "drop", from_leader)], until=8))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("peer", [None, "b"])
+def test_a_latency_within_the_usual_range_is_a_repair_and_not_a_fault(peer):
+    timeline = scheduled([(3, "set_latency", 0.2, peer), (4, "set_latency", 0.01, peer), KILL], until=8)
+    assert "latency" not in text_of(timeline)
+    assert "No fault was active" in str(timeline.explain(at=4.5))
+
+
+def test_the_card_of_a_time_before_all_peers_left_names_the_leader():
+    async def script(cluster):
+        for peer in cluster:
+            await peer.group.leave()
+        await cluster.clock.advance(20)
+
+    timeline = play(script)
+    assert "The leader was a" in str(timeline.explain(at=3)) and timeline.explain(at=3).end == 6
+
+
+@pytest.mark.further
+def test_a_count_of_failed_writes_says_if_it_covers_only_a_part_of_the_wait():
+    async def script(cluster):
+        cluster.client(every=0.2, peer="a", timeout=1)
+        cluster.kill("a")
+        await cluster.clock.advance(10)
+
+    assert "Of the requests that overlapped this outage" in text_of(play(script))
+    assert "Of the requests" not in text_of(scheduled([KILL, (5, "kill", "b"), (12, "restart", "b")]))
+
+
+@pytest.mark.further
+def test_a_step_does_not_call_a_leader_active_after_it_has_stepped_down():
+    timeline = scheduled([(5, "set_latency", 3), (14, "set_latency", None)], peers=5)
+    (step,) = [step for step in longest_card(timeline).steps if step.phase == "old_leader"]
+    assert timeline.leadership().end.iloc[0] < step.start and step.title == "Delayed heartbeats"
+
+
+@pytest.mark.further
+def test_a_split_vote_is_not_blamed_on_a_fault_that_began_after_the_votes_were_cast():
+    faults = [KILL, (5.05, "align_timers")]
+    split = scheduled(faults).downtime().query("reason == 'split_vote'").iloc[0]
+    disks = [
+        call
+        for peer in "bc"
+        for call in ((split.start + 0.5, "slow_disk", peer, 1), (split.start + 1, "mend_disk", peer))
+    ]
+    timeline = scheduled([*faults, *disks])
+    assert "disk" not in timeline.downtime().query("reason == 'split_vote'").why.iloc[0] + opening_of(timeline)
