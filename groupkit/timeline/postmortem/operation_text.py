@@ -54,7 +54,7 @@ def _failed_restarts(analysis: Analysis, blamed: Collection[FaultSpan]) -> Itera
     for alike in fault_text.grouped(sorted(crashes, key=lambda fault: fault.number)):
         peers = {fault.peer for fault in alike}
         when = listed(list(dict.fromkeys(time_text(fault.start) for fault in alike)))
-        yield f"{names(peers)} failed to restart at {when}, crashing {fault_text.crash_reason(alike[0])}"
+        yield f"{names(peers)} failed to restart at {when}, because of {fault_text.crash_cause(alike[0])}"
 
 
 def _wipes(analysis: Analysis, has_lost_writes: bool) -> Iterator[str]:

@@ -2,7 +2,8 @@
 // a recording all use this panel.
 //
 // If the panel has a fixed height and the steps do not fit, it first hides a long list of faults behind a link, and
-// then shows only the text of the current step. Whatever still does not fit scrolls.
+// then shows only the text of the current step. It also sets `--gk-card-height` on its widget, whose CSS can then make
+// space for the current step to be visible whole. Whatever still does not fit scrolls.
 
 import { copyText } from "../base/clipboard.js";
 import { formatTime, h, setAttribute, setData, setText } from "../base/drawing.js";
@@ -30,6 +31,7 @@ import { faultRow, noteRow, percentAt, phaseBars, stepParts, textNodes } from ".
 /** @type {Record<string, number>} */
 const ARROWS = { ArrowUp: -1, ArrowLeft: -1, ArrowDown: 1, ArrowRight: 1 };
 const MAX_FIXED_FAULTS = 2; // Hiding so few faults behind a link would save too little space.
+const SPARE_PIXELS = 3; // for borders, and for rounding
 const COPY = "Copy as Markdown";
 const FEEDBACK_MILLISECONDS = 2000;
 
@@ -44,6 +46,8 @@ export class CardPanel {
   #showsAllFaults = false; // The user has asked for the faults, although they push the steps out of view.
   #fittedSize = ""; // The size for which the panel has decided whether to collapse the steps.
   #revealed = ""; // Identifies the step that was last scrolled into view.
+  #measuredWidth = 0; // The width for which `--gk-card-height` was set.
+  #showsOpening = false; // The card has just been opened, and the user has not selected a step yet.
 
   /**
    * @param {OpenCard} openCard
@@ -108,7 +112,7 @@ export class CardPanel {
 
     const button = /** @type {Element} */ (event.target).closest("button");
     if (event.key in ARROWS && openCard.steps.length) {
-      openCard.select(Math.max(0, openCard.current + ARROWS[event.key]));
+      this.#select(Math.max(0, openCard.current + ARROWS[event.key]));
       if (this.steps.contains(button)) this.steps.children[openCard.current]?.focus();
     } else if (event.key === "PageUp") this.#go("earlier");
     else if (event.key === "PageDown") this.#go("later");
@@ -132,6 +136,14 @@ export class CardPanel {
   dismiss() {
     this.openCard.close();
     this.options.onDismiss?.();
+  }
+
+  /** @param {number} index */
+  #select(index) {
+    this.#showsOpening = false;
+    this.#revealed = "";
+    this.openCard.select(index);
+    this.#revealCurrentStep(); // Nothing is redrawn if this step was selected already.
   }
 
   /** @param {"earlier" | "later"} direction */
@@ -183,6 +195,7 @@ export class CardPanel {
 
     this.#drawPlayer();
     this.#markCurrentStep();
+    this.#askForHeight();
     this.#collapseIfLong();
     this.#revealCurrentStep();
   }
@@ -201,6 +214,7 @@ export class CardPanel {
   #reset() {
     this.#seenOpenings = this.openCard.openings;
     this.#showsAllFaults = false;
+    this.#showsOpening = true;
     this.#written = null;
     this.#revealed = "";
     this.body.scrollTop = 0;
@@ -210,6 +224,7 @@ export class CardPanel {
   /** @type {(band: Band, card: Card | null) => void} */
   #write(band, card) {
     this.#written = card ?? band;
+    this.#measuredWidth = 0;
     this.#fittedSize = "";
 
     setText(this.title, card?.title ?? (band.look === "outage" ? "Outage" : "Client outage"));
@@ -221,7 +236,7 @@ export class CardPanel {
     const notes = card?.notes ?? [];
     this.alarms.replaceChildren(...notes.filter((note) => note.is_alarm).map(noteRow));
     this.notes.replaceChildren(...notes.filter((note) => !note.is_alarm).map(noteRow));
-    this.bar.replaceChildren(...(card ? phaseBars(card, (index) => this.openCard.select(index)) : []));
+    this.bar.replaceChildren(...(card ? phaseBars(card, (index) => this.#select(index)) : []));
     this.faults.replaceChildren(...(card?.faults.map((fault) => faultRow(card, fault)) ?? []));
     this.faultBlock.hidden = !card?.faults.length;
     this.#writeSteps();
@@ -232,7 +247,7 @@ export class CardPanel {
     const { openCard, steps: list } = this;
     while (list.children.length > openCard.steps.length) list.lastChild.remove();
     for (const [index, step] of openCard.steps.entries()) {
-      if (!list.children[index]) list.append(h("button", { type: "button", onclick: () => openCard.select(index) }));
+      if (!list.children[index]) list.append(h("button", { type: "button", onclick: () => this.#select(index) }));
       const button = list.children[index];
       button.replaceChildren(...stepParts(step, index));
       button.disabled = !openCard.canSelect(index);
@@ -266,6 +281,30 @@ export class CardPanel {
     if (card && time !== null) this.bar.style.setProperty("--gk-cursor", `${percentAt(card, time)}%`);
   }
 
+  get #firstStepBottom() {
+    const first = /** @type {HTMLElement | null} */ (this.steps.firstElementChild);
+    return first ? first.offsetTop + first.offsetHeight : 0;
+  }
+
+  // The height suits all steps, so that the host does not change its layout whenever another one is selected.
+  #askForHeight() {
+    const { element, header, playerRow, steps, faults, moreFaults } = this;
+    const isOpeningHidden = !header.offsetHeight; // A dashboard hides it during a replay.
+    if (isOpeningHidden || element.offsetWidth === this.#measuredWidth) return;
+
+    this.#measuredWidth = element.offsetWidth;
+    this.#fittedSize = "";
+    this.cause.after(this.alarms);
+    setData(steps, { collapsed: false });
+    faults.hidden = faults.children.length > MAX_FIXED_FAULTS;
+    moreFaults.hidden = !faults.hidden;
+
+    const buttons = /** @type {HTMLElement[]} */ ([...steps.children]);
+    const alone = buttons.map((button) => playerRow.offsetHeight + button.offsetHeight);
+    const height = header.offsetHeight + Math.max(this.#firstStepBottom, ...alone) + SPARE_PIXELS;
+    /** @type {HTMLElement | null} */ (element.closest(".gk"))?.style.setProperty("--gk-card-height", `${height}px`);
+  }
+
   #collapseIfLong() {
     const { body, steps, faults, moreFaults } = this;
     const size = [body.offsetWidth, body.offsetHeight].join();
@@ -274,6 +313,7 @@ export class CardPanel {
     this.#fittedSize = size;
     const { scrollTop } = body;
     const overflows = () => steps.offsetTop + steps.offsetHeight > body.clientHeight + 1;
+    this.cause.after(this.alarms);
     setData(steps, { collapsed: false });
     faults.hidden = false;
     moreFaults.hidden = true;
@@ -283,6 +323,8 @@ export class CardPanel {
       moreFaults.hidden = false;
       setText(moreFaults, faults.hidden ? `Show all ${faults.children.length}` : "Hide");
     }
+    // The title reports lost writes too, so their details can make way for the first step.
+    if (this.#firstStepBottom > body.clientHeight + 1) steps.after(this.alarms);
     setData(steps, { collapsed: overflows() });
     body.scrollTop = scrollTop;
   }
@@ -292,13 +334,17 @@ export class CardPanel {
     const { body, playerRow } = this;
     const { current } = this.openCard;
     const button = this.steps.children[current];
-    const wanted = [current, this.noticeLine.hidden, body.offsetHeight].join();
+    const isPlaying = Boolean(this.options.player?.isActive);
+    const wanted = [current, isPlaying, this.noticeLine.hidden, body.offsetHeight, button?.offsetHeight].join();
     if (!button || wanted === this.#revealed) return;
 
     this.#revealed = wanted;
     const lowest = button.offsetTop + button.offsetHeight - body.clientHeight;
     const highest = button.offsetTop - playerRow.offsetHeight;
-    // A card opens at its first step, and the cause above that step must be visible then.
-    body.scrollTop = current === 0 ? 0 : Math.min(highest, Math.max(lowest, body.scrollTop));
+    // With the first step, as much as possible of the opening is shown. If the two do not fit together, the opening has
+    // priority until the user selects a step or starts a replay.
+    const preferred = current === 0 ? 0 : body.scrollTop;
+    this.#showsOpening &&= current === 0 && !isPlaying;
+    body.scrollTop = this.#showsOpening ? 0 : Math.min(highest, Math.max(lowest, preferred));
   }
 }

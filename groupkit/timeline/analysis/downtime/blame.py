@@ -43,7 +43,10 @@ class Share(NamedTuple):
 
 
 def main_shares(analysis: Analysis) -> list[Share]:
-    """Returns the shares that account for most of an outage, greatest excess first, or [] for a normal failover."""
+    """Returns the shares that account for most of an outage, or [] for a normal failover.
+
+    They are in time order, except that a share without any excess comes last.
+    """
     evidence, duration = analysis.evidence, analysis.outage.end - analysis.outage.start
     normal = {
         "timeout": max(evidence.timeouts, default=2 * evidence.timeout),
@@ -65,7 +68,7 @@ def main_shares(analysis: Analysis) -> list[Share]:
     for share in sorted(shares, key=lambda share: share.seconds, reverse=True):
         if share not in chosen and sum(one.seconds for one in chosen) <= duration / 2:
             chosen.append(share)
-    return chosen[:MAX_SHARES]
+    return sorted(chosen[:MAX_SHARES], key=lambda share: (share.excess <= 0, share.phases[0].start))
 
 
 def causes_of(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
