@@ -9,6 +9,8 @@ import { CardPanel } from "../../groupkit/pictures/js/card/card_panel.js";
 const MIN_VISIBLE_SHARE = 0.5; // If less of the pane is on the screen, a plot shows the card itself.
 
 export class DashboardCard extends CardPanel {
+  // Whether a replay has ended, and the ring keeps its last image until the events of the current step have loaded.
+  keepsRing = false;
   #hadCaptions = false; // Whether slow motion was on before the replay, so that its caption already has space.
   #isInUse = false; // Whether the last drawing had a card or a replay.
 
@@ -56,15 +58,22 @@ export class DashboardCard extends CardPanel {
 
     this.#isInUse = this.isOpen || isReplay;
     const hasReplayBegun = isReplay && this.next.hidden;
+    const hasReplayEnded = !isReplay && !this.next.hidden;
+    const isRingBehind = this.isOpen && this.rewinding.isRingBehind;
+    this.keepsRing = isRingBehind && (isReplay || hasReplayEnded || this.keepsRing);
     this.next.hidden = !isReplay;
     setData(this.root, {
       card: this.isOpen,
-      "ring-behind": this.isOpen && this.rewinding.isRingBehind,
+      "ring-behind": isRingBehind,
+      "keeps-ring": this.keepsRing,
       "lends-space": this.isOpen && isReplay && !this.#hadCaptions,
     });
     super.draw(isCovered);
-    // In a wide dashboard, the caption appears below everything else, where it may be off the screen.
-    if (hasReplayBegun && this.root.matches(":focus-within")) this.next.scrollIntoView({ block: "nearest" });
+    if (!this.root.matches(":focus-within")) return;
+
+    // The user may have scrolled the ring away to read the card. In a wide dashboard, the caption may be off the screen.
+    if (hasReplayBegun || hasReplayEnded) this.root.querySelector(".gk-ring")?.scrollIntoView({ block: "nearest" });
+    if (hasReplayBegun) this.next.scrollIntoView({ block: "nearest" });
   }
 
   close() {

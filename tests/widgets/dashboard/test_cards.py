@@ -1,6 +1,7 @@
 """The card of an outage in dashboards and plots, with their JavaScript in Node.js."""
 
 import asyncio
+import gc
 from math import inf
 
 import pytest
@@ -196,6 +197,19 @@ def test_stop_returns_to_the_current_step_and_a_fork_closes_the_card():
         assert tab.shown["dashboard"]["card"]["hides_ring"], "the ring still shows the replay"
         assert act(tab)["current"] == 1 and not tab.shown["dashboard"]["replays"]
         assert act(tab, click="Try another future") is None
+
+    in_wall_time(main)
+
+
+def test_the_card_of_a_cluster_that_no_longer_exists_says_what_to_do():
+    async def main(_):
+        cluster = await failover()
+        tab = Tab(dashboard=Dashboard(cluster))
+        cluster.close()
+        del cluster
+        await asyncio.sleep(1)
+        gc.collect()
+        assert act(tab, click="Explain")["status"].startswith("This cluster no longer exists. To see the steps, rerun")
 
     in_wall_time(main)
 

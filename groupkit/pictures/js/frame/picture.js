@@ -117,6 +117,11 @@ export class Picture {
     return this.panels[name].hasData?.(cluster) !== false;
   }
 
+  // Whether a visible panel continues to show what it drew last.
+  keepsDrawing() {
+    return false;
+  }
+
   // The names of the panels whose signs the legend has.
   explained() {
     return Object.keys(this.panels).filter((name) => this.isShown(name, this.store.cluster()));
@@ -133,7 +138,7 @@ export class Picture {
     const cluster = this.store.cluster();
     const shown = Object.keys(this.panels).filter((name) => this.isShown(name, cluster));
     for (const [name, panel] of Object.entries(this.panels)) panel.element.toggleAttribute("hidden", !shown.includes(name));
-    for (const name of shown) this.panels[name].draw(this.theme); // only now each has its size
+    for (const name of shown.filter((one) => !this.keepsDrawing(one))) this.panels[name].draw(this.theme); // only now each has its size
     this.legend.draw(this.theme, this.explained());
     const leader = cluster.leader();
     setData(this.root, { theme: this.theme.dark ? "dark" : "light", now: this.store.clock().toFixed(6), leader: leader?.name, term: leader?.term });
