@@ -178,3 +178,35 @@ def test_a_hint_does_not_check_the_present_state_again(most_states):
     play.take(*play.hint().steps)
     assert len(play.steps) == 3
     assert play.violation
+
+
+class Lease(Node):
+    """Has a timer whose name is "expires" and whose argument is "runs out"."""
+
+    def __init__(self):
+        self.ended = []
+
+    def on_start(self):
+        self.after(1, self.expires, "runs out")
+
+    def expires(self, why):
+        self.ended.append(why)
+
+
+@pytest.mark.parametrize(
+    ("options", "step", "choice"),
+    [
+        ({}, "the election timeout expires at b", "the election timeout runs out at b"),
+        ({"node": Lease}, "the timer expires('runs out') of b expires", "the timer expires('runs out') of b runs out"),
+    ],
+)
+def test_take_accepts_expires_for_a_timer_that_runs_out(options, step, choice):
+    reworded, exact = Stepping(timers=1, **options), Stepping(timers=1, **options)
+    reworded.take(step)
+    exact.take(choice)
+    assert reworded.steps == exact.steps == [choice]
+
+
+def test_take_refuses_expires_if_it_matches_the_timers_of_several_peers():
+    with pytest.raises(ValueError, match="matches several choices"):
+        Stepping(timers=1).take("the election timeout expires")

@@ -294,7 +294,8 @@ class Stepping:
         """Take these steps, in order.
 
         Each step is one of the sentences in ``choices``, or a prefix that matches only one of them. If a prefix matches
-        the delivery of a message as well as its loss or duplication, the message is delivered.
+        the delivery of a message as well as its loss or duplication, the message is delivered. For a timer, you can
+        write "expires" instead of "runs out".
         """
         with self._in_time():
             positions = self._positions[: self._place + 1]
@@ -459,6 +460,8 @@ def _chosen(position: Position, step: Any) -> Action:
         return position.choices[step]
     fitting = [text for text in position.choices if step and text.startswith(step)]
     fitting = fitting or [text for text in position.choices if step and _begins_as(text, step)]
+    timers = [text for text, action in position.choices.items() if action.kind == "timer"]
+    fitting = fitting or [text for text in timers if step and _with_expires(text).startswith(step)]
     fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
     if len(fitting) == 1:
         return position.choices[fitting[0]]
@@ -466,6 +469,12 @@ def _chosen(position: Position, step: Any) -> Action:
     others = "".join(f"\n  {text}" for text in fitting or position.choices)
     way_out = f"Take one of these:{others}" if others else "Nothing can happen within the limits: undo a step"
     raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {problem}. {way_out}")
+
+
+def _with_expires(timer_choice: str) -> str:
+    """Rewords the choice of a timer to say "expires", as the reports of ``explore`` do."""
+    before, _, after = timer_choice.rpartition(" runs out")  # the timer's arguments can contain these words too
+    return f"{before} expires{after}"
 
 
 def _begins_as(choice: str, step: str) -> bool:
