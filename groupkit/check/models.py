@@ -241,7 +241,9 @@ class KeyValueModel:
         raise _unknown_store_input(input)
 
     def is_read(self, input: Any, output: Any) -> bool:
-        return input[0] in ("get", "read") or (input[0] == "cas" and native(output) is False)
+        if input[0] == "read":  # in a subclass, this call may have another meaning, and may change the state
+            return type(self).step is KeyValueModel.step
+        return bool(input[0] == "get") or (input[0] == "cas" and native(output) is False)
 
     def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:

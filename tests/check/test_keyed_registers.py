@@ -50,3 +50,18 @@ def test_a_call_that_may_have_failed_is_not_checked_as_a_success(tmp_path, row):
     history = read_history(write_table(tmp_path / "table.csv", row))
     with pytest.raises(ValueError, match="with a key may report a failure: name the calls get and put"):
         linearizable(history, KeyValueModel)
+
+
+def test_a_subclass_can_define_its_own_read_that_changes_the_state():
+    class Mailboxes(KeyValueModel):
+        def key(self, input):
+            return input[1]
+
+        def step(self, state, input, output):
+            if input[0] == "read":  # Reading a message removes it.
+                return output == state, None
+            return super().step(state, input, output)
+
+    calls = [(("put", "ann", "hello"), "ok"), (("read", "ann"), "hello"), (("read", "ann"), None)]
+    history = [Operation("a", 2 * i, 2 * i + 1, *call) for i, call in enumerate(calls)]
+    assert linearizable(history, Mailboxes)
