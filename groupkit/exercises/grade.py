@@ -289,3 +289,8 @@ def with_notes(grade: Grade, notes: tuple[str, ...]) -> Grade:
     copy = replace(grade)
     object.__setattr__(copy, "_feedback", notes)
     return copy
+
+
+def with_classes(grade: Grade, classes: tuple[str, ...]) -> Grade:
+    """Returns a copy of ``grade`` with other ``classes``. ``replace`` alone would lose the notes of ``with_notes``."""
+    return with_notes(replace(grade, classes=classes), getattr(grade, "_feedback", None) or ())

@@ -4,11 +4,13 @@ The expected answers come from figure 2 of the Raft paper: each solution here ei
 is a correct solution to which one restart has been added.
 """
 
+import json
 from copy import copy
 
 import pytest
 
 from groupkit import exercises
+from groupkit.exercises.__main__ import main
 from groupkit.exercises.builtin.raft import written_runs
 from groupkit.exercises.exercise import Section
 from groupkit.exercises.grading.results import as_result
@@ -104,3 +106,23 @@ def test_a_vote_rule_that_restarts_the_timer_keeps_full_marks_and_gets_the_remar
 
     grade = exercises.vote.check(Mine)
     assert grade.score == 1 and REMARK in unwrapped(grade)
+
+
+SUBMISSION = """
+from groupkit.textbook import Raft
+
+class Mine(Raft):
+    def grants_vote(self, candidate, term, last_index, last_term):
+        self.wait_for_leader()
+        mine = (self.term_at(len(self.log)), len(self.log))
+        return term >= self.term and (last_term, last_index) >= mine and self.vote in (None, candidate)
+"""
+
+
+@pytest.mark.slow
+def test_the_command_prints_the_remark_but_does_not_write_it_to_its_json_file(tmp_path, capsys):
+    solution, result = tmp_path / "vote.py", tmp_path / "grade.json"
+    solution.write_text(SUBMISSION, encoding="utf-8")
+    assert main(["vote", str(solution), "--json", str(result)]) == 0
+    assert REMARK in unwrapped(capsys.readouterr().out)
+    assert json.loads(result.read_text(encoding="utf-8"))["notes"] == []
