@@ -3,8 +3,6 @@
 In each round, one peer (the *victim*) is cut off, and clients then send requests. Tactics can interfere with each
 other. For example, a restart ends the leadership that a stale read depends on. Each seed therefore first draws how
 often it uses each tactic, and omits some tactics entirely. This is known as swarm testing (Groce et al. 2012).
-
-To measure how much a tactic helps, run ``python -m benchmarks.known_mistakes --without TACTIC``.
 """
 
 from __future__ import annotations
