@@ -12,11 +12,12 @@ from groupkit.experiments.explore.sequence.values import Values
 class Mask:
     """Masks values that have a secret name, and the strings that had such a name in ``diagram`` or in ``steps``."""
 
-    def __init__(self, diagram: Diagram, steps: Iterable[str]) -> None:
+    def __init__(self, diagram: Diagram, steps: Iterable[str], invariant_names: Iterable[str]) -> None:
         from groupkit.experiments.storm import secrets  # local, because storms import this package
 
         self._masked = secrets.masked
-        self._secrets = secrets.secret_strings([*steps, *_texts_in(diagram)])
+        found = secrets.secret_strings([*steps, *_texts_in(diagram)])
+        self._secrets = secrets.except_in_names(found, [*diagram.peers, *invariant_names])
 
     def text(self, text: str) -> str:
         """Returns ``text`` with its passwords masked."""

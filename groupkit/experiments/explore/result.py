@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.live_run import STEP, run_live
 from groupkit.experiments.explore.masking import Mask
 from groupkit.experiments.explore.models.model import Limits
@@ -135,7 +136,7 @@ class Exploration:
     def _masked(self) -> tuple[Diagram, list[str], Mask]:
         """Returns the diagram and the steps without their passwords, and the mask for any further text."""
         diagram, steps = self._diagram(), self._steps_with_replies()
-        mask = Mask(diagram, steps)
+        mask = Mask(diagram, steps, map(name_of, self._limits.invariants))
         return mask.diagram(diagram), [mask.text(step) for step in steps], mask
 
     def __repr__(self) -> str:

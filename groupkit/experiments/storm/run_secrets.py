@@ -6,12 +6,15 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.storm.secrets import Secrets, secret_strings
 from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import short_repr
 from groupkit.plain.text import full_repr
 
 if TYPE_CHECKING:
+    from groupkit.cluster.cluster import Cluster
+    from groupkit.experiments.storm.plan import NodePlan, Plan
     from groupkit.experiments.storm.play import Storm
     from groupkit.sim.recorder import Recorder, Row
 
@@ -46,6 +49,11 @@ def _last_messages(recorder: Recorder) -> Iterator[dict[str, Any]]:
     for *_, message in recorder.sent[-MAX_SEARCHED:]:
         if isinstance(message, NodeMessage):  # The messages of the built-in Raft are not shown.
             yield message.fields
+
+
+def public_names(plan: Plan | NodePlan, cluster: Cluster) -> list[str]:
+    """Returns the names of the peers and of the invariants, which are not masked."""
+    return [*(str(peer.id) for peer in cluster), *map(name_of, plan.invariants)]
 
 
 def secrets_of(storm: Storm) -> Secrets:

@@ -16,7 +16,7 @@ from __future__ import annotations
 import ast
 import re
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache
 from typing import Final
@@ -119,6 +119,14 @@ def secret_strings(texts: Iterable[str]) -> Secrets:
             if not _OPERATION_FIELD.search(text, max(0, start - MAX_FIELD_CHARS), start):  # "write" is not a password
                 found.update(_strings_in(text[start:end]))
     return frozenset(secret for secret in found if len(secret) >= MIN_SECRET_CHARS)
+
+
+def except_in_names(secrets: Secrets, names: Collection[str]) -> Secrets:
+    """Omits the secrets that occur in the ``names`` of peers or invariants, without which a report is unreadable.
+
+    For example, a message with the key "password" may also contain the name of its sender.
+    """
+    return frozenset(secret for secret in secrets if not any(secret in name for name in names))
 
 
 def _strings_in(value: str) -> Iterator[str]:

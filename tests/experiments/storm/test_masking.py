@@ -154,3 +154,31 @@ def test_a_search_masks_its_steps_and_its_diagram_but_keeps_the_steps_that_can_b
     for text in (str(result), html, image):
         assert "***" in text and "hunt" not in text
     assert PASSWORD in result.steps[0]
+
+
+class Sharing(Node):
+    def __init__(self):
+        self.password, self.secret_holders = "secret", set()
+
+    def on_client_request(self, request, value):
+        self.broadcast("share", text=value[2])
+
+    def on_share(self, sender, text):
+        self.secret_holders.add(sender)
+
+
+def secret_is_not_shared(nodes):
+    return not any(node.secret_holders for node in nodes)
+
+
+@pytest.mark.parametrize("tool", ["storm", "explore"])
+def test_the_names_of_peers_and_invariants_stay_readable_if_they_are_also_secret_values(tool):
+    request, peers = ("put", "password", PASSWORD), ["node1", "node2"]
+    options = {"peers": peers, "invariants": [secret_is_not_shared]}
+    if tool == "storm":
+        text = displayed(storm(0, node=Sharing, requests=lambda random: request, **CALM | options))
+    else:
+        text = str(explore(Sharing, requests={"node1": request}, **options))
+    assert "secret_is_not_shared" in text and "***_is_not" not in text
+    assert re.search(r"node\d -> node\d", text)
+    assert "hunt" not in text
