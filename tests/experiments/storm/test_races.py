@@ -220,9 +220,9 @@ def test_a_failure_that_does_not_recur_is_still_reported():
 def test_a_history_that_is_too_hard_to_check_gives_no_verdict():
     invariants = [check.Linearizable(check.KeyValueModel, budget=1)]
 
-    result = storm(1, node=NoWriteBack, requests=requests, invariants=invariants, races=True, shrink=False)
+    results = (storm(seed, node=Quorums, requests=requests, invariants=invariants, races=True) for seed in range(20))
 
-    assert not result and result.unknown
+    assert next(result for result in results if not result).unknown
 
 
 @pytest.mark.further
@@ -256,7 +256,8 @@ def test_most_races_use_one_key_if_the_model_has_keys():
         return ("get", random.randrange(5))
 
     options = {**STORE, "requests": reads, "faults": ("slow", "reorder")}
-    assert storm(1, peers={"a": note_cluster, "b": Node}, races=True, **options)
+    for seed in range(4):
+        assert storm(seed, peers={"a": note_cluster, "b": Node}, races=True, **options)
 
     sizes = [len(keys) for keys in keys_of_races if keys]
     assert sizes.count(1) > len(sizes) / 2 and max(sizes) > 1
