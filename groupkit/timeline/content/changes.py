@@ -109,7 +109,7 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
     all_rows = seen_in(run.recorder).faults
     rows = all_rows[bisect_left(all_rows, since, key=_row_time) :]
     for fault in faults:
-        yield _instant(fault.start, fault.name)
+        yield _instant(fault.start, f"{_peers_text(fault)} went down" if fault.style == DOWN else fault.name)
     for fault in faults:
         if not fault.lasts:
             repairs = rows[bisect_left(rows, fault.end, key=_row_time) : bisect_right(rows, fault.end, key=_row_time)]
@@ -120,13 +120,17 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
             yield _instant(time, feed_sentence(row))
 
 
+def _peers_text(fault: Bar) -> str:
+    count = len(fault.members)
+    return counted(count, "peer") if count > MAX_NAMES_IN_LABEL else listed(fault.members)
+
+
 def _repair_text(fault: Bar, repairs: Sequence[Row]) -> str:
     """Describes the end of a fault, given the rows at that time. It has none if its peer was removed from the group."""
     if not repairs:
         return ""
     if fault.style == DOWN:
-        are_many = len(fault.members) > MAX_NAMES_IN_LABEL
-        return f"{counted(len(fault.members), 'peer') if are_many else listed(fault.members)} restarted"
+        return f"{_peers_text(fault)} restarted"
     return feed_sentence(repairs[0]) if len(repairs) == 1 else f"end of {fault.name}"
 
 

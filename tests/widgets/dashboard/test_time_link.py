@@ -1,11 +1,7 @@
 """Plots and dashboards in one browser tab, with their JavaScript in Node.js: the shared time, and *Watch*."""
 
 import asyncio
-import itertools
-import json
-from collections import deque
 from math import inf
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -14,51 +10,7 @@ from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, TimelinePlot
 from groupkit_widgets.dashboard import frame_facts, updates
 from tests.fake_time import in_wall_time
-from tests.page import ask_node
-
-SCRIPT = Path(__file__).parents[2] / "js" / "linked_page.js"
-TABS = itertools.count()
-
-
-class Tab:
-    """A browser tab. Messages wait in both directions until ``settle``, as they do while the kernel is busy."""
-
-    def __init__(self, **widgets):
-        self.number, self.widgets, self.shown = next(TABS), widgets, {}
-        self.to_page = deque()
-        self.to_kernel = deque((name, {"do": "open", "page": name}) for name in widgets)
-        for name, widget in widgets.items():
-            widget.send = lambda message, name=name: self.to_page.append((name, json.loads(json.dumps(message))))
-        self.deliver()
-
-    def do(self, name, **step):
-        is_plot = isinstance(self.widgets[name], TimelinePlot)
-        self.shown = ask_node({"tab": self.number, "name": name, "isPlot": is_plot, **step}, SCRIPT)
-        self.to_kernel += [(sender, request) for sender, state in self.shown.items() for request in state["sent"]]
-
-    def settle(self, hidden=()):
-        """Lets each widget that is not ``hidden`` send an update, and delivers all messages."""
-        for name, widget in self.widgets.items():
-            widget._pages.get_or_add(name).is_visible = name not in hidden
-            widget._tick()
-            widget._cancel_tick()
-        self.deliver()
-
-    def deliver(self):
-        for _ in range(100):
-            if self.to_page:
-                name, message = self.to_page.popleft()
-                self.do(name, message=message)
-            elif self.to_kernel:
-                name, request = self.to_kernel.popleft()
-                self.widgets[name]._receive(request)
-                self.widgets[name]._cancel_tick()
-            else:
-                return
-        pytest.fail("the page and the kernel never stop talking")
-
-    def times(self):
-        return [self.shown[name]["time"] for name in self.widgets]
+from tests.widgets.dashboard.linked_tab import Tab
 
 
 @pytest.fixture

@@ -172,8 +172,7 @@ export class Plot {
     const { isHeld, time } = this.view;
     const [count, all] = this.counts(shownTime);
     const ofAll = count === all ? "" : `of ${all.toLocaleString("en")}`;
-    const when = shownTime < time.high ? formatTime(shownTime) : endText(time.high);
-    const note = isHeld ? `by ${when}` : ofAll;
+    const note = isHeld ? `by ${exactTimeText(Math.min(shownTime, time.high))}` : ofAll;
     const number = `${this.commits.isApproximate ? "≈" : ""}${count.toLocaleString("en")}`;
     return [
       label("Commits", 0, top + 8, "quiet", "left"),
@@ -513,10 +512,10 @@ export class Plot {
 }
 
 /**
- * Formats the end of a time range. A round time keeps all its digits, so that a count agrees with the DataFrames.
+ * Formats the time of a count. A round time keeps all its digits, so that the count agrees with the DataFrames.
  * @param {number} time
  */
-export function endText(time) {
+export function exactTimeText(time) {
   const text = formatTime(time);
   const hasMoreDigits = parseFloat(text) !== time && Number(time.toFixed(4)) === time;
   return hasMoreDigits ? timeText(time) : text;

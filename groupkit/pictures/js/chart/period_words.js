@@ -1,8 +1,10 @@
 // Builds the heading of a live chart that shows a part of a long run (see run/framing.js): its headline, how long ago
 // that was, and the note about problems outside that part. Times are in virtual seconds.
 
+import { ROUNDS_TO_ZERO } from "../base/constants.js";
 import { durationText, lengthOf } from "../base/shapes.js";
-import { findingsIn, stretchText } from "./window_words.js";
+import { contains } from "../run/periods.js";
+import { bandsIn, findingsIn, stretchText } from "./window_words.js";
 
 /** @import {Band, Content} from "./chart_layout.js" */
 /** @import {Finding} from "./window_words.js" */
@@ -45,7 +47,7 @@ export function periodHeadline(content, bands, period) {
     return { texts, red: worst?.isRed ? worst.text : "", time: high };
   }
 
-  const inside = bands.filter(({ start, end }) => start < high && end > low);
+  const inside = bandsIn(bands, period);
   if (worst?.kind === "outage") {
     const outages = inside.filter(({ look }) => look === "outage");
     return outageHeadline(incident, outages, worst, period);
@@ -91,16 +93,25 @@ function outageHeadline({ start, title }, outages, finding, { high }) {
   if (outages.length > 1)
     return headline([`${finding.text}. The latest: ${last.why}`, finding.text], finding.text, last.start);
 
-  const state = hasEnded ? `outage of ${length}` : isOngoing ? `outage for ${length} so far` : "an outage began";
+  let state = "an outage began";
+  if (hasEnded) state = `outage of ${length}`;
+  else if (isOngoing && lengthOf(last) > ROUNDS_TO_ZERO) state = `outage for ${length} so far`;
   return headline([`${last.why}: ${state}`, `${title}: ${state}`, state], state, last.start);
 }
 
 /**
- * Returns the note about lost writes or a safety violation anywhere in the run, or "".
- * @type {(headline: {kind?: string, texts: string[]}) => string}
+ * Says where the run's lost writes and safety violation are: "inside" if the period contains all of them, "outside" if
+ * it does not, and "" if there are none. `headline` is that of the whole run, which always reports them first.
+ * @type {(headline: {kind?: string}, content: Content, period: Period) => "inside" | "outside" | ""}
  */
-export const damageNote = ({ kind, texts }) =>
-  kind === "loss" || kind === "violation" ? `Whole run: ${texts[0]}` : "";
+export function placeOfDamage({ kind }, { commits, marks, first }, period) {
+  if (kind !== "loss" && kind !== "violation") return "";
+
+  const violations = marks.filter(({ look }) => look === "violation").map(({ start }) => start);
+  const times = [...violations, ...(commits?.falls ?? []).map(([time]) => time)];
+  const knowsAll = first === 0 && times.length > 0;
+  return knowsAll && times.every((time) => contains(period, time)) ? "inside" : "outside";
+}
 
 /**
  * Returns the note about the problems that the chart has stopped following although they have not ended, or "".

@@ -18,6 +18,13 @@ const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
 const secondsInside = ({ start, end }, { low, high }) => Math.min(end, high) - Math.max(start, low);
 
 /**
+ * Returns the bands that overlap a time range. If the clock was paused at a fault, its outage has no length yet.
+ * @type {(bands: Band[], stretch: Stretch) => Band[]}
+ */
+export const bandsIn = (bands, stretch) =>
+  bands.filter((band) => secondsInside(band, stretch) > 0 || (band.open && band.end === stretch.high));
+
+/**
  * Formats a time range, such as "17.5 to 31.0 s", with enough digits to tell its two ends apart.
  * @type {(stretch: Stretch) => string}
  */
@@ -32,7 +39,7 @@ export function stretchText({ low, high }) {
  * @type {(content: Content, bands: Band[], stretch: Stretch) => Finding[]}
  */
 export function findingsIn(content, bands, stretch) {
-  const inside = bands.filter((band) => secondsInside(band, stretch) > 0);
+  const inside = bandsIn(bands, stretch);
   const outages = inside.filter(({ look }) => look === "outage");
   const waits = inside.filter(({ look }) => look === "stuck");
 

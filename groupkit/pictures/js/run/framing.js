@@ -12,7 +12,7 @@
 
 import { FOLLOWED_TIMEOUTS } from "../base/constants.js";
 import { clamp } from "../base/drawing.js";
-import { RECENT_TIMEOUTS, contains, periodAround, periodOf } from "./periods.js";
+import { RECENT_TIMEOUTS, contains, periodAround, periodOf, roundedUp } from "./periods.js";
 
 /** @import {Incident, Period, Run} from "./periods.js" */
 /** @typedef {"latest" | "now" | "whole"} ViewName */
@@ -24,6 +24,7 @@ import { RECENT_TIMEOUTS, contains, periodAround, periodOf } from "./periods.js"
 /** @typedef {{kind: "picked", time: number} | ({kind: "close-up"} & CloseUp)} Pick */
 
 const MIN_SPAN = 1e-3; // A run that has just begun still needs an axis.
+const END_STEPS = 100; // The end of a close-up is rounded by at most 1/END_STEPS of its length.
 
 export class Framing {
   /** @type {ViewName | null} The view that the user has chosen, if any. */
@@ -103,8 +104,10 @@ export class Framing {
   }
 
   /** @param {CloseUp} closeUp */
-  zoomTo(closeUp) {
-    this.#setPick({ kind: "close-up", ...closeUp });
+  zoomTo({ span, end }) {
+    // A live chart labels its numbers with the time at its end, which the reader may look up in a DataFrame.
+    const shownEnd = end !== null && this.store.isLive ? roundedUp(end, span / END_STEPS) : end;
+    this.#setPick({ kind: "close-up", span, end: shownEnd });
   }
 
   endPick() {

@@ -41,11 +41,11 @@ const MIN_TAIL_SHARE = 1 / 8; // In such a long period, this margin keeps the la
 export const contains = ({ low, high }, time) => low <= time && time <= high;
 
 /**
- * Rounds the end of a held period up, so that the reader can look up its numbers in a DataFrame.
- * @type {(time: number, election: number) => number}
+ * Rounds the end of a held period up by less than `maxChange`, so that the reader can look up its numbers in a DataFrame.
+ * @type {(time: number, maxChange: number) => number}
  */
-function roundedUp(time, election) {
-  const step = 10 ** Math.floor(Math.log10(election));
+export function roundedUp(time, maxChange) {
+  const step = 10 ** Math.floor(Math.log10(maxChange));
   return Number((Math.ceil(time / step - 1e-6) * step).toFixed(9));
 }
 

@@ -2,7 +2,7 @@
 // up. A lag is omitted if there is no space for its label. Lengths are in pixels.
 
 import { listNames } from "../base/drawing.js";
-import { endText } from "../chart/chart_plot.js";
+import { exactTimeText } from "../chart/chart_plot.js";
 import { indexText } from "./index_axis.js";
 import { LEAST_DEPTH } from "./lags.js";
 import { SIZE, area, dot } from "../base/shapes.js";
@@ -111,7 +111,7 @@ function lagTexts({ names, sizes, lasts }, { isHeld, time }) {
   const size = sizes.every((one) => one === most) ? indexText(most) : `up to ${indexText(most)}`;
   const [singular, plural] = isHeld ? ["was", "were"] : ["is", "are"];
   const clause = `${who} ${!lasts ? "fell" : names.length > 1 ? plural : singular} ${size}`;
-  const dated = lasts && isHeld ? [`${clause} behind at ${endText(time.high)}`] : [];
+  const dated = lasts && isHeld ? [`${clause} behind at ${exactTimeText(time.high)}`] : [];
   const noun = names.length > 1 ? "" : "peer ";
   return {
     long: [

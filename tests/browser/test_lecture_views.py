@@ -1,0 +1,199 @@
+"""Plays a lecture of six experiments in JupyterLab, with minutes between them, and answers the audience's questions.
+
+A dashboard and a ``TimelinePlot`` must show each experiment without anybody touching their views. The expected times
+and counts come from the DataFrames.
+"""
+
+import re
+from ast import literal_eval
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.dashboards import choose, x_of
+from tests.browser.notebook import PANEL, WAIT_SECONDS
+
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
+
+PATIENCE = WAIT_SECONDS * 1000
+MIN_OUTAGE_PIXELS = 20  # An outage this wide has space for its duration.
+CELLS = [
+    """
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, TimelinePlot
+cluster = Cluster(5, machine=Counter, seed=7)
+cluster.clock.pause()
+cluster.client(every=0.5)
+await cluster.clock.advance(5)
+Dashboard(cluster)
+""",
+    "plot = TimelinePlot(cluster)\nplot",
+]
+EXECUTE = f"""async ([code, value]) => {{
+  const {{ kernel }} = {PANEL}.sessionContext.session;
+  const {{ content }} = await kernel.requestExecute({{ code, user_expressions: {{ value }} }}).done;
+  if (content.status !== "ok") throw new Error(content.evalue);
+  return content.user_expressions.value.data["text/plain"];
+}}"""
+
+
+class Lecture:
+    """A notebook on a laptop, with a plot in its cell and a dashboard beside it."""
+
+    def __init__(self, nb):
+        self.nb = nb
+        nb.page.set_viewport_size({"width": 1366, "height": 768})
+        nb.page.evaluate("localStorage.clear()")
+        nb.run_all()
+        self.dashboard = nb.page.locator(".gk-side > .gk")
+        self.plot = nb.locator(".gk:has(> .gk-plot-panel)")
+        self.both = [self.dashboard, self.plot]
+        self.plot.scroll_into_view_if_needed()
+
+    def run(self, code, value="None"):
+        """Runs code as a cell would, but without scrolling, and returns the result of the expression ``value``."""
+        return literal_eval(self.nb.page.evaluate(EXECUTE, [code, value]))
+
+    def talk(self, seconds):
+        self.run(f"await cluster.clock.advance({seconds})")
+
+    def outage(self, position=-1):
+        return self.run("", f"cluster.timeline.outages()[['start', 'end']].iloc[{position}].tolist()")
+
+    def shows(self, widget, pattern):
+        """Waits for a headline, and returns the time range of the chart below it."""
+        expect(widget.locator(".gk-heading strong")).to_contain_text(re.compile(pattern, re.I), timeout=PATIENCE)
+        return tuple(map(float, widget.locator("div.gk-chart").get_attribute("data-window").split()))
+
+    def both_show_failover(self, pattern):
+        start, end = self.outage()
+        for widget in self.both:
+            low, high = self.shows(widget, rf"^{pattern}.*outage of {end - start:.1f} s$")
+            axis_pixels = widget.locator("div.gk-chart").bounding_box()["width"] - 77
+            assert low < start < end < high and axis_pixels * (end - start) / (high - low) > MIN_OUTAGE_PIXELS
+
+    def both_note(self, text):
+        for widget in self.both:
+            expect(widget.locator(".gk-chart-note")).to_contain_text(text, timeout=PATIENCE, use_inner_text=True)
+
+    def click_chart(self, widget, time):
+        chart = widget.locator("div.gk-chart")
+        low, high = map(float, chart.get_attribute("data-window").split())
+        box, top = chart.bounding_box(), float(chart.get_attribute("data-lane").split()[0])
+        self.nb.page.mouse.click(x_of(box, (time - low) / (high - low)), box["y"] + top + 10)
+
+    def click_strip(self, widget, time):
+        strip = widget.locator(".gk-strip")
+        share = time / self.run("", "cluster.clock.now")
+        strip.click(position={"x": 4 + share * (strip.bounding_box()["width"] - 8), "y": 10})
+
+    def recover(self):
+        self.run("cluster.recover()")
+        self.talk(70)
+
+
+def kill_by_mouse_and_see_it_again(lecture):
+    lecture.talk(60)
+    lecture.nb.locator(f"[data-peer={lecture.run('', 'str(cluster.leader())')}]").click(button="right")
+    choose(lecture.nb, "Kill")
+    lecture.shows(lecture.plot, "was killed: an outage began")
+    lecture.talk(130)
+    lecture.both_show_failover("2 min ago The leader . was killed")
+
+    lecture.click_chart(lecture.plot, lecture.outage()[0] + 1)
+    lecture.dashboard.locator("[data-do=watch-card]").click()
+    expect(lecture.dashboard.locator(".gk-badge")).to_have_text("Replay", timeout=PATIENCE)
+    lecture.dashboard.get_by_text("Back to now").click()
+    lecture.both_show_failover("2 min ago The leader . was killed")
+
+
+def isolate_from_a_cell_and_compare_with_the_first(lecture):
+    lecture.run("cluster.isolate(cluster.leader())")
+    lecture.talk(70)
+    lecture.both_show_failover("1 min ago .*isolated")
+
+    start, end = lecture.outage(0)
+    lecture.click_strip(lecture.plot, start)
+    low, high = lecture.shows(lecture.plot, "4 min ago The leader . was killed")
+    assert low < start < end < high and lecture.run("", "plot.timeline.start") == 0
+
+
+def kill_in_slow_motion_and_select_the_numbers(lecture):
+    lecture.dashboard.locator("[data-do=slow-motion]").click()
+    lecture.run("cluster.clock.resume(); cluster.kill(cluster.leader())")
+    lecture.shows(lecture.plot, "^The leader . was killed: (an )?outage")
+    lecture.dashboard.locator("[data-do=slow-motion]").click()
+    lecture.run("cluster.clock.pause()")
+    lecture.talk(70)
+    lecture.both_show_failover("1 min ago The leader . was killed")
+
+    period = lecture.shows(lecture.plot, "killed")
+    lecture.plot.get_by_text("Select this period").click()
+    expect(lecture.plot).to_have_attribute("data-heading", "window", timeout=PATIENCE)
+    assert lecture.run("", "plot.timeline.start, plot.timeline.end") == period
+
+
+def lose_the_majority_and_ask_what_is_happening_now(lecture):
+    lecture.run("for name in 'abc': cluster.kill(name)")
+    lecture.talk(125)
+    lecture.plot.locator("[data-do=later]").click()
+    for widget in lecture.both:
+        lecture.shows(widget, "^2 min ago .*an outage began")
+    lecture.both_note("The outage is still on")
+
+    lecture.dashboard.locator("[data-view=now]").click()
+    now = lecture.run("", "cluster.clock.now")
+    assert lecture.shows(lecture.dashboard, "^The last 30 s: 1 outage") == pytest.approx((now - 30, now), abs=0.001)
+    lecture.dashboard.locator("[data-view=latest]").click()
+
+    lecture.recover()
+    _, end = lecture.outage()
+    for widget in lecture.both:
+        low, high = lecture.shows(widget, r"^1 min ago .*an outage of 12\d s ended")
+        assert 0.2 < (end - low) / (high - low) < 0.8
+
+
+def partition_and_try_another_future(lecture):
+    lecture.run("cluster.partition({cluster.leader()})")
+    lecture.talk(70)
+    lecture.both_show_failover("1 min ago .*split")
+
+    start, _ = lecture.outage()
+    lecture.click_chart(lecture.dashboard, start - 3)
+    lecture.dashboard.get_by_text("Try another future").click()
+    _, high = lecture.shows(lecture.dashboard, "^The fork began")
+    assert high == pytest.approx(start - 3, abs=0.2)
+    expect(lecture.plot.locator(".gk-chart-note")).to_contain_text("original run", timeout=PATIENCE)
+    lecture.dashboard.get_by_text("Back to the original").click()
+    lecture.both_show_failover("1 min ago .*split")
+
+
+def lose_packets_and_add_a_client(lecture):
+    for code, headline in [("cluster.set_loss(0.3)", "30 % packet loss"), ("cluster.client(every=0.5)", "A client")]:
+        start = lecture.run(code, "cluster.clock.now")
+        lecture.talk(80)
+        for widget in lecture.both:
+            low, high = lecture.shows(widget, f"^1 min ago {headline}")
+            assert low < start < high <= low + 65
+        lecture.both_note("Still on: 30 % packet loss")
+
+
+def test_each_experiment_of_a_lecture_is_readable_without_touching_the_view(notebook):
+    lecture = Lecture(notebook(CELLS))
+    ring = lecture.dashboard.locator(".gk-ring")
+    expect(lecture.dashboard.locator(".gk-leader")).to_contain_text("leads", timeout=PATIENCE)
+    expect(lecture.dashboard.locator(".gk-view-bar")).to_be_hidden()
+    ring_box = ring.bounding_box()
+
+    kill_by_mouse_and_see_it_again(lecture)
+    assert ring.bounding_box() == ring_box
+    for experiment in (
+        isolate_from_a_cell_and_compare_with_the_first,
+        kill_in_slow_motion_and_select_the_numbers,
+        lose_the_majority_and_ask_what_is_happening_now,
+    ):
+        lecture.recover()
+        experiment(lecture)
+    partition_and_try_another_future(lecture)
+    lecture.recover()
+    lose_packets_and_add_a_client(lecture)

@@ -1,0 +1,283 @@
+"""Tests the views of a live chart (*Latest*, *Now* and *Whole run*), with the widgets' JavaScript running in Node.js.
+
+The expected periods, counts and commit indexes come from the times at which a test acts, and from the DataFrames. The
+election timeout is 2 s, so a run is long after 60 s, and a chart holds 8 s after the last change.
+"""
+
+import asyncio
+import random
+import re
+from math import ceil, inf
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, TimelinePlot
+from groupkit_widgets.dashboard import past, updates
+from tests.fake_time import in_wall_time
+from tests.seeds import seeds
+from tests.widgets.dashboard.linked_tab import Tab
+
+WHOLE_RUN = (0, inf)
+
+
+async def failover_at(time, until, every=None, **options):
+    """Returns a cluster of three peers that is paused at ``until``. Its leader was killed at ``time``."""
+    cluster = Cluster(3, machine=Counter, **{"seed": 7, "pace": 1, **options})
+    cluster.clock.pause()
+    if every:
+        cluster.client(every=every)
+    await cluster.clock.advance(time)
+    cluster.kill(cluster.leader())
+    await cluster.clock.advance(until - time)
+    return cluster
+
+
+def chart(tab, name="plot", times=()):
+    """Delivers all messages, and returns what a widget's chart shows."""
+    tab.settle()
+    tab.do(name, chart=list(times))
+    return tab.shown[name]["chart"]
+
+
+def last_outage(cluster):
+    return cluster.timeline.outages().iloc[-1]
+
+
+def test_a_short_run_is_shown_whole_and_a_long_one_holds_its_failover():
+    async def main(_):
+        cluster = await failover_at(20, until=59)
+        tab = Tab(plot=TimelinePlot(cluster))
+        assert chart(tab)["period"] == [0, 59]
+
+        outage = last_outage(cluster)
+        for seconds in (2, 60):
+            await cluster.clock.advance(seconds)
+            end = ceil(outage["end"] + 8)
+            assert chart(tab)["period"] == [end - 20, end]
+        assert chart(tab)["headline"] == f"{outage['why']}: outage of {outage['duration']:.1f} s"
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(("delay", "keeps_failover"), [(60, True), (150, False)])
+def test_a_later_write_keeps_a_failover_in_view_if_both_fit(delay, keeps_failover):
+    async def main(_):
+        cluster = await failover_at(20, until=20 + delay)
+        cluster[cluster.leader()].group.execute(Counter.Increment(1))
+        await cluster.clock.advance(30)
+
+        shown = chart(Tab(plot=TimelinePlot(cluster)))
+        low, high = shown["period"]
+        assert low < 20 + delay < high < cluster.clock.now
+        assert (low < 20) == ("outage" in shown["headline"]) == keeps_failover
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_a_lasting_outage_is_followed_for_30_timeouts_and_its_end_is_shown_with_a_margin():
+    async def main(_):
+        cluster = await failover_at(20, until=100)
+        tab = Tab(plot=TimelinePlot(cluster))
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(50)
+        assert (chart(tab)["period"], chart(tab)["note"]) == ([96, 150], "")
+
+        await cluster.clock.advance(30)
+        assert (chart(tab)["period"], chart(tab)["note"]) == ([96, 160], "The outage is still on, for 80.0 s so far")
+
+        cluster.recover()
+        await cluster.clock.advance(30)
+        low, high = chart(tab)["period"]
+        assert low < 100 and (high - last_outage(cluster)["end"]) / (high - low) > 0.1
+        assert chart(tab)["headline"].endswith(f"an outage of {last_outage(cluster)['duration']:.1f} s ended")
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(2))
+def test_a_headline_counts_only_the_outages_in_its_period(seed):
+    async def main(_):
+        draw, cluster = random.Random(seed), await failover_at(10, until=20, seed=seed)
+        for _ in range(8):
+            cluster.recover()
+            await cluster.clock.advance(draw.choice([3, 12, 40]))
+            cluster.kill(cluster.leader())
+            await cluster.clock.advance(draw.choice([6, 20]))
+        tab, outages = Tab(plot=TimelinePlot(cluster)), cluster.timeline.outages()
+
+        for _ in range(25):
+            time = draw.uniform(0, cluster.clock.now)
+            tab.do("plot", pick=time, chart=[])
+            shown = tab.shown["plot"]["chart"]
+            low, high = shown["period"]
+            counted = re.search(r"(\d+) outages?", shown["headline"])
+            count = int(counted[1]) if counted else int("no outage" not in shown["headline"])
+            assert low <= time <= high
+            assert count == ((outages["start"] < high) & (outages["end"] > low)).sum(), shown["headline"]
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("is_sampled", [False, True])
+def test_a_held_period_has_the_indexes_of_the_dataframe_after_a_reload(monkeypatch, is_sampled):
+    if is_sampled:  # The period has more steps than pixels. Only its end, which has a label, must be exact then.
+        monkeypatch.setattr(past, "MAX_STEPS", 4)
+    monkeypatch.setattr(updates, "ROWS_AT_START", 20)
+
+    async def main(_):
+        cluster = await failover_at(20, until=24)
+        cluster.recover()
+        with cluster.client(every=0.25):
+            await cluster.clock.advance(7)
+        with cluster.client(every=1):
+            await cluster.clock.advance(100)
+            tab = Tab(dashboard=Dashboard(cluster))
+        tab.do("dashboard", chart=[])
+        assert tab.shown["dashboard"]["chart"]["is_approximate"]
+
+        low, high = tab.shown["dashboard"]["chart"]["period"]
+        expected = cluster.timeline.between(24, high).committed(every=0.25)
+        expected = expected.tail(1) if is_sampled else expected
+        shown = chart(tab, "dashboard", expected.index)
+        assert low < 20 and not shown["is_approximate"]
+        assert shown["peers"] == expected.to_dict("list") and shown["group"] == expected.max(axis=1).tolist()
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_a_fault_ends_a_pick_or_a_close_up_but_changes_neither_the_view_nor_its_length():
+    async def main(_):
+        cluster = await failover_at(20, until=100)
+        tab = Tab(dashboard=Dashboard(cluster))
+        tab.do("dashboard", recent=12)
+        for pick, state in [({"pick": 21}, "picked"), ({"close_up": {"span": 6, "end": 24}}, "close-up")]:
+            tab.do("dashboard", **pick)
+            cluster[cluster.leader()].group.execute(Counter.Increment(1))
+            await cluster.clock.advance(1)
+            assert chart(tab, "dashboard")["state"] == state
+
+            cluster.set_latency(cluster.clock.now / 10_000)
+            assert chart(tab, "dashboard")["period"] == [cluster.clock.now - 12, cluster.clock.now]
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_random_faults_make_the_whole_run_the_default_but_do_not_override_a_choice():
+    async def main(_):
+        cluster = await failover_at(20, until=70)
+        tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
+        tab.do("dashboard", view="latest")
+        cluster.random_faults(1)
+        assert (chart(tab)["state"], chart(tab, "dashboard")["state"]) == ("whole", "latest")
+
+        await cluster.clock.advance(15)
+        tab.settle()
+        tab.do("dashboard", pick=21)
+        await cluster.clock.advance(15)
+        assert chart(tab, "dashboard")["state"] == "picked"
+        cluster.end_random_faults()
+        assert chart(tab)["state"] == "latest"
+
+    in_wall_time(main)
+
+
+def test_only_a_plot_without_a_window_opens_in_latest_and_no_view_changes_the_window():
+    async def main(_):
+        cluster = await failover_at(20, until=70)
+        plot, whole = TimelinePlot(cluster), TimelinePlot(cluster, window=(0, None))
+        tab = Tab(plot=plot, whole=whole)
+        assert (chart(tab)["state"], chart(tab, "whole")["state"]) == ("latest", "whole")
+
+        for assigned in (None, (0, None)):
+            plot.window = (5, 10)
+            assert chart(tab)["state"] == "window"
+            tab.do("plot", view="now")
+            tab.do("plot", pick=21)
+            assert (chart(tab)["state"], plot.window) == ("picked", WHOLE_RUN)
+            assert chart(Tab(plot=plot))["state"] == "now", "a reloaded page keeps the view"
+
+            tab = Tab(plot=plot)
+            plot.window = assigned
+            assert chart(tab)["state"] == "whole"
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("closed_in", ["dashboard", "plot"])
+@pytest.mark.parametrize("window", [None, (10.0, 40.0)])
+def test_back_to_now_restores_the_window_that_a_click_replaced_unless_it_has_changed(window, closed_in):
+    async def main(_):
+        cluster = await failover_at(20, until=70)
+        plot = TimelinePlot(cluster, window=window)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        tab.do("dashboard", in_view=True)
+
+        def click_outage():
+            for zoomed in ([15, 27], [18, 24]):
+                tab.do("plot", zoom_on_band=zoomed, rewind=21, band=["outage", 0])
+            tab.settle()
+            assert plot.window == (18, 24) and tab.shown["dashboard"]["card"]
+
+        click_outage()
+        tab.do(closed_in, click="Back to now")
+        assert chart(tab)["state"] == ("window" if window else "latest")
+        assert (plot.window, plot.time, tab.times()) == (window or WHOLE_RUN, inf, [None, None])
+
+        click_outage()
+        plot.window = (19, 23)
+        tab.settle()
+        tab.do(closed_in, click="Back to now")
+        tab.settle()
+        assert plot.window == (19, 23)
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_a_plot_marks_the_dashboards_card_and_fork_without_changing_its_traits():
+    async def main(_):
+        cluster = await failover_at(20, until=70)
+        plot = TimelinePlot(cluster)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        tab.do("dashboard", click="Explain")
+        tab.settle()
+        plot_time, dashboard_time = tab.times()
+        assert 20 < plot_time == dashboard_time < 23 and plot.time == inf
+
+        tab.do("dashboard", click="Try another future")
+        tab.settle()
+        assert tab.shown["plot"]["says_original"] and tab.times() == [None, None]
+
+        tab.widgets["dashboard"]._receive({"do": "original", "page": "dashboard"})
+        await asyncio.sleep(0)
+        tab.settle()
+        assert not tab.shown["plot"]["says_original"]
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_lost_writes_are_located_inside_or_outside_the_period():
+    async def main(_):
+        cluster = Cluster(5, machine=Counter, quorum="bonded", seed=7, pace=1)
+        cluster.clock.pause()
+        for peer in "ae":
+            cluster.client(every=1, peer=peer)
+        cluster.at(6, "partition", {"a", "b", "c"}, {"d", "e"})
+        cluster.at(22, "heal")
+        await cluster.clock.advance(70)
+
+        tab = Tab(plot=TimelinePlot(cluster))
+        assert chart(tab)["damage"] == "inside"
+        tab.do("plot", view="now")
+        assert chart(tab)["damage"] == "outside"
+
+    in_wall_time(main)
