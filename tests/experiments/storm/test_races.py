@@ -218,9 +218,10 @@ def test_a_failure_that_does_not_recur_is_still_reported():
 
 @pytest.mark.further
 def test_a_history_that_is_too_hard_to_check_gives_no_verdict():
-    invariants = [check.Linearizable(check.KeyValueModel, budget=1)]
+    # The checker needs its budget only for a history without an obvious order, so the protocol must have a bug.
+    options = {**STORE, "invariants": [check.Linearizable(check.KeyValueModel, budget=1)]}
 
-    results = (storm(seed, node=Quorums, requests=requests, invariants=invariants, races=True) for seed in range(20))
+    results = (storm(seed, node=LastArrivalWins, races=True, shrink=False, **options) for seed in range(20))
 
     assert next(result for result in results if not result).unknown
 
