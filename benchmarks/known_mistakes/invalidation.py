@@ -43,7 +43,7 @@ class Invalidation(Node):
 
     def on_start(self) -> None:
         """Makes sure that the writes which a crash has interrupted are finished."""
-        for key in self.invalid:
+        for key in sorted(self.invalid):  # The order of a set would depend on the hash seed.
             self.after(RETRY_SECONDS, self.retry, key)
 
     def on_client_request(self, request: Any, value: Any) -> None:
