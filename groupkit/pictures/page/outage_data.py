@@ -55,7 +55,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     return {
         **({} if most is None else _for_live_chart(run, bands)),
         "bands": [band.json for band in bands],
-        "lingering": _lingering_as_json(found.lingering),
+        "lingering": [part for wait in found.lingering for part in wait.parts_json],
         "headline": headline_of(run, is_live=True).as_json(),
         "sentence": [[lead, band and band.json] for lead, band in sentence_of(run, bands)],
         "titled": [_title_as_json(bar) for bar in title_bars(run, math.inf)],
@@ -73,10 +73,6 @@ def _for_live_chart(run: Recording, bands: Sequence[Band]) -> dict[str, Any]:
 
 def _rounded(time: float) -> float | None:
     return None if math.isinf(time) else round(time, 6)
-
-
-def _lingering_as_json(waits: Sequence[Band]) -> list[list[Any]]:
-    return [[round(start, 6), round(end, 6), wait.json] for wait in waits for start, end in wait.parts]
 
 
 def _title_as_json(bar: Bar) -> list[Any]:

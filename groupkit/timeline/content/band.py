@@ -105,6 +105,11 @@ class Band:
             }
         return data
 
+    @cached_property
+    def parts_json(self) -> list[list[Any]]:
+        """``[start, end, band]`` for each of the ``parts`` of a wait. Like ``json``, the result is cached."""
+        return [[round(start, 6), round(end, 6), self.json] for start, end in self.parts]
+
     def _why_for_page(self) -> str:
         # In "split into a b | c d", a line may break only after a "|", so that each side stays together.
         why = with_large_sides_counted(self.why, self.splits)

@@ -18,6 +18,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
+from enum import IntEnum
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 from weakref import WeakKeyDictionary
@@ -51,14 +52,24 @@ _FORK_STARTS: Final[WeakKeyDictionary[Recorder, float]] = WeakKeyDictionary()
 _row_time = itemgetter(TIME)
 
 
+class Rank(IntEnum):
+    """How well a change explains an incident. The incident is named after its first change of the highest rank."""
+
+    UNNAMED = 0  # An outage, a wait or a slowdown. The chart describes these itself.
+    REQUEST = 1
+    EVENT = 2
+    REPAIR = 3
+    FAULT = 4
+
+
 class Change(NamedTuple):
     """Something that happened from ``start`` to ``end``. For most changes, these are the same time."""
 
     start: float
     end: float
-    text: str = ""  # A description for a headline, such as "d restarted". The chart describes outages and waits itself.
+    text: str = ""  # A description for a headline, such as "d restarted".
+    rank: Rank = Rank.UNNAMED
     since: float = math.inf  # If the change ends a fault or an outage: when that began.
-    is_request: bool = False
     is_outage: bool = False
     delays_requests: bool = False
     is_cut_short: bool = False
@@ -100,8 +111,8 @@ def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[C
     return sorted((change for change in changes if change.start >= first), key=attrgetter("start"))
 
 
-def _instant(time: float, text: str, since: float = math.inf) -> Change:
-    return Change(time, time, text, since)
+def _instant(time: float, text: str, rank: Rank = Rank.EVENT, since: float = math.inf) -> Change:
+    return Change(time, time, text, rank if text else Rank.UNNAMED, since)
 
 
 def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[Change]:
@@ -109,15 +120,15 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
     all_rows = seen_in(run.recorder).faults
     rows = all_rows[bisect_left(all_rows, since, key=_row_time) :]
     for fault in faults:
-        yield _instant(fault.start, f"{_peers_text(fault)} went down" if fault.style == DOWN else fault.name)
-    for fault in faults:
+        text = f"{_peers_text(fault)} went down" if fault.style == DOWN else fault.name
+        yield _instant(fault.start, text, Rank.FAULT)
         if not fault.lasts:
             repairs = rows[bisect_left(rows, fault.end, key=_row_time) : bisect_right(rows, fault.end, key=_row_time)]
-            yield _instant(fault.end, _repair_text(fault, repairs), since=fault.start)
+            yield _instant(fault.end, _repair_text(fault, repairs), Rank.REPAIR, since=fault.start)
     for row in rows:
         time, _, _, verb, _ = row
         if verb in MOMENTARY:
-            yield _instant(time, feed_sentence(row))
+            yield _instant(time, feed_sentence(row), Rank.FAULT)
 
 
 def _peers_text(fault: Bar) -> str:
@@ -211,7 +222,7 @@ def _of_routine(run: Recording, since: float) -> Iterator[Change]:
     for time, has_started in calls.client_events_since(since):
         yield _instant(time, "a client started" if has_started else "a client stopped")
     for start, end in calls.request_series_since(since):
-        yield Change(start, end, "a request from a cell or a click", is_request=True)
+        yield Change(start, end, "a request from a cell or a click", Rank.REQUEST)
 
     for mark in bars_between(run, since, run.end, MARK):
         yield _instant(mark.start, mark.name)

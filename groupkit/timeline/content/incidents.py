@@ -17,10 +17,11 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple
 from weakref import WeakKeyDictionary
 
+from groupkit.internal.wording import counted
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.band import Band
-from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS, Change, changes_since
+from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS, Change, Rank, changes_since
 from groupkit.timeline.recording import Recording
 
 SETTLED_TIMEOUTS: Final = FOLLOWED_TIMEOUTS + 5  # The margin allows for outages that are detected late.
@@ -34,8 +35,10 @@ class Incident:
 
     start: float
     end: float
-    title: str = ""  # Describes the first change that has a description, preferably not a request.
+    title: str = ""  # The text of its first change of the highest rank.
+    rank: Rank = Rank.UNNAMED
     change_count: int = 0
+    fault_count: int = 0
     causes: tuple[float, ...] = ()  # When the earlier faults and outages began that end in this incident.
     is_minor: bool = True  # It consists only of requests.
     has_outage: bool = False  # An outage began in it.
@@ -47,10 +50,11 @@ class Incident:
         """The incident as JSON data for the browser. The result is cached, so callers must not modify it."""
         # If a repair is directly followed by a new problem, showing the old fault too would make the new one tiny.
         causes = () if self.has_outage or self.delays_requests else self.causes
+        more_faults = f", and {counted(self.fault_count - 1, 'more fault')}" if self.fault_count > 1 else ""
         return {
             "start": round(self.start, 6),
             "end": round(self.end, 6),
-            "title": self.title,
+            "title": self.title + more_faults,
             "causes": [round(time, 6) for time in causes],
             "is_busy": self.change_count > MAX_CALM_CHANGES,
             "is_minor": self.is_minor,
@@ -60,15 +64,16 @@ class Incident:
 
     def extended_by(self, change: Change) -> Incident:
         """Returns the incident with one more change, which must not begin before its other changes."""
-        takes_title = not self.title or (self.is_minor and not change.is_request and bool(change.text))
         has_new_cause = change.since < self.start and change.since not in self.causes
         return Incident(
             start=self.start,
             end=max(self.end, change.end),
-            title=change.text if takes_title else self.title,
+            title=change.text if change.rank > self.rank else self.title,
+            rank=max(self.rank, change.rank),
+            fault_count=self.fault_count + (change.rank == Rank.FAULT),
             change_count=self.change_count + 1,
             causes=(*self.causes, change.since) if has_new_cause else self.causes,
-            is_minor=self.is_minor and change.is_request,
+            is_minor=self.is_minor and change.rank == Rank.REQUEST,
             has_outage=self.has_outage or change.is_outage,
             delays_requests=self.delays_requests or change.delays_requests,
             is_cut_short=self.is_cut_short or change.is_cut_short,

@@ -147,6 +147,19 @@ async def test_a_fault_that_delays_writes_is_followed_for_a_limited_time(fault):
 
 
 @virtual
+async def test_an_incident_is_named_after_its_faults_rather_than_an_earlier_client():
+    cluster = await settled_cluster()
+    cluster.client(every=1)
+    await cluster.clock.advance(1)
+    victim = follower_of(cluster)
+    cluster.kill(victim)
+    await cluster.clock.advance(1)
+    cluster.set_loss(0.1)
+
+    assert incidents(cluster.timeline)[0].json["title"] == f"{victim} went down, and 1 more fault"
+
+
+@virtual
 async def test_requests_stop_counting_once_they_are_a_steady_load():
     cluster = await settled_cluster()
     for _ in range(12):

@@ -96,7 +96,9 @@ function outageHeadline({ start, title }, outages, finding, { high }) {
   let state = "an outage began";
   if (hasEnded) state = `outage of ${length}`;
   else if (isOngoing && lengthOf(last) > ROUNDS_TO_ZERO) state = `outage for ${length} so far`;
-  return headline([`${last.why}: ${state}`, `${title}: ${state}`, state], state, last.start);
+  // The incident's title is shorter than the cause, but it stands for the cause only if both began together.
+  const causes = last.start === start ? [last.why, title] : [last.why];
+  return headline([...causes.map((cause) => `${cause}: ${state}`), state], state, last.start);
 }
 
 /**
