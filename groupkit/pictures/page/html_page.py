@@ -20,7 +20,7 @@ from groupkit.timeline.content import one_line
 from groupkit.timeline.recording import Recording, rules_note
 
 BUNDLES: Final = Path(__file__).parents[1] / "bundles"
-GZIP_LEVEL: Final = 6  # Level 9 takes three times as long, and makes the page only 3% smaller.
+GZIP_LEVEL: Final = 5  # Level 6 takes half as long again, and makes the data only 1–3% smaller.
 
 
 @collector_paused()
@@ -52,7 +52,7 @@ def page(timeline: Recording, at: float | None = None) -> str:
         "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
         "Page keys: next or previous leader · Home, End · or drag the timeline · "
         "click an outage to explain it</footer>\n"
-        f'<script type="text/plain" id="program">{_packed(program)}</script>\n'
+        f'<script type="text/plain" id="program">{_packed_program()}</script>\n'
         f'<script type="text/plain" id="run">{_packed(data(timeline))}</script>\n'
         f"<script>{loader}</script>\n</body>\n</html>\n"
     )
@@ -71,6 +71,11 @@ def _allowed(script: str) -> str:
 def _packed(text: str) -> str:
     """Compresses text with gzip and encodes it as base64. ``unpack`` in ``js/replay/page_loader.js`` reverses this."""
     return base64.b64encode(gzip.compress(text.encode(), GZIP_LEVEL, mtime=0)).decode()
+
+
+@cache
+def _packed_program() -> str:
+    return _packed(_bundle("replay_page.min.js"))
 
 
 def _title(timeline: Recording) -> str:

@@ -187,9 +187,10 @@ class Elections:
         """Returns (start, end) for each leaderless interval between ``since`` and now, newest first."""
         times = []
         for period in reversed(self._log.since(since).values()):
-            start = max(since, period.start)
-            end = period.end_or(self._log.now)
-            if period.kind == NO_LEADER and start < end:
+            if period.kind != NO_LEADER:
+                continue
+            start, end = max(since, period.start), period.end_or(self._log.now)
+            if start < end:
                 times.append((start, end))
         return times
 

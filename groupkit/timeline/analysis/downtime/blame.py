@@ -92,7 +92,7 @@ def causes_of(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
 
 def missed_voters(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
     """Returns the faults that kept voters out of the failed elections of a phase, so that each other vote counted."""
-    if phase.kind != "failed_election" or phase.round is None:
+    if phase.kind != "failed_election" or phase.round is None or analysis.views.are_intact:
         return []
     rounds = [phase.round, *(one for one in analysis.rounds_in(phase) if one.is_costly)]
     faults = [

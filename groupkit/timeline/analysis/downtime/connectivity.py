@@ -33,7 +33,10 @@ class Electorate(NamedTuple):
 
     def is_majority(self, peers: Collection[str]) -> bool:
         """Whether ``peers`` include a majority of each set."""
-        return self.quorum(peers).is_majority
+        for voters in self.sets:  # noqa: SIM110 (a loop is faster, and this runs several times for each round)
+            if 2 * len(set(voters).intersection(peers)) <= len(voters):
+                return False
+        return True
 
 
 class View(NamedTuple):
@@ -83,6 +86,8 @@ class Views:
     def __init__(self, views: Sequence[View]) -> None:
         self._views = views
         self._times = [view.time for view in views]
+        # Whether every peer could reach all of its voters throughout, so that no vote can have been missed that way.
+        self.are_intact = all(one.voters <= one.reachable for view in views for one in view.electorates.values())
 
     def at(self, time: float) -> View:
         """Returns the view after all events at ``time``."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.leaderships import LeaderSpan
 
 STATE_KINDS: Final = frozenset({"state", "fault", "voters", "leave", "bond"})  # the rows that can change a ``View``
+VOTE_KINDS: Final = frozenset({"prevote", "vote", "vote_reply"})
+INDEXED_SECONDS: Final = 4  # The messages of these kinds are indexed on demand, in blocks of this length.
 ROWS_PER_CHECKPOINT: Final = 200
 
 
@@ -66,6 +68,9 @@ class Evidence:
     def __init__(self, run: Recording, since: float) -> None:
         self._index = _INDEXES.of(run.recorder)
         self._latencies = Latencies.from_meta(run.meta)
+        self._vote_messages: dict[tuple[float, str, str, str], Message] = {}  # those of the ``_indexed_blocks``
+        self._indexed_blocks: set[float] = set()
+        self._grant_arrivals: dict[tuple[str, str, int, bool], list[float]] = {}
         self.run = run
         self.peers = run.peers
         self.faults = self._index.faults
@@ -118,16 +123,41 @@ class Evidence:
 
     def messages(self, peer: str, start: float, end: float) -> Iterator[Message]:
         """Yields the messages that ``peer`` sent from ``start`` to ``end``."""
-        sent, key = self.run.recorder.sent, itemgetter(SENT_AT)
+        return (message for source, message in self._sent(start, end) if source == peer)
+
+    def vote_message(self, time: float, source: str, destination: str, kind: str) -> Message:
+        """Returns the fastest copy of a vote request or response. Without a bond, none is recorded."""
+        block = time // INDEXED_SECONDS
+        if block not in self._indexed_blocks:  # A lossy outage needs thousands of lookups.
+            self._indexed_blocks.add(block)
+            for sender, message in self._sent(block * INDEXED_SECONDS, (block + 1) * INDEXED_SECONDS, VOTE_KINDS):
+                key = message.time, sender, message.destination, message.kind
+                if key not in self._vote_messages or message.arrival < self._vote_messages[key].arrival:
+                    self._vote_messages[key] = message
+        found = self._vote_messages.get((time, source, destination, kind))
+        return found or Message(time, destination, kind, math.inf, "no bond")
+
+    def grant_arrivals(self, election: Election, voter: str) -> Sequence[float]:
+        """Returns when the responses to the granted ones among these ``decisions`` arrived, in ascending order."""
+        key = voter, election.peer, election.term, election.pre
+        if key not in self._grant_arrivals:
+            grants = [decision for decision in self.decisions(election, voter) if decision.is_granted]
+            responses = [self.vote_message(grant.time, voter, election.peer, "vote_reply") for grant in grants]
+            self._grant_arrivals[key] = sorted(response.arrival for response in responses)
+        return self._grant_arrivals[key]
+
+    def _sent(self, start: float, end: float, kinds: Collection[str] = ()) -> Iterator[tuple[str, Message]]:
+        """Yields the sender and the message for all messages from ``start`` to ``end``, or only for some ``kinds``."""
+        sent, fates, key = self.run.recorder.sent, self.run.recorder.fates, itemgetter(SENT_AT)
         for position in range(bisect_left(sent, start, key=key), bisect_right(sent, end, key=key)):
             number, time, arrival, source, destination, message = sent[position]
-            if source != peer:
-                continue
             kind = message[0] if type(message) is tuple else message.kind  # Frequent messages are stored as tuples.
-            fate, _ = self.run.recorder.fates.get(number, ("lost" if arrival is None else "delivered", time))
+            if kinds and kind not in kinds:
+                continue
+            fate = fates[number][0] if number in fates else "lost" if arrival is None else "delivered"
             if arrival is None or fate not in ("delivered", "duplicate"):
                 arrival = math.inf
-            yield Message(time, destination, kind, arrival, fate)
+            yield source, Message(time, destination, kind, arrival, fate)
 
     def timer(self, peer: str, before: float) -> Timer | None:
         """Returns the last setting of a peer's election timer before a time, or None if it is not in the recording."""

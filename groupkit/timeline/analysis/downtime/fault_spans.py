@@ -47,7 +47,8 @@ class FaultSpan:
     def lies_between(self, peer: str, others: Collection[str], time: float) -> bool:
         """Whether the fault applied to a link between ``peer`` and one of the ``others`` at ``time``."""
         if self.pairs:
-            return not self.pairs_at(time).isdisjoint(both_ways(peer, others))
+            pairs = self.pairs_at(time) if self.healed_at else self.pairs
+            return not pairs.isdisjoint(both_ways(peer, others))
         if KINDS[self.kind].acts_on == "peer":
             return bool(others) and (self.peer == peer or self.peer in others)
         return bool(others) and not self.peer

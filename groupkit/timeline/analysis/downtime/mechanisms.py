@@ -7,7 +7,7 @@ an explanation compares with the election timeout.
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
 from groupkit.timeline.analysis.downtime.votes import ABSENT, Vote
-from groupkit.timeline.verbs import DELAYING, LOSING
+from groupkit.timeline.verbs import DELAYING, KINDS, LOSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -64,34 +64,61 @@ def of_contact(evidence: Evidence, peer: str, others: Collection[str], start: fl
     return _with_latency(evidence, faults, peer, others, start)
 
 
-def _of_rounds(evidence: Evidence, rounds: Iterable[Round], typical: Round) -> Mechanisms:
+def _of_rounds(evidence: Evidence, rounds: Sequence[Round], typical: Round) -> Mechanisms:
     """Returns what cost these rounds a vote, or delayed one. The round trip is that of the ``typical`` round."""
+    # A lossy phase can have thousands of rounds, so the search ends as soon as it has found every possible fault. A
+    # drift can have ended before the rounds, because a timer keeps the rate with which it was set.
+    start, end = min(one.start for one in rounds), max(one.election.end for one in rounds) + evidence.usual_round_trip
+    unseen = {
+        span
+        for span in evidence.faults.touching(evidence.run.start, end)
+        if span.kind == "drift" or (span.kind != "latency" and KINDS[span.kind].effect and span.end >= start)
+    }
     faults: list[FaultSpan] = []
     for one in rounds:
-        election, tally = one.election, one.tally
-        slow = set() if one.result == "won" else tally.voters("late", "pending", "unknown")
-        if not election.pre:  # Unlike a pre-vote, a vote is written to disk.
-            slow |= tally.voters("granted", "split_vote")
-        elif tally.has_majority_of("granted"):  # The candidate has won the pre-vote, and is storing its own vote.
-            slow.add(one.candidate)
-        # A failed election stays open until the next timer expires, but a fault counts only until the vote was decided.
-        for voter in slow:
-            is_storing = election.pre and voter == one.candidate
-            until = election.end if is_storing or one.result == "won" else tally.votes[voter].time
-            faults += _disks(evidence, [voter], one.start, until)
-        for voter in tally.voters("lost", "unknown"):
-            faults += _losses(evidence, one.candidate, [voter], one.start, tally.votes[voter].time)
-        faults += _delays(evidence, one.candidate, tally.voters("late"), one.start, election.end)
-        # A slow clock makes a voter trust a silent leader for longer, and a fast one makes a candidate give up sooner.
-        for voter in tally.voters("leader_alive"):
-            drifts = drift_of(evidence, evidence.timer(voter, before=tally.votes[voter].time))
-            faults += [drift for drift in drifts if drift.size[0] < 1]
-        if one.result == "late_votes":
-            faults += drift_of(evidence, evidence.timer(one.candidate, before=election.end))
+        if not unseen:
+            break
+        found = unseen.intersection(_of_round(evidence, one, kinds={span.kind for span in unseen}))
+        faults += found
+        unseen -= found
+
     voters = typical.tally.votes.keys() - typical.tally.voters(*ABSENT) - {typical.candidate}
     # The latency can change between the pre-vote and the election.
     slowest = max(typical.start, typical.election.start, key=partial(round_trips, evidence, typical.candidate, voters))
     return _with_latency(evidence, faults, typical.candidate, voters, slowest)
+
+
+def _of_round(evidence: Evidence, one: Round, kinds: set[str]) -> Iterator[FaultSpan]:
+    """Yields the faults of these ``kinds`` that cost a round a vote, or delayed one."""
+    election, tally = one.election, one.tally
+    if "slow_disk" in kinds:
+        yield from _disks_of_round(evidence, one)
+    if kinds & LOSING:
+        for voter in tally.voters("lost", "unknown"):
+            yield from _losses(evidence, one.candidate, [voter], one.start, tally.votes[voter].time)
+    if kinds & DELAYING:
+        yield from _delays(evidence, one.candidate, tally.voters("late"), one.start, election.end)
+    if "drift" in kinds:
+        # A slow clock makes a voter trust a silent leader for longer, and a fast one makes a candidate give up sooner.
+        for voter in tally.voters("leader_alive"):
+            drifts = drift_of(evidence, evidence.timer(voter, before=tally.votes[voter].time))
+            yield from (drift for drift in drifts if drift.size[0] < 1)
+        if one.result == "late_votes":
+            yield from drift_of(evidence, evidence.timer(one.candidate, before=election.end))
+
+
+def _disks_of_round(evidence: Evidence, one: Round) -> Iterator[FaultSpan]:
+    election, tally = one.election, one.tally
+    slow = set() if one.result == "won" else tally.voters("late", "pending", "unknown")
+    if not election.pre:  # Unlike a pre-vote, a vote is written to disk.
+        slow |= tally.voters("granted", "split_vote")
+    elif tally.has_majority_of("granted"):  # The candidate has won the pre-vote, and is storing its own vote.
+        slow.add(one.candidate)
+    for voter in slow:
+        # A failed election stays open until the next timer expires, but a disk counts only until the vote was decided.
+        is_storing = election.pre and voter == one.candidate
+        until = election.end if is_storing or one.result == "won" else tally.votes[voter].time
+        yield from _disks(evidence, [voter], one.start, until)
 
 
 def backlog(evidence: Evidence, one: Round) -> FaultSpan | None:

@@ -140,6 +140,7 @@ class _Classifier:
 
         costly = [one for one in analysis.rounds if one.is_costly]
         self._failures = [one for one in costly if one.has_failed]
+        self._failure_starts = [one.start for one in self._failures]
         # An undecided retry continues a series of failures, so that the card of an ongoing outage does not flicker.
         self._hopeful = analysis.winner or (costly[0] if costly and not costly[0].has_failed else None)
         # Once a later term has begun, its peers ignore the old leader's heartbeats.
@@ -193,18 +194,20 @@ class _Classifier:
         return _Verdict("election", "transfer" if reason_code(one.election.reason) == "handed_over" else "voting", one)
 
     def _old_leader(self, view: View, time: float) -> _Verdict | None:
+        is_heard = self._analysis.heartbeats.start <= time + TIME_TOLERANCE < self._heard_until
+        return _Verdict("old_leader", "no_quorum") if is_heard or (view.held and not self._can_elect(view)) else None
+
+    def _can_elect(self, view: View) -> bool:
         # A peer that hears from a leader starts no election. With either of these rules, it also refuses to vote.
         has_leases = self._evidence.is_raft and not {"pre_vote", "check_quorum"}.issubset(self._evidence.rules_off)
         refusing = set(view.held) if has_leases else set()
         electorates = [view.electorates[name] for name in view.connected.difference(view.held)]
-        can_elect = any(electorate.is_majority(electorate.reachable - refusing) for electorate in electorates)
-        is_heard = self._analysis.heartbeats.start <= time + TIME_TOLERANCE < self._heard_until
-        return _Verdict("old_leader", "no_quorum") if is_heard or not can_elect else None
+        return any(electorate.is_majority(electorate.reachable - refusing) for electorate in electorates)
 
     def _failed_election(self, view: View, time: float) -> _Verdict | None:
-        count = bisect_right(self._failures, time + TIME_TOLERANCE, key=attrgetter("start"))
-        recent = self._failures[max(0, count - 2 * len(view.roles)) : count]
-        recent = [one for one in recent if one.start >= self._blocked_until - TIME_TOLERANCE]
+        count = bisect_right(self._failure_starts, time + TIME_TOLERANCE)
+        first = bisect_left(self._failure_starts, self._blocked_until - TIME_TOLERANCE)
+        recent = self._failures[max(first, count - 2 * len(view.roles)) : count]
         if not recent:
             return None
         deciding = _deciding_round(recent, view, time)
@@ -231,6 +234,6 @@ def _deciding_round(recent: Sequence[Round], view: View, time: float) -> Round:
         if one.result == "leadership_lost" and (time < one.election.end or view.roles[one.candidate] == "leader"):
             return one
     last = recent[-1]
-    same_term = [one for one in recent if one.election.term == last.election.term and not one.election.pre]
-    rivals = [one for one in same_term if one.election.end >= last.start]
+    elections = [one for one in recent if not one.tally.election.pre]
+    rivals = [one for one in elections if one.election.term == last.election.term and one.election.end >= last.start]
     return max(rivals, key=lambda one: len(one.tally.voters("granted", "late")), default=last)

@@ -53,7 +53,7 @@ class Round(NamedTuple):
     @property
     def candidate(self) -> str:
         """The peer that wanted to become the leader."""
-        return self.election.peer
+        return self.tally.election.peer
 
     @property
     def has_failed(self) -> bool:
@@ -103,9 +103,9 @@ def _raft_stages(evidence: Evidence, outage: Outage) -> Iterator[Stages]:
 
 def _start_before_write(evidence: Evidence, election: Election) -> float:
     """Returns when a candidate began. An election is recorded only after the candidate has stored its own vote."""
-    faults = evidence.faults.touching(election.start, election.start)
+    faults = [] if election.pre else evidence.faults.touching(election.start, election.start)
     disk = next((span for span in faults if (span.peer, span.kind) == (election.peer, "slow_disk")), None)
-    if election.pre or disk is None:
+    if disk is None:
         return election.start
     (write_time,) = disk.size
     start: float = max(disk.start, election.start - write_time)
@@ -150,7 +150,7 @@ def rounds_of(evidence: Evidence, outage: Outage, views: Views, found: Sequence[
         # A rival that started almost together with the winner is part of the winning election.
         is_rival = winner is not None and abs(winner.start - stages.start) <= 2 * evidence.usual_round_trip
         if not is_rival and _is_costly(evidence, views, one, later_results.get(one.candidate)):
-            rounds[position] = one._replace(is_costly=True)
+            rounds[position] = Round(one.start, one.tally, one.pre_vote, one.result, is_costly=True)
         later_results[one.candidate] = one.result
     return sorted(rounds, key=attrgetter("start"))
 
@@ -205,18 +205,19 @@ def _result(evidence: Evidence, views: Views, tally: Tally) -> str:
 
 def _obstacle(tally: Tally) -> str | None:
     """Returns why the candidate would have failed even if no message had been lost or delayed, or None."""
+    if tally.has_majority_without(*ABSENT, *REFUSALS.values()):
+        is_overtaken = tally.election.outcome == "lost" and tally.voters("stale_term")
+        return "stale_term" if is_overtaken else None  # One such refusal ends a candidacy.
     if not tally.has_majority_without(*ABSENT):
         return "voters_unavailable"
     if not tally.has_majority_without(*ABSENT, "stale_log"):
         return "stale_log"
-    if not tally.has_majority_without(*ABSENT, *REFUSALS.values()):
-        refusals = Counter(vote.outcome for vote in tally.votes.values() if vote.outcome in REFUSALS.values())
-        del refusals["stale_log"]
-        return max(refusals, key=lambda outcome: (refusals[outcome], outcome != "stale_term"))
-    if tally.election.outcome == "lost" and tally.voters("stale_term"):  # One such refusal ends a candidacy.
-        return "stale_term"
-    return None
+    refusals = Counter(vote.outcome for vote in tally.votes.values() if vote.outcome in REFUSALS.values())
+    del refusals["stale_log"]
+    return max(refusals, key=lambda outcome: (refusals[outcome], outcome != "stale_term"))
 
 
 def _was_stopped(views: Views, election: Election, time: float) -> bool:
+    if views.are_intact:
+        return False
     return views.before(time).roles[election.peer] == "frozen" or views.at(time).roles[election.peer] in ("down", "")

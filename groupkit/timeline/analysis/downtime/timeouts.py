@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from itertools import takewhile
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
@@ -27,9 +29,10 @@ class HeldTimer(NamedTuple):
 
 def next_round(analysis: Analysis, phase: Phase) -> Round | None:
     """Returns the round whose start ended ``phase``, or None if something else ended it."""
-    begun = (one for one in analysis.rounds if abs(one.start - phase.end) <= TIME_TOLERANCE)
-    begun = (one for one in begun if not one.pre_vote or one.pre_vote.election.start == one.start)
-    return next((one for one in begun if one.is_costly or one is analysis.winner), None)
+    first = bisect_left(analysis.rounds, phase.end - TIME_TOLERANCE, key=attrgetter("start"))
+    begun = takewhile(lambda one: one.start <= phase.end + TIME_TOLERANCE, analysis.rounds[first:])
+    timed = (one for one in begun if not one.pre_vote or one.pre_vote.election.start == one.start)
+    return next((one for one in timed if one.is_costly or one is analysis.winner), None)
 
 
 def awaited_timer(analysis: Analysis, phase: Phase) -> Timer | None:

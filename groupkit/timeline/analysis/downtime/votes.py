@@ -59,7 +59,9 @@ class Tally(NamedTuple):
 
     def has_majority_without(self, *outcomes: str) -> bool:
         """Whether the votes with all other outcomes form a majority."""
-        return self.electorate.is_majority(self.votes.keys() - self.voters(*outcomes))
+        return self.electorate.is_majority(
+            [voter for voter, vote in self.votes.items() if vote.outcome not in outcomes]
+        )
 
 
 def tally_of(evidence: Evidence, views: Views, election: Election) -> Tally:
@@ -75,8 +77,8 @@ def _deadline(evidence: Evidence, election: Election) -> float:
     if election.outcome != "timed out":  # The first responses can decide an election, but the others are not late.
         return min(evidence.run.end, max(election.end, election.start + evidence.usual_round_trip))
     # On a slow disk, the next election is recorded some time after the timer has ended this one.
-    timer = evidence.timer(election.peer, before=election.end)
-    return min(election.end, timer.due) if timer and not election.pre else election.end
+    timer = None if election.pre else evidence.timer(election.peer, before=election.end)
+    return min(election.end, timer.due) if timer else election.end
 
 
 class _Tracer:
@@ -85,15 +87,20 @@ class _Tracer:
         self._views = views
         self._election = election
         self._deadline = _deadline(evidence, election) + TIME_TOLERANCE
+        self._has_messages = evidence.has_messages(election.start)
 
     def vote_of(self, voter: str) -> Vote:
         if voter == self._election.peer:
             return Vote("granted", self._election.start)
-        if self._evidence.has_messages(self._election.start):
+        if self._has_messages:
             return self._received_grant(voter) or self._missing_vote(voter)
         return self._vote_without_messages(voter)
 
     def _received_grant(self, voter: str) -> Vote | None:
+        arrivals = self._evidence.grant_arrivals(self._election, voter)
+        if bisect_left(arrivals, self._election.start) == bisect_right(arrivals, self._deadline):
+            return None  # Most votes of a lossy outage end here, which is much faster than the search below.
+
         decisions = self._evidence.decisions(self._election, voter)
         count = bisect_right(decisions, self._deadline, key=attrgetter("time"))
         for decision in reversed(decisions[max(0, count - MAX_OVERLAPPING_PRE_VOTES) : count]):
@@ -107,7 +114,9 @@ class _Tracer:
     def _missing_vote(self, voter: str) -> Vote:
         """Returns the first thing that went wrong on the way to the voter and back."""
         election = self._election
-        request = self._message(election.start, election.peer, voter, "prevote" if election.pre else "vote")
+        request = self._evidence.vote_message(
+            election.start, election.peer, voter, "prevote" if election.pre else "vote"
+        )
         if request.arrival == math.inf:
             return self._undelivered(voter, request)
 
@@ -143,6 +152,8 @@ class _Tracer:
 
     def _absence(self, voter: str, sent: float) -> Vote | None:
         """Returns why the voter was unavailable while a message was on its way, or None if it was available."""
+        if self._views.are_intact:
+            return None
         candidate = self._election.peer
         for view in self._views.between(sent, sent + self._evidence.usual_round_trip / 2):
             if view.roles[candidate] not in ABSENT and (absence := view.absence(voter, candidate)):
@@ -164,10 +175,4 @@ class _Tracer:
         return decisions[position] if position < len(decisions) else None
 
     def _response(self, voter: str, decision: Decision) -> Message:
-        return self._message(decision.time, voter, self._election.peer, "vote_reply")
-
-    def _message(self, time: float, source: str, destination: str, kind: str) -> Message:
-        """Returns the fastest copy of a message that was sent at ``time``. Without a bond, none is recorded."""
-        sent = self._evidence.messages(source, time, time)
-        copies = [message for message in sent if (message.destination, message.kind) == (destination, kind)]
-        return min(copies, key=attrgetter("arrival"), default=Message(time, destination, kind, math.inf, "no bond"))
+        return self._evidence.vote_message(decision.time, voter, self._election.peer, "vote_reply")
