@@ -25,7 +25,6 @@ from weakref import WeakKeyDictionary
 
 from groupkit.internal.wording import counted, listed
 from groupkit.sim.recorder import Recorder, Row
-from groupkit.timeline.analysis.faults import MOMENTARY
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outages import attempts_of
 from groupkit.timeline.analysis.timers import election_time
@@ -40,6 +39,7 @@ from groupkit.timeline.content.user_calls import user_calls_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import TIME
 from groupkit.timeline.sentences import feed_sentence
+from groupkit.timeline.verbs import MOMENTARY
 
 QUIET_TIMEOUTS: Final = 4  # A pause this long ends an incident. A chart follows the present until then.
 FOLLOWED_TIMEOUTS: Final = 30  # A chart follows a lasting problem for this long, including that final pause.
@@ -91,7 +91,9 @@ def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[C
     has_waits = any(band.style != OUTAGE and band.start >= since for band in recent_bands)
     earliest = since - LONGEST_TIMEOUTS * timeout if has_waits else since
 
-    faults = bars_between(run, earliest, run.end, DOWN, FAULT)
+    # A call that changes several links leaves empty bars for its intermediate states.
+    fault_bars = bars_between(run, earliest, run.end, DOWN, FAULT)
+    faults = [bar for bar in fault_bars if bar.end > bar.start or bar.lasts or bar.style == DOWN]
     events = [
         *_of_fork(run, earliest),
         *_of_faults(run, faults, earliest),
@@ -119,9 +121,11 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
     """Yields the start and the end of each fault. Instantaneous faults, such as a dropped message, have no bars."""
     all_rows = seen_in(run.recorder).faults
     rows = all_rows[bisect_left(all_rows, since, key=_row_time) :]
+    for alike in _begun_together(faults):
+        first, members = alike[0], sorted(member for fault in alike for member in fault.members)
+        text = f"{_peers_text(members)} went down" if first.style == DOWN else first.name
+        yield _instant(first.start, text, Rank.FAULT)
     for fault in faults:
-        text = f"{_peers_text(fault)} went down" if fault.style == DOWN else fault.name
-        yield _instant(fault.start, text, Rank.FAULT)
         if not fault.lasts:
             repairs = rows[bisect_left(rows, fault.end, key=_row_time) : bisect_right(rows, fault.end, key=_row_time)]
             yield _instant(fault.end, _repair_text(fault, repairs), Rank.REPAIR, since=fault.start)
@@ -131,9 +135,16 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
             yield _instant(time, feed_sentence(row), Rank.FAULT)
 
 
-def _peers_text(fault: Bar) -> str:
-    count = len(fault.members)
-    return counted(count, "peer") if count > MAX_NAMES_IN_LABEL else listed(fault.members)
+def _begun_together(faults: Sequence[Bar]) -> list[list[Bar]]:
+    """Groups the bars of each fault. A fault of several peers has several bars if they recovered at different times."""
+    groups: dict[tuple[float, str], list[Bar]] = {}
+    for fault in faults:
+        groups.setdefault((fault.start, fault.subject), []).append(fault)
+    return list(groups.values())
+
+
+def _peers_text(names: Sequence[str]) -> str:
+    return counted(len(names), "peer") if len(names) > MAX_NAMES_IN_LABEL else listed(names)
 
 
 def _repair_text(fault: Bar, repairs: Sequence[Row]) -> str:
@@ -141,7 +152,7 @@ def _repair_text(fault: Bar, repairs: Sequence[Row]) -> str:
     if not repairs:
         return ""
     if fault.style == DOWN:
-        return f"{_peers_text(fault)} restarted"
+        return f"{_peers_text(fault.members)} restarted"
     return feed_sentence(repairs[0]) if len(repairs) == 1 else f"end of {fault.name}"
 
 
