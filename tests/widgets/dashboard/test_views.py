@@ -12,6 +12,7 @@ from math import ceil, inf
 import pytest
 
 from groupkit import Cluster, Counter
+from groupkit.pictures.page import outline
 from groupkit_widgets import Dashboard, TimelinePlot
 from groupkit_widgets.dashboard import past, updates
 from tests.fake_time import in_wall_time
@@ -128,6 +129,7 @@ def test_a_held_period_has_the_indexes_of_the_dataframe_after_a_reload(monkeypat
     if is_sampled:  # The period has more steps than pixels. Only its end, which has a label, must be exact then.
         monkeypatch.setattr(past, "MAX_STEPS", 4)
     monkeypatch.setattr(updates, "ROWS_AT_START", 20)
+    monkeypatch.setattr(outline, "SAMPLES", 5)  # As in a much longer run, the samples are far apart.
 
     async def main(_):
         cluster = await failover_at(20, until=24)
