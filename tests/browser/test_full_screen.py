@@ -6,10 +6,11 @@ from playwright.sync_api import expect
 from groupkit import Cluster, Counter, run
 from groupkit_widgets import Stepper
 from tests.browser.dashboards import BUILD, from_menu, wait_attribute, x_of
-from tests.browser.test_replay import a_run, show  # noqa: F401
-from tests.browser.test_stand_ins import RENDER
-from tests.timeline.test_discards import repair
-from tests.widgets.stepper.test_stepper import page_of
+from tests.browser.saved_pages import a_run
+from tests.browser.saved_pages import show as show
+from tests.browser.widget_pages import RENDER
+from tests.timeline.log_repair import repair
+from tests.widgets.stepper.stepper_pages import page_of
 
 pytestmark = pytest.mark.browser
 
@@ -92,7 +93,7 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     assert nb.outputs()[1] == "['b', 'c', 'd', 'e'] False"
 
 
-def test_a_saved_page_fits_the_full_screen(show):  # noqa: F811
+def test_a_saved_page_fits_the_full_screen(show):
     shown = show(a_run(), viewport=HALL)
     page = shown.page
     page.get_by_label("Full screen").click()
@@ -105,7 +106,7 @@ def test_a_saved_page_fits_the_full_screen(show):  # noqa: F811
     expect(page.locator(".gk")).to_have_css("zoom", "1")
 
 
-def test_five_logs_with_struck_rows_leave_the_chart_its_height(show):  # noqa: F811
+def test_five_logs_with_struck_rows_leave_the_chart_its_height(show):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             await repair(cluster)

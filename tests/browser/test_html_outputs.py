@@ -6,8 +6,8 @@ import pytest
 
 from groupkit import Cluster, Rules, run
 from groupkit.exercises.grade import Grade, Part
-from tests.browser.test_stand_ins import THEMES, UNREADABLE
-from tests.repository.test_notebooks import LESSONS, read
+from tests.browser.widget_pages import THEMES, UNREADABLE
+from tests.repository.notebook_files import LESSONS, read
 
 pytestmark = pytest.mark.browser
 

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from groupkit import Cluster, Counter, run
-from tests.timeline.test_discards import repair
+from tests.timeline.log_repair import repair
 
 
 @pytest.mark.browser

@@ -3,7 +3,6 @@
 Each control must ask the kernel for what its label says, and for nothing else. The fixture checks the console.
 """
 
-import json
 import random
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -11,8 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from groupkit import Cluster, Counter, run
-from groupkit_widgets.dashboard.live_widget import NOTICES, QUERIES
-from tests.browser.notebook import PANEL
+from tests.browser.sent_actions import ANSWERED, DRAWN, LISTEN, actions_sent
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.browser
@@ -30,15 +28,6 @@ cluster.clock.pause()
 cluster.clock.pace = 1
 Dashboard(cluster)
 """
-# Keeps what the page sends to the kernel.
-LISTEN = """() => {
-  const send = WebSocket.prototype.send;
-  if (!window.sent) WebSocket.prototype.send = function (data) {
-    window.sent.push(typeof data === "string" ? data : new TextDecoder().decode(data));
-    send.call(this, data);
-  };
-  window.sent = [];
-}"""
 # The label is read at the moment of the click, since the run goes on.
 CLICK = """(root, [luck, used]) => {
   const labelOf = (button) => button.ariaLabel ?? button.textContent;
@@ -52,8 +41,6 @@ CLICK = """(root, [luck, used]) => {
   button.click();
   return found;
 }"""
-DRAWN = "async () => { for (let count = 0; count < 8; count++) await new Promise(requestAnimationFrame); }"
-ANSWERED = f"() => {PANEL}.sessionContext.session.kernel.requestKernelInfo().then(() => null)"
 # A label -> the request, as its values in a row. All other labels ask for nothing.
 ALWAYS = {
     r"Try another future|Without this.*": "fork .*",
@@ -100,19 +87,6 @@ IN_THE_PRESENT = {
 ACTING_KEYS = {" ": "pause|resume", ".": "step", "n": "next_change"}
 ARROWS = ["ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown"]
 KEYS = [*ACTING_KEYS, *ARROWS, "PageUp", "PageDown", "Home", "End", "+", "-", "m", "Enter"]
-
-
-def actions_sent(page):
-    """The requests since the last call that change the run."""
-    page.evaluate(DRAWN)
-    found = []
-    for text in page.evaluate("window.sent.splice(0)"):
-        if (start := text.find('{"page":')) >= 0:
-            request, _ = json.JSONDecoder().raw_decode(text, start)
-            if request["do"] not in (*NOTICES, *QUERIES, "hold", "holding", "release"):
-                values = [value for name, value in request.items() if name not in ("page", "id", "args")]
-                found.append(" ".join(map(str, values + request.get("args", []))))
-    return "\n".join(found)
 
 
 def wait_for_card(root):

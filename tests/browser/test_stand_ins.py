@@ -1,7 +1,5 @@
 """All widgets in pages that stand in for other front ends, and every lasting fault in the live plots."""
 
-import json
-
 import pytest
 
 import groupkit_widgets
@@ -9,46 +7,11 @@ from groupkit import Cluster, Counter, run
 from groupkit.internal.colours import LIGHT
 from groupkit.timeline.verbs import DESCRIPTIONS, label_of
 from groupkit_widgets import Dashboard, LivePlot, Replay, Stepper
-from tests.cluster.test_every_verb import LASTING, cause
+from tests.browser.widget_pages import RENDER, THEMES, UNREADABLE, opened
+from tests.cluster.fault_examples import LASTING, cause
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
-THEMES = {
-    "no colours": "",
-    "Colab, dark": """:root { --jp-ui-font-color1: #d5d5d5; --jp-ui-font-color2: rgb(0 0 0 / 54%);
-        --jp-layout-color0: white; --jp-layout-color1: white } body { color: #d5d5d5; background: #383838 }""",
-    "VS Code, dark, with widgets on white": """:root { color-scheme: dark; --jp-ui-font-color1: #ccc }
-        body { color: #ccc; background: #1f1f1f } body > div { color: black; background: white }""",
-    "dark without variables": "body { color: #ccc; background: #1f1f1f }",
-}
-RENDER = """async ([name, state, answers]) => {
-  const code = (await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })))).default;
-  const listeners = [];
-  const model = { get: (name) => state[name], off() {}, send() {},
-    on: (name, listener) => name === "msg:custom" && listeners.push(listener) };
-  document.head.appendChild(document.createElement("style")).textContent = state._css ?? "";
-  const el = document.body.appendChild(Object.assign(document.createElement("div"), { id: name }));
-  await code.initialize?.({ model });
-  await code.render({ model, el });
-  for (const answer of answers) for (const listener of listeners) listener(answer);
-}"""
-# Texts whose contrast with what lies behind them is below the 4.5 that WCAG asks for.
-UNREADABLE = """() => {
-  const pen = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
-  const paint = (colour) => {
-    pen.fillStyle = colour;
-    pen.fillRect(0, 0, 1, 1);
-    const [r, g, b] = [...pen.getImageData(0, 0, 1, 1).data].map((part) => ((part / 255 + 0.055) / 1.055) ** 2.4);
-    return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
-  };
-  const behind = (e) => (e ? [...behind(e.parentElement), getComputedStyle(e).backgroundColor] : ["white"]);
-  const hasText = (e) => [...e.childNodes].some((node) => node instanceof Text && node.data.trim());
-  return [...document.querySelectorAll("body :not(svg *)")].filter((e) => {
-    if (!hasText(e) || !e.checkVisibility()) return false;
-    const ratio = behind(e).map(paint).at(-1) / paint(getComputedStyle(e).color);
-    return Math.max(ratio, 1 / ratio) < 4.5;
-  }).map((e) => `${e.closest("body > div").id}: ${e.textContent}`);
-}"""
 ALL_DRAWN = "theme => document.querySelector('.gk') && !document.querySelector(`.gk:not([data-theme=${theme}])`)"
 HEIGHTS = "() => Object.fromEntries([...document.body.children].map((e) => [e.id, e.offsetHeight]))"
 # Each canvas keeps its texts, and the colours of its bars and lines.
@@ -76,17 +39,6 @@ KEEP_CUT = """() => {
   };
 }"""
 ALL = ("logs", "timeline", "messages", "feed")
-
-
-async def opened(name, widget, cluster):
-    """The arguments of RENDER: the state of a widget, and its answers to a page that opens."""
-    answers = []
-    widget.send = lambda content, buffers=None: answers.append(content)
-    widget._handle_custom_msg({"do": "open"}, [])
-    await cluster.clock.sleep(0.001)
-    found = json.loads(json.dumps([name, widget.get_state(), answers]))
-    widget.close()
-    return found
 
 
 async def all_widgets():

@@ -5,9 +5,9 @@ from random import Random
 import pytest
 
 from groupkit_widgets import Stepper
-from tests.browser.test_stand_ins import RENDER, THEMES, UNREADABLE
-from tests.experiments.explore.test_stepping_effects import SHORT
-from tests.widgets.stepper.test_stepper import page_of
+from tests.browser.widget_pages import RENDER, THEMES, UNREADABLE
+from tests.experiments.explore.small_protocols import SHORT
+from tests.widgets.stepper.stepper_pages import page_of
 
 SETUP = """
 import asyncio

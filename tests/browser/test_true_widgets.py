@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from tests.browser.dashboards import led_dashboard, open_drawer, wait_attribute
 from tests.browser.notebook import PANEL
-from tests.browser.test_monkey import ANSWERED, DRAWN, LISTEN, actions_sent
+from tests.browser.sent_actions import ANSWERED, DRAWN, LISTEN, actions_sent
 
 pytestmark = pytest.mark.browser
 

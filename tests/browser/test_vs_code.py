@@ -8,7 +8,7 @@ import pytest
 
 from groupkit import Cluster, Counter, run
 from groupkit_widgets import Dashboard, Replay, Stepper
-from tests.browser.test_stand_ins import RENDER, opened
+from tests.browser.widget_pages import RENDER, opened
 
 pytestmark = pytest.mark.browser
 

@@ -1,26 +1,16 @@
 """``recover()`` ends all faults, whatever they are."""
 
 import asyncio
-from itertools import permutations
 from random import Random
 
 import pytest
 
 from groupkit import Cluster, Network, Timeline, replay, textbook
 from groupkit.cluster.actions import do
-from groupkit.cluster.network import run_of
+from tests.cluster.fault_examples import settings
 from tests.helpers import virtual
 
 PLACES = {"places": {"north": ["a", "b"], "south": ["c"]}, "latency": {("north", "south"): 0.02}}
-
-
-def settings(network):
-    """Everything that a fault can set."""
-    world = run_of(network).world
-    parts = [*world.processes.values(), *[world.link(*ends) for ends in permutations(world.processes, 2)]]
-    changing = ("boots", "lives", "hosts", "last")
-    values = [{name: repr(getattr(part, name)) for name in part.__slots__ if name not in changing} for part in parts]
-    return values, list(world.rules), world.random_faults, world.latency
 
 
 def some_fault(random, raft):

@@ -15,7 +15,7 @@ from groupkit.exercises.classroom import class_grading, submissions
 from groupkit.exercises.grading import file_grading
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.file_formats import Unreadable, read
-from tests.exercises.classroom.test_submissions import DISK, packed
+from tests.exercises.classroom.submissions import DISK, packed
 
 PRINTS = f"""print("→")
 {DISK}

@@ -10,7 +10,7 @@ from groupkit.exercises import Exercise, Section, Trial
 from groupkit.exercises import __main__ as command
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.grading_process import judge
-from tests.exercises.classroom.test_submissions import packed, table
+from tests.exercises.classroom.submissions import packed, table
 from tests.helpers import unwrapped
 from tests.repository import tree
 

@@ -9,7 +9,7 @@ import pytest
 from groupkit import Cluster, exercises, explore, storm
 from tests.exercises.mutation.judges import OneLog, OneOutcome
 from tests.helpers import virtual
-from tests.notebooks.test_protocol_lessons import DEFINITIONS, Lesson
+from tests.notebooks.lesson_protocols import DEFINITIONS, Lesson
 from tests.repository import tree
 
 IN_ORDER = ("slow", "freeze", "drift")  # faults with which each message arrives once and in order

@@ -4,7 +4,7 @@ import ast
 
 import nbformat
 
-from tests.notebooks.test_notebooks import LESSONS, is_a, solution_of
+from tests.notebooks.lesson_cells import LESSONS, is_a, solution_of
 
 DEFINITIONS = ast.Import | ast.ImportFrom | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
 

@@ -15,7 +15,7 @@ import pytest
 from groupkit import Timeline
 from groupkit_widgets.dashboard.actions import Actions
 from tests.notebooks.definitions import cells_of
-from tests.notebooks.test_notebooks import LESSONS
+from tests.notebooks.lesson_cells import LESSONS
 
 ANSWERS = LESSONS[0].with_name("answers.md").read_text(encoding="utf-8")
 

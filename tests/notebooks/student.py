@@ -9,7 +9,7 @@ from math import inf
 
 from groupkit import Cluster
 from tests.notebooks.definitions import cells_of, definitions
-from tests.notebooks.test_notebooks import LESSONS
+from tests.notebooks.lesson_cells import LESSONS
 
 cells = cache(cells_of)
 lesson = cache(definitions)

@@ -19,7 +19,7 @@ import pytest
 import groupkit
 from tests.exercises.mutation.changes import mutants, replacements
 from tests.notebooks.definitions import cells_of, definitions
-from tests.notebooks.test_notebooks import PASSED, is_a, solution_of
+from tests.notebooks.lesson_cells import PASSED, is_a, solution_of
 
 pytestmark = pytest.mark.further
 

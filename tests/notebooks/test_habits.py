@@ -11,7 +11,7 @@ import pytest
 from jupyter_client.manager import run_kernel
 
 from tests.notebooks.hurry import hurry
-from tests.notebooks.test_notebooks import LESSONS
+from tests.notebooks.lesson_cells import LESSONS
 
 HANGS = 180  # seconds; the slowest cell needs a few
 # Words of a lesson, and what the reader does then in the dashboard of `cluster`. Nothing of it is undone.

@@ -10,7 +10,7 @@ from groupkit_widgets import Stepper
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import cells, says
 from tests.repository import tree
-from tests.widgets.stepper.test_stepper import page_of, solved
+from tests.widgets.stepper.stepper_pages import page_of, solved
 
 A, C = "the election timeout runs out at a", "the election timeout runs out at c"
 X, Y, Z = (f"a client asks {peer}" for peer in "abc")

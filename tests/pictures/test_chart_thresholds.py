@@ -5,7 +5,7 @@ import pytest
 from groupkit.timeline.content.bars.bursts import with_bursts
 from groupkit.timeline.content.chart import content_of
 from tests.plot.drawn import figure_shapes, labels, spans
-from tests.timeline.test_outages import story
+from tests.timeline.outage_scenarios import story
 
 
 def drifts(*spans, end=60):

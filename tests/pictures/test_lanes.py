@@ -9,7 +9,7 @@ from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.content.times import duration_text
 from tests.page import Page
 from tests.timeline.conftest import Story
-from tests.timeline.test_outages import story
+from tests.timeline.outage_scenarios import story
 
 
 def chart_of(timeline, width=330, height=180, window=None, detailed=False):

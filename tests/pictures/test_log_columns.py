@@ -8,7 +8,7 @@ import pytest
 from groupkit.pictures.page import json_data
 from groupkit.plain import Stamp
 from tests.page import Page
-from tests.timeline.analysis.test_entries import played
+from tests.timeline.analysis.played_runs import played
 from tests.timeline.conftest import Story
 
 CELL, FOLDED = 27, 70  # pixels

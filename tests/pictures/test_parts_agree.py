@@ -10,7 +10,7 @@ from groupkit.timeline.content.one_line import headline
 from groupkit.timeline.content.times import moment_text
 from groupkit.timeline.sentences import feed_summary
 from tests.plot.drawn import figure_shapes, labels
-from tests.timeline.test_split_brain import CASES, played
+from tests.timeline.split_brain_runs import CASES, played
 
 
 def recorded(scenario, peers=3, seed=1, **options):

@@ -4,22 +4,9 @@ import pytest
 
 from groupkit import Cluster, Counter, run, textbook
 from groupkit.pictures.page.json_data import whole_run
-from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
+from tests.pictures.ring_labels import words, words_of
 from tests.timeline.conftest import Story
-
-
-def words_of(frame):
-    """The lines of each peer that has any, and those below the ring. Bold ones are in capitals."""
-    page = Page(frame)
-    found = {"below": page.shared}
-    for name, lines in page.words.items():
-        found[name] = [one["text"].upper() if one["look"] == "bold" else one["text"] for one in lines]
-    return {name: lines for name, lines in found.items() if lines}
-
-
-def words(cluster):
-    return words_of(FrameWriter(cluster, says=False, messages=False).full(cluster))
 
 
 @pytest.mark.parametrize(

@@ -11,23 +11,9 @@ from groupkit.plot.closeups import choose
 from groupkit.timeline.content.bands import bands_of, sentence_of
 from groupkit.timeline.content.chart import content_of
 from tests.page import Page
-from tests.timeline.conftest import Story
+from tests.pictures.scripted_clients import answer, call, led
 
 END = 1000.0
-
-
-def led(**meta):
-    return Story("abc", config={"election_timeout": 2.0, "election_timeout_jitter": 0.5}, **meta).everybody(1, "a")
-
-
-def call(story, number, client=None, peer="b"):
-    if client:
-        story.row("caller", peer, number, client)
-    return story.row("call", peer, number, "submitted", (1, ("x",)))
-
-
-def answer(story, number, peer="b"):
-    return story.row("call", peer, number, "answered", None)
 
 
 def fail(story, number, why=("refused", "no")):

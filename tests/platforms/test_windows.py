@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.exercises.classroom.test_submissions import packed
+from tests.exercises.classroom.submissions import packed
 from tests.repository import tree
 
 pytestmark = pytest.mark.skipif(sys.platform != "win32", reason="needs Windows, or: bash .ci/wine")

@@ -1,7 +1,6 @@
 """The figure of generated runs: labels are clear of each other and true."""
 
 import re
-from functools import cache
 from itertools import combinations
 
 import pytest
@@ -9,34 +8,11 @@ from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 
-from groupkit import Cluster, Counter, plot, run
+from groupkit import plot
 from groupkit.timeline.content.times import duration_text, length_text
+from tests.plot.generated_runs import generated
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))]
-
-
-@cache
-def generated(seed):
-    """Random faults and a partition, under load."""
-
-    async def main():
-        peers, quorum = (3, 5, 9, 25)[seed // 2 % 4], ("members", "bonded")[seed % 2]
-        async with Cluster(peers, machine=Counter, quorum=quorum, seed=seed) as cluster:
-            cluster.random_faults(seed)
-            for turn in range(60):
-                if turn == 25:
-                    cluster.partition({cluster.leader() or "a"})
-                if turn == 45:
-                    cluster.heal()
-                for peer in list(cluster)[:3]:
-                    if peer.alive:
-                        peer.group.execute(Counter.Increment(1)).add_done_callback(
-                            lambda done: done.cancelled() or done.exception()
-                        )
-                await cluster.clock.advance(0.5)
-            return cluster.timeline
-
-    return run(main)
 
 
 def labels_of(draw, timeline, size):

@@ -16,7 +16,7 @@ from groupkit.timeline.content.bars.bursts import shared_labels
 from groupkit.timeline.content.chart import content_of
 from tests.helpers import others, virtual
 from tests.plot.drawn import figure_shapes
-from tests.timeline.content.test_worst_finding import Replica, quick, seeds
+from tests.timeline.content.primary_backup import Replica, quick, seeds
 
 
 @pytest.fixture(autouse=True)

@@ -8,7 +8,7 @@ import groupkit
 from groupkit import OldDiskWarning, Register, SqliteLog, Timeline, fork, replay, run
 from groupkit.check import RegisterModel, linearizable
 from tests.data.write_corners import cluster_on, main
-from tests.releases.test_stored_runs import DATA, opened
+from tests.releases.stored_runs import DATA, opened
 
 
 class Mine(Register):

@@ -1,7 +1,6 @@
 """What earlier releases stored opens whole. ``tests/data/write.py`` wrote it with each of them."""
 
 import ast
-import gzip
 import json
 import pickle
 from importlib import import_module
@@ -13,47 +12,11 @@ import pytest
 from groupkit import Situation, Timeline, fork, replay, run, textbook
 from groupkit.experiments.storm import Plan
 from tests.data.write import facts_of
-
-DATA = Path(__file__).parents[1] / "data"
-RELEASES = (
-    "2d80049",
-    "30165a8",
-    "0.2.0",
-    "0.2.1",
-    "0.3.0",
-    "0.4.0",
-    "0.5.0",
-    "0.6.0",
-    "0.7.0",
-    "0.8.0",
-    "0.9.0",
-    "0.10.0",
-    "0.11.0",
-    "0.12.0",
-    "0.13.0",
-    "0.14.0",
-    "0.14.1",
-    "0.15.0",
-    "0.16.0",
-    "0.17.0",
-)
+from tests.releases.stored_runs import DATA, RELEASES, RUNS, opened
 
 
 def facts(release: str) -> dict[str, Any]:
     return json.loads((DATA / release / "facts.json").read_text(encoding="utf-8"))
-
-
-def opened(release: str, name: str) -> Any:
-    path = DATA / release / name
-    return Timeline.load(path) if path.suffixes[0] == ".jsonl" else pickle.loads(gzip.decompress(path.read_bytes()))
-
-
-RUNS = [
-    (release, name)
-    for release in RELEASES
-    for name in sorted(path.name for path in (DATA / release).glob("*.gz"))
-    if name.partition(".")[0] in ("faults", "bonded", "own", "forked", "clients", "given", "loaded")
-]
 
 
 @pytest.mark.further

@@ -8,17 +8,13 @@ import nbformat
 import pytest
 
 from tests.repository import tree
+from tests.repository.notebook_files import LESSONS, read
 
 pytestmark = pytest.mark.habit
 
-LESSONS = sorted((tree.ROOT / "notebooks").glob("*.ipynb"))
 ANSWERS = (tree.ROOT / "notebooks" / "answers.md").read_text(encoding="utf-8")
 INTERNAL = re.compile(r"groupkit\.(values|sim|raft|timeline|runtime|cluster|experiments)\b|groupkit_widgets\.\w+\.")
 each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
-
-
-def read(path: Path) -> nbformat.NotebookNode:
-    return nbformat.read(path, as_version=4)
 
 
 def code_of(path: Path) -> list[ast.Module]:

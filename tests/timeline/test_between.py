@@ -12,7 +12,7 @@ from groupkit import Cluster, Timeline, replay, run
 from groupkit.timeline.wrong_calls import FRAMES
 from tests.helpers import led, others, virtual
 from tests.timeline.eventful_runs import KINDS, cluster_of, play
-from tests.widgets.dashboard.test_long_runs import CountedRows
+from tests.widgets.dashboard.counted_rows import CountedRows
 
 SECONDS = 24
 

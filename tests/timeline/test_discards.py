@@ -14,7 +14,8 @@ from groupkit.timeline.content.chart import content_of
 from groupkit_widgets.dashboard import past, updates
 from tests.page import Page
 from tests.plot.drawn import figure_shapes, labels
-from tests.timeline.analysis.test_entries import played
+from tests.timeline.analysis.played_runs import played
+from tests.timeline.log_repair import repair
 
 SENTENCE = re.compile(r"(\w) discarded (\d+) entr\w+ of terms? (\d+)(?:–(\d+))? at index\w* (\d+)(?:–(\d+))?, and ")
 HARMFUL = re.compile(r"(\w) discarded committed entries of terms? \S+ from index (\d+) on, and ")
@@ -46,21 +47,6 @@ def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
     assert len(set(feed)) == len(feed)
     for event in events.itertuples():  # a snapshot gets no second line
         assert not any(time == round(event.time, 6) and f"{event.peer}'s log" in text for time, text in feed)
-
-
-async def repair(cluster, after_each_step=lambda: None):
-    """Cuts off the leader d with a and two commands. The others commit three, and the links are healed at 14 s."""
-    for until, step in {
-        5: lambda: cluster.partition({"a", "d"}),
-        5.001: lambda: cluster["d"].group.feed_many([Counter.Increment(1), Counter.Increment(2)]),
-        11: lambda: cluster["e"].group.feed_many([Counter.Increment(10)] * 3),
-        14: cluster.heal,
-        20: lambda: cluster["e"].group.feed(Counter.Increment(10)),
-        21: lambda: None,
-    }.items():
-        await cluster.clock.advance(until - cluster.clock.now)
-        step()
-        after_each_step()
 
 
 def test_a_live_page_a_late_one_and_the_past_have_the_discard(monkeypatch):

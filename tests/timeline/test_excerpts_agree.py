@@ -18,7 +18,7 @@ from groupkit_widgets import TimelinePlot
 from tests.helpers import virtual
 from tests.seeds import seeds
 from tests.timeline.eventful_runs import KINDS, cluster_of, disturb
-from tests.widgets.dashboard.test_timeline_plot import still_texts
+from tests.widgets.dashboard.static_images import still_texts
 
 SECONDS = 20
 

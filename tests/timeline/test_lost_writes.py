@@ -14,11 +14,11 @@ from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Line
 from groupkit.pictures.static import health_of
 from groupkit.timeline.analysis.derived_rows import losses_of
-from groupkit.timeline.content.bands import bands_of, sentence_of
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.headline import headline_of
 from tests.page import Page
 from tests.plot.drawn import figure_shapes, labels
+from tests.timeline.headlines import first_line
 from tests.timeline.lossy_runs import CAUSES, Journal, Play, lossy_run
 
 NAMED = [(cause, seed % 2, is_back) for seed, cause in enumerate(CAUSES) for is_back in (False, True)]
@@ -35,10 +35,6 @@ CASES = [
 @cache
 def played(cause, seed, is_back):
     return run(lambda: lossy_run(cause, seed, is_back))
-
-
-def first_line(timeline):
-    return sentence_of(timeline, bands_of(timeline))[0].text
 
 
 def sizes(texts):

@@ -10,7 +10,7 @@ from groupkit import Cluster, ConsensusConfig, Counter, run
 from groupkit.timeline.analysis.outages import outages_of
 from tests.seeds import seeds
 from tests.timeline.eventful_runs import QUICK, STEP, quietly
-from tests.timeline.test_outages import assert_is_the_end, overlap
+from tests.timeline.outage_scenarios import assert_is_the_end, overlap
 
 SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in seeds(11, first=1))]
 VERBS = {"killed": "kill", "down": "kill", "slow disk": "slow_disk", "made to stand": "timeout_now", "lost": "link"}

@@ -28,6 +28,7 @@ from groupkit import (
     textbook,
 )
 from groupkit.cluster.network import run_of
+from tests.cluster.replays.comparisons import finished, same
 from tests.helpers import INC, led, others, virtual
 from tests.seeds import seeds
 
@@ -72,16 +73,6 @@ async def played(lines, seed, node=None, **options):
             else:
                 getattr(cluster, verb)(*arguments)
         return await finished(cluster, END + 15)
-
-
-async def finished(cluster, end):
-    await cluster.clock.advance(max(0, end - cluster.clock.now))
-    await cluster.close()
-    return cluster.timeline
-
-
-def same(one, other):
-    assert one.digest() == other.digest(), one.diff(other)
 
 
 @pytest.mark.slow

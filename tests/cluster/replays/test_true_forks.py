@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, CommandError, ConsensusConfig, Counter, Rules, Timeline, fork, replay, textbook
-from tests.cluster.replays.test_fork import finished, same
+from tests.cluster.replays.comparisons import finished, same
 from tests.helpers import INC, virtual
 from tests.seeds import seeds
 

@@ -8,7 +8,7 @@ import pytest
 from groupkit import exercises
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
-from tests.exercises.builtin.test_solutions import only
+from tests.exercises.builtin.single_parts import only
 from tests.exercises.solutions import append, raft
 
 ANSWERS, REQUESTS = ("appended", "vote"), ("append_entries", "request_vote")

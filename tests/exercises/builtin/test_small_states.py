@@ -9,7 +9,7 @@ from groupkit import Node, exercises
 from groupkit.exercises.builtin.raft.small_states import Rule, needless_attributes
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
-from tests.exercises.builtin.test_solutions import AlwaysAborts, only
+from tests.exercises.builtin.single_parts import AlwaysAborts, only
 from tests.exercises.solutions import acceptor, commit, two_phase_commit, vote
 from tests.helpers import unwrapped
 

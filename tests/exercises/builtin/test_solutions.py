@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from copy import copy
 from importlib import import_module
 
 import pytest
@@ -11,6 +10,7 @@ from groupkit import Node, exercises
 from groupkit.exercises.__main__ import ALL
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
+from tests.exercises.builtin.single_parts import AlwaysAborts, only
 from tests.exercises.solutions import append, paxos, raft, two_phase_commit
 from tests.helpers import unwrapped
 
@@ -51,14 +51,6 @@ def test_a_restarted_worker_may_ask_for_the_decision_for_ever():
     assert grade, grade
 
 
-def only(name: str, part: str):
-    """The exercise with this part only, which is quicker."""
-    exercise = copy(getattr(exercises, name))
-    exercise._parts = [one for one in exercise._parts if one.name == part]
-    exercise._advice = exercise._remarks = ()
-    return exercise
-
-
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "name, solution, part, words", mistakes.ALL, ids=[f"{one[0]}: {one[1][-1].__name__}" for one in mistakes.ALL]
@@ -84,17 +76,6 @@ def test_a_mistake_beyond_the_task_gives_a_warning_and_costs_no_points(name, sol
 def test_5_3_a_rule_that_commits_only_while_no_command_arrives_loses_marks():
     (failed,) = only("commit", "commands are committed").check(mistakes.ExactMatch).parts
     assert not failed.passed and "committed none of" in failed.text
-
-
-class AlwaysAborts(Node):
-    durable = ("decision",)
-
-    def __init__(self):
-        self.decision = None
-
-    def on_client_request(self, request, value):
-        self.decision = "abort"
-        self.answer(request, "abort")
 
 
 IDLE = {

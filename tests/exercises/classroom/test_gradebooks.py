@@ -8,7 +8,7 @@ import pytest
 
 from groupkit.exercises import __main__ as command
 from groupkit.exercises.classroom.gradebooks import Participant, for_canvas, for_moodle, read_worksheet
-from tests.exercises.classroom.test_submissions import DISK, found, packed, table
+from tests.exercises.classroom.submissions import DISK, found, packed, table
 
 # in the worksheet, and in the names of files
 PEOPLE = [("Zoë Lee", "Zoë Lee"), ("Al O'Hara", "Al OHara"), ("Ray, Bob", "Ray, Bob"), ("Jo_Kim", "Jo Kim")]

@@ -13,9 +13,9 @@ from groupkit.exercises.classroom.layouts import UnclearLayout
 from groupkit.exercises.grade import Grade, Part
 from groupkit.exercises.grading import grading_process
 from groupkit.exercises.grading.file_formats import read
-from tests.exercises.classroom.test_submissions import DAY, found, packed, table
-from tests.exercises.grading.test_files import notebook
-from tests.exercises.grading.test_which_class import LESSONS, PARTS, TASKS, definitions
+from tests.exercises.classroom.submissions import DAY, found, packed, table
+from tests.exercises.grading.lesson_submissions import LESSONS, PARTS, TASKS, definitions
+from tests.exercises.grading.submitted_files import notebook
 from tests.repository import tree
 
 pytestmark = pytest.mark.further

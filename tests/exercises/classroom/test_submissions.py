@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import csv
-import io
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -13,31 +11,9 @@ from groupkit.exercises import __main__ as command
 from groupkit.exercises.classroom import archives
 from groupkit.exercises.classroom.layouts import UnclearLayout
 from groupkit.exercises.classroom.submissions import find
-from tests.exercises.grading.test_files import CODE, notebook
+from tests.exercises.classroom.submissions import DAY, DISK, found, packed, table
+from tests.exercises.grading.submitted_files import CODE, notebook
 
-DISK = "from groupkit import exercises\nclass Mine(exercises.disk.Start):\n    durable = ('term', 'vote', 'log')\n"
-
-
-def packed(files: dict[str, str | bytes]) -> bytes:
-    archive = io.BytesIO()
-    with zipfile.ZipFile(archive, "w") as opened:
-        for name, text in files.items():
-            opened.writestr(name, text)
-    return archive.getvalue()
-
-
-def table(path):
-    with open(path, encoding="utf-8-sig", newline="") as file:
-        return list(csv.reader(file))
-
-
-def found(folder, names, **stated):
-    texts = {name: "Name: Cy Fox (c_fox)" if name.endswith("00.txt") else "" for name in names}
-    (folder / "all.zip").write_bytes(packed(texts))
-    return find(folder / "all.zip", folder / "unpacked", "vote", **stated)
-
-
-DAY = "attempt_2026-12-01-10-00-00"
 LAYOUTS = [  # for each file: the student, the id, and its own name; None if it is not graded
     ("moodle", {}, {
         "Zoë Lee_4711_assignsubmission_file_/vote.py": ("Zoë Lee", "4711", "vote.py"),

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from groupkit import exercises
@@ -11,21 +9,7 @@ from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.file_formats import Unreadable, read
 from groupkit.exercises.grading.file_grading import grade_file
 from groupkit.exercises.grading.grading_process import judge
-
-CODE = """from __future__ import annotations
-from groupkit import exercises
-
-class Mine(exercises.vote.Start):
-    '''Müller'''
-    def grants_vote(self, candidate: Unknown, term, last_index, last_term):
-        return True
-"""
-
-
-def notebook(*cells: str) -> str:
-    made = [{"cell_type": "code", "source": cell.splitlines(keepends=True)} for cell in cells]
-    return json.dumps({"cells": [{"cell_type": "markdown", "source": "class No:"}, *made], "nbformat": 4})
-
+from tests.exercises.grading.submitted_files import CODE, notebook
 
 SHOWS = (
     "%matplotlib inline\n!pip install groupkit\nfiles = !ls\nexercises.vote?",

@@ -1,8 +1,6 @@
 """The class that the student means is graded: in every lesson and template, untouched and solved."""
 
-import ast
 import inspect
-import json
 import re
 from pathlib import Path
 
@@ -11,42 +9,17 @@ import pytest
 from groupkit import exercises
 from groupkit.exercises import __main__ as command
 from groupkit.exercises.grading.catalogue import ALL, look_up
-from groupkit.exercises.grading.file_formats import read
 from groupkit.exercises.grading.file_grading import grade_file
 from groupkit.exercises.grading.find_solution import Unclear, choose
 from groupkit.exercises.grading.grading_process import judge
-from tests.exercises.classroom.test_submissions import DISK
-from tests.exercises.grading.test_files import notebook
-from tests.exercises.solutions import append, commit, disk, paxos, raft, timeout, two_phase_commit, vote
+from tests.exercises.classroom.submissions import DISK
+from tests.exercises.grading.lesson_submissions import LESSONS, PARTS, TASKS, definitions
+from tests.exercises.grading.submitted_files import notebook
+from tests.exercises.solutions import paxos, raft, two_phase_commit, vote
 from tests.helpers import unwrapped
 from tests.repository import tree
 
 pytestmark = pytest.mark.further
-
-LESSONS = sorted([*tree.ROOT.glob("notebooks/*.ipynb"), *Path(__file__).parent.glob("lessons_0_2_1/*.json")])
-PARTS = {
-    "vote": vote.StepByStep, "timeout": timeout.TenTimes, "append": append.Slices, "commit": commit.Median,
-    "disk": disk.FigureTwo,
-}  # fmt: skip
-TASKS = {
-    "04": {"two_phase_commit": "MyCoordinator"},
-    "05": {name: f"My{name.title()}" for name in PARTS},
-    "10": {"paxos": "MyPaxos"},
-}  # of the lessons of 0.2.1
-TASKS |= {"16_two_phase_commit": TASKS["04"], "11_write_raft": TASKS["05"], "17_paxos": TASKS["10"]}
-
-
-def definitions(path, solved=()):
-    """The imports, functions and classes of a lesson, with the answers to these exercises."""
-    cells = json.loads(path.read_bytes()) if path.suffix == ".json" else [cell.text for cell in read(path)]
-    kinds = ast.ClassDef | ast.FunctionDef | ast.Import | ast.ImportFrom
-    statements = [one for cell in cells for one in ast.parse(cell).body if isinstance(one, kinds)]
-    classes = {one.name: one for one in statements if isinstance(one, ast.ClassDef)}
-    for name in solved:
-        gap = TASKS[path.stem][name]
-        answer = ast.parse(inspect.getsource(PARTS[name])).body[0] if name in PARTS else classes[gap[2:]]
-        classes[gap].body += answer.body
-    return [ast.unparse(one) for one in statements]
 
 
 def chosen(loaded):

@@ -4,7 +4,7 @@ import pytest
 
 from groupkit import exercises
 from groupkit.exercises.grading.find_solution import choose
-from tests.exercises.grading.test_files import notebook
+from tests.exercises.grading.submitted_files import notebook
 
 MINE = """from groupkit import exercises
 class Mine(exercises.vote.Start):

@@ -9,7 +9,7 @@ import pytest
 
 from groupkit import ExploreWarning, Node, Rules, explore
 from groupkit.textbook import Raft
-from tests.experiments.explore.test_explore import PROPOSALS, Hasty, Paxos, agreement, same_history
+from tests.experiments.explore.paxos import PROPOSALS, Hasty, Paxos, agreement, same_history
 
 pytestmark = pytest.mark.further
 

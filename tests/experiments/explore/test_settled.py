@@ -9,6 +9,7 @@ from groupkit.experiments.explore import search
 from groupkit.experiments.explore.liveness import settle
 from tests.experiments.explore import course
 from tests.experiments.explore.course import a_leader, all_arrived, nobody_blocked, nobody_waits
+from tests.experiments.explore.small_protocols import Counts, far
 
 pytestmark = pytest.mark.further
 
@@ -94,20 +95,6 @@ def test_an_incomplete_search_finds_a_trap_and_never_holds():
     assert explore(course.RicartDeadlock, requests=AB, settled=nobody_waits, most_states=12).verdict == "broken"
     part = explore(course.Ricart, requests=AB, settled=nobody_waits, most_states=12, timers=0)
     assert part.verdict == "gave up" and "can always be reached" in explore(start=part).why
-
-
-class Counts(Node):
-    def on_start(self):
-        self.count = 0
-        self.after(1, self.tick)
-
-    def tick(self):
-        self.count += 1
-        self.after(1, self.tick)
-
-
-def far(nodes):
-    return nodes[0].count > 1_500
 
 
 @pytest.mark.slow

@@ -6,11 +6,10 @@ from random import Random
 import pytest
 
 from groupkit import Node, Rules, Stepping
+from tests.experiments.explore.small_protocols import A_LEADS, SHORT
 
 pytestmark = pytest.mark.further
 
-SHORT = Rules().without("pre_vote", "check_quorum")
-A_LEADS = ("the election timeout runs out at a", "a -> b", "b -> a")
 SAYS = {
     "print": "a prints: hello",
     "send": "a sends to b: ping()",

@@ -10,35 +10,23 @@ from random import Random
 
 import pytest
 
-from groupkit import Node, StormWarning, check, replay, run, storm, textbook
+from groupkit import Node, StormWarning, check, replay, run, storm
 from groupkit.__main__ import main
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import node_code
 from tests.experiments.explore import raft_mistakes
+from tests.experiments.storm.deep_subjects import (
+    SUBJECTS,
+    VERBS_OF_KINDS,
+    Server,
+    Store,
+    course,
+    deep,
+)
 from tests.helpers import unwrapped
 from tests.repository.cells import run_cell
 
 pytestmark = pytest.mark.further
-
-LINEARIZABLE = [check.Linearizable(check.KeyValueModel)]
-
-
-class Store(textbook.Raft):
-    """A key-value store whose reads go through the log."""
-
-    heartbeat = 0.1
-
-    def on_start(self):
-        self.data = {}
-        super().on_start()
-
-    def election_timeout(self):
-        return 0.3, 0.6
-
-    def apply(self, index, command):
-        if command[0] == "put":
-            self.data[command[1]] = command[2]
-        return self.data.get(command[1])
 
 
 class AnyLogStore(Store):
@@ -46,39 +34,6 @@ class AnyLogStore(Store):
 
     def commit(self, index):
         super().commit(min(index, len(self.log)))  # so that no IndexError shows the mistake
-
-
-class Server(Node):
-    """Counts on its own."""
-
-    durable = ("total",)
-
-    def __init__(self):
-        self.total = 0
-
-    def on_client_request(self, request, value):
-        self.total += 1
-        self.answer(request, self.total)
-
-
-class Caller(Node):
-    def on_start(self):
-        self.send_request(self.random.choice(self.groups["servers"]), "count")
-        self.after(0.2, self.on_start)
-
-
-def requests(random):
-    key = random.choice("xy")
-    return random.choice([("put", key, random.randrange(10**6)), ("get", key)])
-
-
-def with_a_client(cluster):
-    cluster.client(command=("put", "z", 1))
-
-
-def deep(seed, **arguments):
-    given = {"node": Store, "requests": requests, "invariants": LINEARIZABLE, "shrink": False, **arguments}
-    return storm(seed, deep=True, **given)
 
 
 def first_failure(**arguments):
@@ -91,28 +46,6 @@ def violation_of(cell):
     return str(names["c"].violations[0])
 
 
-def course(cluster):
-    """The faults, changes and calls of a run, and its messages."""
-    recorder = cluster.recorder
-    rows = [re.sub(r"\d\.\d{8,}", lambda digits: str(round(float(digits[0]), 7)), str(row)) for row in recorder.rows]
-    return rows, [(number, round(sent, 7), src, dst) for number, sent, _, src, dst, _ in recorder.sent]
-
-
-GROUPS = {"servers": dict.fromkeys("abc", Server), "callers": dict.fromkeys("xy", Caller)}
-SUBJECTS = {
-    "store": {},
-    "five peers": {"peers": 5},
-    "one peer": {"peers": 1},
-    "two peers": {"peers": 2},
-    "no model": {"invariants": ()},
-    "no requests": {"requests": None, "invariants": ()},
-    "settled": {"settled": lambda nodes: all(node.leader for node in nodes)},
-    "setup": {"setup": with_a_client},
-    "slow disks": {"faults": ["slow disk", "partition", "frozen leader"]},
-    "client nodes": {"node": None, "peers": GROUPS, "requests": None, "invariants": []},
-}
-
-
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("seed", range(3))
@@ -121,20 +54,6 @@ def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
     assert result, result.harm
     assert 7 < result.plan.length < 12 and result.plan.actions and "no write" not in result.note
     assert course(play(result.plan).cluster) == course(result.cluster)
-
-
-VERBS_OF_KINDS = {
-    "crash": {"kill", "restart"},
-    "restarts": {"kill", "restart"},
-    "freeze": {"freeze", "thaw"},
-    "partition": {"partition", "heal"},
-    "drift": {"drift"},
-    "one way": {"cut", "heal"},
-    "loss": {"link", "set_loss", "drop_message"},
-    "reorder": {"link", "delay_message"},
-    "duplicate": {"link", "duplicate_message"},
-    "slow disk": {"slow_disk", "mend_disk"},
-}
 
 
 @pytest.mark.sampled(2)

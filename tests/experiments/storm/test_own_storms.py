@@ -13,6 +13,7 @@ import pytest
 from groupkit import ApplyFailed, Cluster, KeyValue, Node, NodeFailed, StateMachine, run, storm
 from groupkit.check import KeyValueModel, Linearizable, RegisterModel, linearizable
 from groupkit.textbook import Raft
+from tests.experiments.storm.generated_cells import in_a_cell
 
 DOCS = Path(__file__).parents[3] / "docs"
 
@@ -86,16 +87,6 @@ def test_the_raft_of_the_textbook_holds(first: int) -> None:
     assert answered > 20
 
 
-def in_a_cell(found: Any, **names: Any) -> Any:
-    """What the cell of a storm ends with."""
-    *lines, last = found.cell.splitlines()
-    future = lines.pop(0) if lines[0].startswith("from __future__") else ""
-    code = "\n    ".join([f"{future}\nasync def cell():", *lines, f"return {last}"])
-    names = {**globals(), **names}
-    exec(code, names)
-    return run(names["cell"])
-
-
 @pytest.mark.slow
 def test_a_vote_that_is_not_on_the_disk_is_found_and_shrunk() -> None:
     class Forgetful(Raft):
@@ -109,7 +100,7 @@ def test_a_vote_that_is_not_on_the_disk_is_found_and_shrunk() -> None:
     assert "node=Forgetful, " in found.replay_line and found.replay_line.endswith(
         "requests=reads_and_writes, settled=settled, invariants=[OneLeaderATerm(), SameCommits()])"
     )
-    violations, _ = in_a_cell(found, Forgetful=Forgetful)
+    violations, _ = in_a_cell(found, globals(), Forgetful=Forgetful)
     assert violations[0].property == "OneLeaderATerm"
 
 
@@ -197,7 +188,7 @@ def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documente
     assert small.smallest is not None and any(action[1] == "request" for action in small.smallest.actions)
     assert "Cluster({'boss': Coordinator, 'a': Worker, 'b': Worker}, seed=" in small.cell
     with pytest.raises(TimeoutError):
-        in_a_cell(small, **documented, decided=decided)
+        in_a_cell(small, globals(), **documented, decided=decided)
 
 
 class Echo(Node):
@@ -300,7 +291,7 @@ def test_a_snapshot_that_forgets_something_is_found() -> None:
     found = next(found for found in storms if not found and not found.compared)  # inside the group
     found = storm(found.plan.seed, machine=Charging, commands=transfers)
     assert "Machines Equal violated" in found.harm and "machine=Charging, commands=transfers)" in found.replay_line
-    assert in_a_cell(found, Charging=Charging)[0][0].property == "Machines Equal"
+    assert in_a_cell(found, globals(), Charging=Charging)[0][0].property == "Machines Equal"
 
 
 class Unlucky(Bank):
@@ -367,7 +358,7 @@ def test_what_clients_saw_is_judged() -> None:
     assert re.match(r"Linearizable violated at \S+ s: .*: client: get 'x' -> \S+ \(called", found.harm)
     assert found.smallest is not None and len(found.smallest.actions) <= 3
     assert "from groupkit.check import Linearizable, KeyValueModel\n" in found.cell
-    violations, _ = in_a_cell(found)
+    violations, _ = in_a_cell(found, globals())
     assert violations[0].property == "Linearizable"
 
 

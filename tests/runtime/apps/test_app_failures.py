@@ -19,6 +19,7 @@ from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadViolations
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.runtime.apps.app_programs import judge
+from tests.runtime.apps.failing_apps import fails, waits_and_cancels, with_app
 from tests.seeds import seeds
 
 
@@ -64,11 +65,6 @@ async def awaited_with_callback(work):
 
 
 RAISING = [directly, gathered, limited, grouped, read_after_wait, awaited_with_callback]
-
-
-async def fails(cluster, error):
-    await cluster.clock.sleep(1)
-    raise error
 
 
 async def careless_client(cluster):
@@ -269,32 +265,6 @@ def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, capl
     verdicts = {seed: judge(seed, killed) for seed in seeds}
     assert not {seed: verdict for seed, verdict in verdicts.items() if verdict not in ("right", "wrong")}
     assert min(Counter(verdicts.values())[kind] for kind in ("right", "wrong")) >= len(seeds) / 20
-
-
-def with_app(body, end=lambda cluster: None):
-    """Runs ``body(cluster)`` as an app for five seconds, and then calls ``end(cluster)``."""
-
-    async def main():
-        cluster = Cluster(1, app_time="virtual")
-
-        @cluster.on_each_peer
-        async def app(group):
-            kept = await body(cluster)
-            await asyncio.sleep(100)
-            return kept
-
-        await cluster.clock.sleep(5)
-        end(cluster)
-        await cluster.clock.sleep(1)
-
-    run(main)
-
-
-async def waits_and_cancels(error, cluster):
-    task = asyncio.create_task(fails(cluster, error))
-    await asyncio.wait([task, cluster.clock.sleep(50)], return_when=asyncio.FIRST_COMPLETED)
-    task.cancel()
-    return task
 
 
 def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():

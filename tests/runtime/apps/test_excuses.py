@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from groupkit import AppFailed
-from tests.runtime.apps.test_app_failures import waits_and_cancels, with_app
+from tests.runtime.apps.failing_apps import waits_and_cancels, with_app
 
 
 def grouped(errors, random):

@@ -1,7 +1,6 @@
 """``timeline.entries()`` equals what the live logs show, also for a part of a run, a saved run and a fork."""
 
 import pickle
-from functools import cache
 from time import process_time
 
 import pandas as pd
@@ -11,21 +10,16 @@ from groupkit import Cluster, ConsensusConfig, Counter, MemoryLog, Timeline, for
 from groupkit.plain import Stamp
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.derived_rows import discards_of
-from tests.releases.test_stored_runs import RUNS, opened
+from tests.releases.stored_runs import RUNS, opened
 from tests.seeds import seeds
-from tests.timeline.live_logs import KINDS, repaired_run
+from tests.timeline.analysis.played_runs import played
+from tests.timeline.live_logs import KINDS
 
 # These have snapshots that discard entries, wiped and unsynced disks, and two leaders of one term.
 QUICK = [("snapshots", 0), ("disks", 4), ("bonded", 2), ("textbook", 0), ("given", 0)]
 CASES = QUICK + [
     pytest.param(kind, seed, marks=pytest.mark.slow) for kind in KINDS for seed in seeds(6) if (kind, seed) not in QUICK
 ]
-
-
-@cache
-def played(kind, seed):
-    cluster, live = run(lambda: repaired_run(kind, seed))
-    return cluster.timeline, live
 
 
 def records(frame):

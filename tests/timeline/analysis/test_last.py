@@ -7,9 +7,9 @@ from groupkit import Cluster, Counter, Timeline, replay, run
 from groupkit.pictures.static import health_of
 from groupkit.timeline.analysis import excerpts
 from groupkit.timeline.content.bands import sentence_of
-from tests.plot.test_figure import generated
+from tests.plot.generated_runs import generated
 from tests.timeline.conftest import Story
-from tests.widgets.dashboard.test_long_runs import CountedRows
+from tests.widgets.dashboard.counted_rows import CountedRows
 
 
 def stretches(frame, start, *names):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from groupkit import Cluster, Counter
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.links import Links
+from tests.timeline.analysis.link_states import seen
 
 
 def recorded(cluster: Cluster) -> list[list[object]]:
@@ -12,16 +13,6 @@ def recorded(cluster: Cluster) -> list[list[object]]:
     for row in cluster.recorder.rows:
         links.take(row)
     return links.as_lists()
-
-
-def seen(cluster: Cluster) -> list[list[object]]:
-    """The same, from the view of the present."""
-    built = list(cluster.recorder.meta["latency"])
-    found: list[list[object]] = []
-    for ends, link in sorted(cluster.view()["wires"].items()):
-        settings = [list(link["latency"]), link["loss"], link["duplicate"], link["reorder"]]
-        found.append([*ends, link["cut"], *(settings if settings != [built, 0.0, 0.0, 0.0] else [])])
-    return found
 
 
 def test_the_latency_of_all_links_and_what_single_ones_have_besides() -> None:

@@ -15,7 +15,7 @@ from groupkit.timeline.content.roles import RoleNews, roles_of
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
-from tests.pictures.test_worst_first import answer, call, led
+from tests.pictures.scripted_clients import answer, call, led
 
 
 def out(story, start, end):

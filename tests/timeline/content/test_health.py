@@ -13,6 +13,7 @@ from groupkit.timeline.content.health import HealthReader
 from groupkit_widgets.dashboard import updates
 from tests.page import Page
 from tests.timeline.conftest import Story
+from tests.timeline.content.primary_backup import Pair
 
 LIMIT = "one more failure can stop the group"
 
@@ -191,22 +192,6 @@ def test_both_sides_of_a_bonded_group_lead():
         assert level == "hurt" and "both lead" in head and rest == "split a b | c d e"
 
     run(main)
-
-
-class Pair(Node):
-    def __init__(self):
-        self.role = "backup"
-
-    def on_start(self):
-        self.after(0.1 if self.id == "a" else 1, self.lead)
-
-    def lead(self):
-        self.role = "primary"
-        self.broadcast("beat")
-        self.after(0.3, self.lead)
-
-    def on_beat(self, sender):
-        self.after(1, self.lead)
 
 
 class Usurper(Node):

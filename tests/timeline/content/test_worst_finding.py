@@ -5,49 +5,17 @@ from random import Random
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, Node, NodeFailed, textbook
+from groupkit import Cluster, Counter, Node, NodeFailed, textbook
 from groupkit.timeline.content.findings import Window, findings_of, service, tally
 from groupkit.timeline.content.headline import SAFE, headline_of
 from tests.helpers import others, virtual
-from tests.timeline.eventful_runs import QUICK, cluster_of, disturb
-
-
-def seeds(count, main=(0,)):
-    return pytest.mark.parametrize(
-        "seed", [seed if seed in main else pytest.param(seed, marks=pytest.mark.long) for seed in range(count)]
-    )
-
-
-def quick(peers=3, seed=1, **options):
-    return Cluster(peers, machine=Counter, config=ConsensusConfig(**QUICK), seed=seed, **options)
+from tests.timeline.content.primary_backup import Replica, quick, seeds
+from tests.timeline.eventful_runs import cluster_of, disturb
 
 
 class VotesForAnyLog(textbook.Raft):
     def grants_vote(self, candidate, term, last_index, last_term):
         return term == self.term and self.vote in (None, candidate)
-
-
-class Replica(Node):
-    """A backup takes over when it has not heard of a primary for a second. Of two that meet, the later name yields."""
-
-    def __init__(self):
-        self.role = "primary" if self.id == self.peers[0] else "backup"
-
-    def on_start(self):
-        self.beat() if self.role == "primary" else self.wait()
-
-    def wait(self):
-        self.after(1.0 + self.peers.index(self.id) / 4, self.beat)
-
-    def beat(self):
-        self.role = "primary"
-        self.broadcast("alive")
-        self.after(0.125, self.beat)
-
-    def on_alive(self, sender):
-        if self.role == "backup" or sender < self.id:
-            self.role = "backup"
-            self.wait()
 
 
 @seeds(20, main=(2, 4))

@@ -9,7 +9,7 @@ from groupkit import Cluster, Counter, run
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.analysis.ballots import with_ballots
 from groupkit_widgets.dashboard import past
-from tests.widgets.dashboard.test_live import wired
+from tests.widgets.dashboard.wire import wired
 
 
 async def stormy(quorum, seed):

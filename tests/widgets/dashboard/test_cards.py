@@ -11,8 +11,9 @@ from groupkit_widgets import Dashboard, TimelinePlot
 from groupkit_widgets.dashboard import updates
 from tests.fake_time import in_wall_time
 from tests.seeds import seeds
-from tests.widgets.dashboard.test_time_link import Tab, failover, linked
-from tests.widgets.dashboard.test_time_link import shell as shell
+from tests.widgets.dashboard.linked_failover import failover, linked
+from tests.widgets.dashboard.linked_failover import shell as shell
+from tests.widgets.dashboard.linked_tab import Tab
 
 
 def act(tab, name="dashboard", **gesture):

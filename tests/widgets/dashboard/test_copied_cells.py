@@ -14,8 +14,7 @@ from groupkit_widgets.dashboard import answers
 from tests.fake_time import in_wall_time
 from tests.helpers import virtual
 from tests.seeds import seeds
-from tests.widgets.dashboard.test_forks import click, last_full
-from tests.widgets.dashboard.test_live import Wire
+from tests.widgets.dashboard.wire import Wire, click, last_full
 
 
 def random_click(luck, cluster):

@@ -8,7 +8,7 @@ import pytest
 from groupkit import ConsensusConfig, Counter
 from tests.fake_time import in_wall_time
 from tests.widgets.dashboard.audience import Audience, followers
-from tests.widgets.dashboard.test_scenes import write_all
+from tests.widgets.dashboard.scene_scenarios import write_all
 
 pytestmark = pytest.mark.further
 

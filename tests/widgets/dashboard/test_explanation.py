@@ -7,14 +7,14 @@ from itertools import groupby
 
 import pytest
 
-from groupkit import Cluster, Counter, GroupKey, Network, textbook
+from groupkit import Counter, GroupKey, Network, textbook
 from groupkit.cluster.network import run_of
-from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.episodes import episode_at
 from groupkit_widgets.dashboard.explanation import can_replay
 from groupkit_widgets.dashboard.slow_motion import SlowMotion, slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.seeds import seeds
+from tests.widgets.dashboard.viewer import Viewer, paused_cluster
 
 LONGEST_REPLAY = 300  # seconds on the simulated wall clock
 
@@ -40,23 +40,6 @@ class Transcript:
         return [text for text, _ in groupby(text for time, text in self.entries if start <= time <= end)]
 
 
-class Viewer:
-    """Clicks in a dashboard, and keeps the messages that it sends."""
-
-    def __init__(self, cluster, **options):
-        self.widget, self.sent = Dashboard(cluster, **options), []
-        self.widget.send = self.sent.append
-        self.click("open")
-
-    def click(self, name, **request):
-        self.widget._receive({"do": name, "page": "p", **request})
-
-    def explain(self, time):
-        self.click("explain", command="start", time=time)
-        assert self.sent[-1]["k"] == "done", self.sent[-1]
-        return self.widget._selection.explanation
-
-
 async def captions_of(explanation):
     """Watches a replay to its end, and returns its captions."""
     captions = []
@@ -65,13 +48,6 @@ async def captions_of(explanation):
             captions.append(explanation.caption(explanation.cluster))
             await asyncio.sleep(0.5)
     return [caption for caption, _ in groupby(captions)]
-
-
-async def paused_cluster(seconds=10, size=5, seed=7, **options):
-    cluster = Cluster(size, seed=seed, pace=1, **(options or {"machine": Counter}))
-    cluster.clock.pause()
-    await cluster.clock.advance(seconds)
-    return cluster
 
 
 def follower_of(cluster):

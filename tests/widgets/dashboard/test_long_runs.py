@@ -12,24 +12,7 @@ from groupkit.pictures.static import still
 from groupkit.timeline.content.bars.run_bars import periods_with_bars
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard import live_widget
-
-
-class CountedRows(list):
-    """Counts the rows that are read. The first row only gives the start of the run, and does not count."""
-
-    read = 0
-
-    def __iter__(self):
-        self.read += len(self)
-        return super().__iter__()
-
-    def __getitem__(self, key):
-        found = super().__getitem__(key)
-        if isinstance(key, slice):
-            self.read += len(found)
-        elif key != 0:
-            self.read += 1
-        return found
+from tests.widgets.dashboard.counted_rows import CountedRows
 
 
 @pytest.mark.slow

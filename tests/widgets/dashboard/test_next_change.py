@@ -11,8 +11,7 @@ from groupkit.cluster.network import run_of
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard import next_change
 from tests.helpers import virtual
-from tests.widgets.dashboard.test_forks import click
-from tests.widgets.dashboard.test_live import Wire
+from tests.widgets.dashboard.wire import Wire, click
 
 
 async def stop_of(wire, cluster):

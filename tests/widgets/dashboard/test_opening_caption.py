@@ -7,7 +7,7 @@ import pytest
 from groupkit_widgets.dashboard.episodes import episode_at
 from tests.fake_time import in_wall_time
 from tests.widgets.dashboard.audience import WORDS_PER_SECOND
-from tests.widgets.dashboard.test_explanation import Viewer, paused_cluster
+from tests.widgets.dashboard.viewer import Viewer, paused_cluster
 
 FAULTS = {
     "b was killed": [("kill", "b")],

@@ -10,8 +10,8 @@ from groupkit.timeline.analysis.timers import with_timers
 from groupkit_widgets.dashboard import past, updates
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
-from tests.timeline.analysis.test_links import seen as links_seen
-from tests.widgets.dashboard.test_live import wired
+from tests.timeline.analysis.link_states import seen as links_seen
+from tests.widgets.dashboard.wire import wired
 
 
 async def a_run():

@@ -9,15 +9,9 @@ import pytest
 from groupkit import Cluster, Counter, Node, run
 from tests.page import Page
 from tests.seeds import seeds
-from tests.widgets.dashboard.test_plots import committed, cut_off, new_writer, texts_of
+from tests.widgets.dashboard.plot_shapes import GUTTER, committed, cut_off, frame_of, left_of, texts_of
 
 pytestmark = pytest.mark.further
-
-GUTTER = 74
-
-
-def frame_of(cluster):
-    return new_writer(cluster).full(cluster)
 
 
 def drawn(frame, start=0, end=None, width=900):
@@ -33,11 +27,6 @@ async def writing(peers=3, seconds=6, every=0.25):
     cluster.client(every=every)
     await cluster.clock.advance(seconds)
     return cluster
-
-
-def left_of(label):
-    width = 0.6 * label["size"] * len(label["text"])
-    return label["x"] - width * {"left": 0, "center": 0.5, "right": 1}[label["align"]]
 
 
 @pytest.mark.parametrize("seed", seeds(2))

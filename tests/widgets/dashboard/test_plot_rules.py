@@ -11,8 +11,8 @@ from groupkit.timeline.content.bands import bands_of
 from groupkit_widgets import TimelinePlot
 from tests.helpers import others
 from tests.page import JS, ask_node, node
-from tests.pictures import test_worst_first as stories
-from tests.widgets.dashboard.test_timeline_page import busy_cluster, open_pages, settle
+from tests.pictures import scripted_clients as stories
+from tests.widgets.dashboard.plot_pages import busy_cluster, open_pages, settle
 
 DRAGS = """
 import { Scale } from "$JS/base/shapes.js";

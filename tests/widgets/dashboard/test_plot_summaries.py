@@ -6,7 +6,7 @@ import pytest
 
 from groupkit import Cluster
 from tests.helpers import led, others, virtual
-from tests.widgets.dashboard.test_plots import page_of, texts_of
+from tests.widgets.dashboard.plot_shapes import page_of, texts_of
 
 
 @pytest.mark.parametrize("shown", [5, 12])

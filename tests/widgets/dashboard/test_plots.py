@@ -3,12 +3,11 @@
 import json
 import random
 import re
-from itertools import combinations
 from xml.etree import ElementTree
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, run
+from groupkit import Cluster, ConsensusConfig, Counter, Rules, run
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.headline import headline_of
@@ -16,53 +15,21 @@ from groupkit.timeline.content.role_rows import role_texts, rows_of
 from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard import past, static_image
-from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
-
-
-def new_writer(cluster):
-    return FrameWriter(cluster, says=False, messages=False, roles=True, overview=True)
-
-
-def page_of(cluster, start=0, width=800, overview=None, is_zoomed=False, **more):
-    tall = [start, cluster.clock.now, width, overview, is_zoomed]
-    return Page({**new_writer(cluster).full(cluster), "tall": tall, **more})
-
-
-def texts_of(shapes):
-    return [shape["text"] for shape in shapes if "text" in shape]
+from tests.widgets.dashboard.plot_shapes import (
+    Restless,
+    cause_something,
+    check_labels,
+    committed,
+    cut_off,
+    new_writer,
+    page_of,
+    texts_of,
+)
 
 
 def still_texts(cluster, part):
     return list(ElementTree.fromstring(static_image.picture(cluster, (part,))).itertext())
-
-
-def committed(cluster, name):
-    return cluster.view()["peers"][name]["committed"]
-
-
-def cut_off(cluster, names):
-    cluster.partition(names, [peer.id for peer in cluster if peer.id not in names])
-
-
-def cause_something(cluster, draw, frozen):
-    names = [peer.id for peer in cluster]
-    one, other = draw.sample(names, 2)
-    match draw.choice(["kill", "freeze", "isolate", "cut", "split", "recover", "recover", "nothing"]):
-        case "kill" if cluster[one].alive:
-            cluster.kill(one)
-        case "freeze" if cluster[one].alive and one not in frozen:
-            cluster.freeze(one)
-            frozen.add(one)
-        case "isolate":
-            cluster.isolate(cluster.leader() or one)
-        case "cut":
-            cluster.cut(one, other)
-        case "split":
-            cut_off(cluster, draw.sample(names, len(names) // 2))
-        case "recover":
-            cluster.recover()
-            frozen.clear()
 
 
 def check_roles(roles, view, voters, frozen):
@@ -94,16 +61,6 @@ def check_roles(roles, view, voters, frozen):
             assert role["kind"] in ("waits", "candidate") and role["leader"] is None
         else:
             assert (role["kind"], role["leader"]) == ("follows" if peer["leader"] in near else "waits", peer["leader"])
-
-
-def check_labels(shapes):
-    boxes = []
-    for shape in (shape for shape in shapes if "text" in shape):
-        width = 0.6 * shape["size"] * len(shape["text"])
-        left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
-        boxes.append((left, left + width, shape["y"], shape["text"]))
-    for a, b in combinations(boxes, 2):
-        assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
 
 
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))])
@@ -467,19 +424,6 @@ def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
             assert first["texts"][-1] == old and highest["colour"] == first["tone"][0]
 
     run(main, seed=3)
-
-
-class Restless(Node):
-    """Changes its role ten times a second."""
-
-    role = "<idle>"
-
-    def on_start(self):
-        self.after(0.1, self.change)
-
-    def change(self):
-        self.role = "busy" if self.role == "<idle>" else "<idle>"
-        self.after(0.1, self.change)
 
 
 @pytest.mark.slow

@@ -4,40 +4,28 @@ import asyncio
 import math
 import random
 import re
-from itertools import groupby
 
 import pytest
 
-from groupkit import ConsensusConfig, Counter, KeyValue, Rules
+from groupkit import Counter, KeyValue, Rules
 from groupkit_widgets import Topology
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.page import Page
 from tests.seeds import seeds
 from tests.widgets.dashboard.audience import NODE, RAFT, Audience, followers
-
-TWO_LEADERS = {**RAFT, "rules": Rules().without("check_quorum")}
-PLAIN = {**RAFT, "rules": Rules().without("check_quorum", "pre_vote")}
-SNAPSHOTS = {**RAFT, "config": ConsensusConfig(snapshot_every=2)}
-
-
-def add(cluster, number, at=None, **options):
-    peer = cluster[at or cluster.leader()]
-    is_raft = cluster.recorder.meta.get("quorum")
-    call = peer.group.execute(Counter.Increment(number), **options) if is_raft else peer.request(number)
-    ignore_outcome(call)
-    return call
-
-
-def ignore_outcome(call):
-    call.add_done_callback(lambda done: done.cancelled() or done.exception())
-
-
-async def write_all(cluster, *numbers):
-    for number in numbers:
-        add(cluster, number)
-        await cluster.clock.advance(0.5)
-
+from tests.widgets.dashboard.scene_scenarios import (
+    PLAIN,
+    SNAPSHOTS,
+    TWO_LEADERS,
+    add,
+    assert_story,
+    audience_of,
+    ignore_outcome,
+    restart,
+    to_the_end,
+    write_all,
+)
 
 # Each of these ends with the act that is watched. At first d leads, and has committed +1.
 
@@ -53,12 +41,6 @@ async def heal(cluster, old=3, new=(8,)):
     await write_all(cluster, *new)
     await cluster.clock.advance(2)
     cluster.heal()
-
-
-async def restart(cluster, missed=(2, 5), wipe=False):
-    cluster.kill("a")
-    await write_all(cluster, *missed)
-    cluster.restart("a", wipe=wipe)
 
 
 async def stale_candidate(cluster):
@@ -120,21 +102,6 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "split vote": (RAFT, split_vote, "d is down|Several|are yes|begins|are no|Split vote: a, b, c and e|timers"),
     "no majority": (RAFT, no_majority, "3 peers are down|pre-vote|can answer|only 2 votes"),
 }
-
-
-async def audience_of(act, options=RAFT):
-    audience = Audience(seed=7, **options)
-    cluster = await audience.begin()
-    await write_all(cluster, 1)
-    audience.interrupt()
-    await act(cluster)
-    return audience
-
-
-def assert_story(sentences, story):
-    """Checks that the sentences, from the first one on, contain the parts of the story in order."""
-    parts = story.split("|")
-    assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
 
 
 @pytest.mark.in_ci
@@ -222,14 +189,6 @@ def test_no_repair_is_told_over_a_link_that_works_one_way(towards_leader):
         audience.cluster.close()
 
     in_wall_time(main)
-
-
-async def to_the_end(audience):
-    sentences, slow = await audience.watch(3)
-    while slow:
-        more, slow = await audience.watch(3)
-        sentences += more
-    return [sentence for sentence, _ in groupby(sentences)]
 
 
 def test_a_stuck_write_does_not_hide_a_repair_after_the_election():

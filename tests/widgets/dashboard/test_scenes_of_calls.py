@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Counter, KeyValue, Register, Rules, StateMachine
+from groupkit import Counter, KeyValue, Register, StateMachine
 from groupkit_widgets import Topology
 from groupkit_widgets.dashboard.scenes import director
 from groupkit_widgets.dashboard.scenes.budget import ElectionBudget
@@ -14,8 +14,9 @@ from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.page import Page
 from tests.widgets.dashboard.audience import RAFT, Audience, followers
-from tests.widgets.dashboard.test_scenes import (
+from tests.widgets.dashboard.scene_scenarios import (
     TWO_LEADERS,
+    UNCONFIRMED,
     add,
     assert_story,
     audience_of,
@@ -24,8 +25,6 @@ from tests.widgets.dashboard.test_scenes import (
     to_the_end,
     write_all,
 )
-
-UNCONFIRMED = {**RAFT, "rules": Rules().without("check_quorum", "read_index")}
 
 
 def read(cluster, at, consistency="strong"):

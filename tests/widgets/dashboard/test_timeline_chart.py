@@ -8,8 +8,16 @@ import pytest
 from groupkit import Cluster, Counter, run
 from tests.page import Page
 from tests.seeds import seeds
-from tests.widgets.dashboard.test_plot_drawing import GUTTER, frame_of, left_of
-from tests.widgets.dashboard.test_plots import Restless, cause_something, check_labels, cut_off, texts_of
+from tests.widgets.dashboard.plot_shapes import (
+    GUTTER,
+    Restless,
+    cause_something,
+    check_labels,
+    cut_off,
+    frame_of,
+    left_of,
+    texts_of,
+)
 
 WIDTH, HEIGHT = 499, 350  # What a laptop leaves for the chart, beside the panel and below the heading.
 

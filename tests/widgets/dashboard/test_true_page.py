@@ -13,7 +13,7 @@ from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
-from tests.pictures.test_ring_words import words
+from tests.pictures.ring_labels import words
 
 LONG = "x" * 70
 # Pairs of different values whose texts begin alike.

@@ -10,8 +10,15 @@ from tests.fake_time import in_wall_time
 from tests.seeds import seeds
 from tests.widgets.dashboard.audience import NODE, RAFT, Audience
 from tests.widgets.dashboard.claims_of_writes import ENDINGS, endings_in
-from tests.widgets.dashboard.test_scenes import PLAIN, SNAPSHOTS, TWO_LEADERS, add, ignore_outcome, write_all
-from tests.widgets.dashboard.test_scenes_of_calls import UNCONFIRMED
+from tests.widgets.dashboard.scene_scenarios import (
+    PLAIN,
+    SNAPSHOTS,
+    TWO_LEADERS,
+    UNCONFIRMED,
+    add,
+    ignore_outcome,
+    write_all,
+)
 
 OPTIONS = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, UNCONFIRMED, RAFT]
 FAULTS = ["kill", "kill leader", "freeze", "partition", "one way", "recover", "recover", "recover", "timeout"]

@@ -8,7 +8,7 @@ from groupkit import Counter, OutcomeUnknown
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.widgets.dashboard.audience import Audience
-from tests.widgets.dashboard.test_scenes import add, assert_story, ignore_outcome, to_the_end
+from tests.widgets.dashboard.scene_scenarios import add, assert_story, ignore_outcome, to_the_end
 
 # In each case, d leads at first. A case returns the client's future.
 

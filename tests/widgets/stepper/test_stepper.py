@@ -11,26 +11,8 @@ import pytest
 from groupkit import Node, Situation, Stepping, explore, textbook
 from groupkit.experiments.explore.manual import stepping
 from groupkit_widgets import Stepper
-from tests.experiments.explore.test_stepping import BLOCKS, BROKEN, TWICE
-from tests.experiments.explore.test_stepping_effects import A_LEADS, SHORT
-
-
-def page_of(stepper):
-    sent = []
-    stepper.send = sent.append
-
-    def ask(do, **more):
-        stepper._handle_custom_msg({"do": do, **more}, [])
-        return sent[-1]
-
-    return ask
-
-
-def outlook(ask):
-    """Asks as a page does, until the kernel has nothing more to find out."""
-    while (answer := ask("look"))["more"]:
-        pass
-    return answer["outlook"], answer["back"]
+from tests.experiments.explore.small_protocols import A_LEADS, BLOCKS, BROKEN, SHORT, TWICE
+from tests.widgets.stepper.stepper_pages import outlook, page_of, solved
 
 
 def titles(view):
@@ -111,13 +93,6 @@ def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, mon
         plain.take(step := random.choice(stepper.choices))
         ask("take", step=step)
     assert bool(outlook(ask)[0]) == (plain.hint().steps is None)
-
-
-def solved(ask):
-    outlook(ask)
-    text = ask("look")["solved"]
-    assert text == ask("open")["solved"]
-    return text
 
 
 def fewest_moves(play):
