@@ -4,6 +4,7 @@ For generated outages, the expected values come from the schedule of faults, fro
 omit one fault. The staged cases state them directly.
 """
 
+import asyncio
 import random
 import re
 
@@ -21,12 +22,13 @@ STOPS = {"kill": ("restart", "down"), "freeze": ("thaw", "frozen")}  # verb -> i
 KILL = (5, "kill", "a")
 
 
-def play(script, peers=3, seed=1, start=6, **options):
+def play(script, peers=3, seed=1, start=6, has_client=True, **options):
     """Returns the timeline of a run in which ``script(cluster)`` begins at ``start``."""
 
     async def main():
         async with Cluster(peers, machine=Counter, seed=seed, **options) as cluster:
-            cluster.client(every=0.2)
+            if has_client:
+                cluster.client(every=0.2)
             await cluster.clock.advance(start)
             await script(cluster)
         return cluster.timeline
@@ -182,18 +184,18 @@ def test_the_card_of_a_power_cut_leads_with_its_lost_writes_failed_restart_and_w
 # What an operator did
 
 
-def with_slow_transfer(finish):
-    """Returns the opening for a transfer at 8 s, whose order to start an election arrives only at about 9.2 s."""
+def with_slow_transfer(finish, has_client=True):
+    """Returns the opening for a transfer at 8 s, whose target is too far away to be elected within a second."""
 
     async def script(cluster):
         leader = cluster.leader()
         target = next(peer.id for peer in cluster if peer.id != leader)
-        cluster.set_latency(0.4, peer=target)
+        cluster.set_latency(0.4 if has_client else 0.52, peer=target)  # With a client, it has to catch up first.
         await cluster.clock.advance(2)
         await finish(cluster, leader, cluster[leader].group.transfer_leadership(target))
         await cluster.clock.advance(10)
 
-    return opening_of(play(script, peers=5, seed=209, config=ETCD))
+    return opening_of(play(script, peers=5, seed=209, config=ETCD, has_client=has_client))
 
 
 @pytest.mark.further
@@ -207,12 +209,15 @@ def test_the_opening_mentions_a_transfer_that_outlived_its_leader():
 
 
 @pytest.mark.further
-def test_the_opening_mentions_a_transfer_that_took_effect_after_it_had_failed():
+@pytest.mark.parametrize("has_client, effect", [(False, "it still took effect"), (True, "b still started an election")])
+def test_the_opening_mentions_a_transfer_that_took_effect_after_it_had_failed(has_client, effect):
+    """A client's writes resume after the failure, and leave the target too far behind to win."""
+
     async def await_failure(cluster, leader, transfer):
         with pytest.raises(TransferFailed):
             await transfer
 
-    assert "reported as failed at 9.00 s, but it still took effect" in with_slow_transfer(await_failure)
+    assert f"reported as failed at 9.00 s, but {effect}" in with_slow_transfer(await_failure, has_client=has_client)
 
 
 @pytest.mark.further
@@ -319,3 +324,50 @@ def test_a_split_vote_is_not_blamed_on_a_fault_that_began_after_the_votes_were_c
     ]
     timeline = scheduled([*faults, *disks])
     assert "disk" not in timeline.downtime().query("reason == 'split_vote'").why.iloc[0] + opening_of(timeline)
+
+
+@pytest.mark.further
+def test_only_the_minority_is_said_to_be_cut_off_by_a_partition_whose_end_is_mentioned():
+    faults = [KILL, (6, "partition", ["b", "d"]), (9, "kill", "d"), (13, "set_loss", 0.6, "c"), (13, "restart", "a")]
+    text = text_of(scheduled([*faults, (22, "heal")], until=25, peers=5, seed=11))
+    cut_off = re.findall(r"\. ([^.]*) asked for votes, but could not reach a majority because of the partition", text)
+    assert set(cut_off) == {"b"} and "At 22.00 s, the partition ended" in text
+
+
+@pytest.mark.further
+def test_the_opening_does_not_report_a_handover_to_a_peer_that_was_not_elected():
+    async def script(cluster):
+        cluster.at(0.03, "isolate", "b")
+        transfer = cluster["a"].group.transfer_leadership("b")
+        await cluster.clock.advance(5)
+        await asyncio.gather(transfer, return_exceptions=True)
+
+    timeline = play(script, peers=5, seed=13)
+    assert "b" not in set(timeline.leadership().leader)
+    assert opening_of(timeline).startswith("a stepped down to transfer its leadership to b, but b was not elected.")
+
+
+@pytest.mark.further
+def test_an_election_is_not_said_to_include_a_write_that_is_longer_than_itself():
+    disks = [call for peer in "abc" for call in ((5, "slow_disk", peer, 3), (24, "mend_disk", peer))]
+    timeline = scheduled([*disks, (5, "set_loss", 0.05), (6, "kill", "d")], until=26, peers=5, seed=12)
+    election = timeline.explain().phases.iloc[-1]
+    assert election.duration < 3 and "held up by the slow disks" in election.why and "3 s" not in election.why
+
+
+@pytest.mark.further
+def test_a_split_vote_that_a_late_voter_could_have_decided_says_so():
+    faults = [(5, "kill", "b"), (6, "cut", "c", "a", True), (6, "cut", "d", "a", True), (7, "kill", "e")]
+    faults += [(14, "slow_disk", "e", 2.6), (14, "restart", "e"), (24, "restart", "b")]
+    opening = opening_of(scheduled(faults, until=26, peers=5, seed=15))
+    assert "split and late votes), because a disk write took 2.6 s on e" in opening
+
+
+@pytest.mark.further
+def test_a_leader_that_loses_its_majority_without_a_fault_has_a_card():
+    async def script(cluster):
+        await cluster["b"].group.leave()
+        await cluster["c"].group.leave()
+        await cluster.clock.advance(6)
+
+    assert "because b and c were not in the group" in opening_of(play(script))

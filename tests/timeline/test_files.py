@@ -16,7 +16,7 @@ import pytest
 from groupkit import Cluster, StateMachine, run
 from groupkit.plain import BLANK, Packed
 from groupkit.raft.messages import Append, Snapshot, Vote, VoteReply
-from groupkit.timeline.files import TimelineFileError
+from groupkit.timeline.files import NEWEST_VERSION, TimelineFileError
 from groupkit.timeline.timeline import Timeline
 
 Make = Callable[..., Any]
@@ -212,8 +212,10 @@ def test_another_version_is_refused_with_the_way_out(story: Make, tmp_path: Path
     path = tmp_path / "run"
     full(story).timeline.save(path)
     first, *rest = lines_of(path)
-    write(path, [first.replace('"version":9', '"version":11'), *rest])
-    with pytest.raises(TimelineFileError, match=r"format version 11 .*reads only format versions 1 to 10"):
+    write(path, [first.replace('"version":9', '"version":99'), *rest])
+    with pytest.raises(
+        TimelineFileError, match=rf"format version 99 .*reads only format versions 1 to {NEWEST_VERSION}"
+    ):
         Timeline.load(path)
     header = json.loads(first)
     del header["end"]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.downtime import blame, mechanisms
+from groupkit.timeline.analysis.downtime import blame, mechanisms, operations
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text, vote_text
@@ -52,6 +52,11 @@ def onset(analysis: Analysis) -> Account:
     if outage.reason == "no_quorum":
         return _lost_contact(analysis, old.leader)
 
+    transfer = operations.transfer(analysis) if outage.reason == "transfer" else None
+    if transfer and transfer.outcome not in ("won", "open"):
+        leader, target = code(transfer.leader), code(transfer.target)
+        return Account([f"{leader} stepped down to transfer its leadership to {target}, but {target} was not elected"])
+
     clauses = [recorded]
     if quorum.is_majority and outage.reason in DISABLING | CUTTING:
         leader = code(old.leader)
@@ -90,10 +95,8 @@ def _leader_fault(analysis: Analysis, own: FaultSpan, new: list[FaultSpan]) -> A
 def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Account:
     evidence, start = analysis.evidence, analysis.outage.start
     blocking = [span for span in new if span.kind in DISABLING or span.blocks_links]
-    clauses = [
-        listed([fault_text.beginning(alike, evidence.peers) for alike in fault_text.grouped(blocking)]),
-        voter_change(analysis, leader, start),
-    ]
+    beginnings = [fault_text.beginning(alike, evidence.peers) for alike in fault_text.grouped(blocking)]
+    clauses = [listed(beginnings) if beginnings else "", voter_change(analysis, leader, start)]
 
     view = analysis.views.at(start)
     count, voters = view.quorum(leader)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
@@ -14,9 +15,18 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 
 
-def describe(evidence: Evidence, found: Mechanisms, *, is_voting: bool = False) -> Iterator[str]:
-    """Yields a clause for each mechanism. ``is_voting`` says whether the disk writes in question were votes."""
-    if disks := [fault for fault in found.faults if fault.kind == "slow_disk"]:
+def describe(
+    evidence: Evidence, found: Mechanisms, *, is_voting: bool = False, max_wait: float = math.inf
+) -> Iterator[str]:
+    """Yields a clause for each mechanism.
+
+    ``is_voting`` says whether the disk writes in question were votes. The group waited at most ``max_wait`` seconds for
+    a write, which is less than the write's duration if it began earlier or a repair cut it short.
+    """
+    disks = [fault for fault in found.faults if fault.kind == "slow_disk"]
+    if disks and max_wait < min(disk.size[0] for disk in disks):
+        yield f"the votes were held up by {fault_text.mentioned(disks)} of {names({disk.peer for disk in disks})}"
+    elif disks:
         yield _disks(evidence, disks, is_voting)
     if found.round_trip:
         yield f"a round trip took {size_text(*found.round_trip)}{_compared(evidence, found.round_trip)}"

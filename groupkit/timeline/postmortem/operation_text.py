@@ -30,7 +30,8 @@ def _transfer(analysis: Analysis) -> str:
     leader, target = code(transfer.leader), code(transfer.target)
     if transfer.failed_at is not None:
         failure = f"the transfer from {leader} to {target} was reported as failed at {time_text(transfer.failed_at)}"
-        return f"{failure}, but it still took effect"
+        effect = "it still took effect" if transfer.outcome == "won" else f"{target} still started an election"
+        return f"{failure}, but {effect}"
     if analysis.outage.reason == "transfer":  # The first sentence of the card has said so.
         return ""
     began = f"{leader} had begun to transfer its leadership to {target} at {time_text(transfer.time)}"

@@ -5,13 +5,14 @@ A card lists all faults separately. A phase therefore mentions only those that c
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from groupkit.internal.wording import counted, listed
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.downtime import mechanisms, operations, timeouts
+from groupkit.timeline.analysis.downtime import blame, mechanisms, operations, timeouts
 from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
@@ -33,7 +34,8 @@ def describe(analysis: Analysis, phase: Phase) -> Iterator[str]:
     yield from DESCRIBERS[phase.kind](analysis, phase)
     yield from vote_text.brief_leaders(analysis.brief_leaders(phase))
     is_voting = phase.round is not None and not phase.round.election.pre and phase.reason != "leadership_lost"
-    yield from mechanism_text.describe(analysis.evidence, found, is_voting=is_voting)
+    limit = phase.duration if phase.kind == "election" else math.inf
+    yield from mechanism_text.describe(analysis.evidence, found, is_voting=is_voting, max_wait=limit)
     if phase.round and phase.reason in ("voting", "late_votes") and not found.round_trip:
         yield mechanism_text.backlog(mechanisms.backlog(analysis.evidence, phase.round))
     if phase.kind == "failed_election" and analysis.evidence.is_raft:
@@ -142,10 +144,12 @@ def _timeout(analysis: Analysis, phase: Phase) -> Iterator[str]:
 
 def _cut_off(analysis: Analysis, rounds: Sequence[Round]) -> Iterator[str]:
     """Names the candidates that had no connection to a majority, and the faults that separated them from it."""
-    evidence, candidates = analysis.evidence, defaultdict(set)
+    evidence, candidates, unconnected = analysis.evidence, defaultdict(set), set()
     for one in rounds:
         view = analysis.views.at(one.start)
-        if one.candidate not in view.connected:
+        if one.candidate in view.linked - view.connected:
+            unconnected.add(one.candidate)
+        elif one.candidate not in view.linked:
             others = [peer for peer, why in view.absences(one.candidate).items() if why == "unreachable"]
             cuts = [evidence.faults.cutting(one.candidate, peer, one.start) for peer in others]
             causes = dict.fromkeys(fault_text.cut_name(cut, evidence.peers) for cut in cuts if cut)
@@ -153,6 +157,8 @@ def _cut_off(analysis: Analysis, rounds: Sequence[Round]) -> Iterator[str]:
     for faults, peers in candidates.items():
         why = f" because of {listed(faults)}" if 0 < len(faults) <= MAX_NAMES else ""
         yield f"{names(peers)} asked for votes, but could not reach a majority{why}"
+    if unconnected:
+        yield f"{names(unconnected)} asked for votes before the connections to a majority were open"
 
 
 def _failed_election(analysis: Analysis, phase: Phase) -> Iterator[str]:
@@ -234,6 +240,7 @@ def _events(analysis: Analysis, phase: Phase, found: Mechanisms) -> Iterator[str
     """Describes what happened at the end of a phase, and any earlier repair of a fault that the phase mentions."""
     evidence = analysis.evidence
     mentioned = {*found.faults, *(held.fault for held in timeouts.held_timers(analysis, phase))}
+    mentioned.update(blame.missed_voters(analysis, phase))
     repair_times = {fault.end for fault in mentioned}
     repaired = defaultdict(list)
     for fault in evidence.faults.during(phase.start, phase.end):

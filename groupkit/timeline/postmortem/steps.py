@@ -74,7 +74,11 @@ def failure_name(analysis: Analysis, phase: Phase) -> str:
     """Returns why the elections of a phase failed, such as "mainly split vote", or "" if that is not recorded."""
     if phase.reason not in FAILURES:
         return ""
-    return f"{'mainly ' if _is_mixed(analysis, phase) else ''}{FAILURES[phase.reason]}"
+    name = FAILURES[phase.reason]
+    if phase.reason == "split_vote" and phase.round:  # A vote that did not arrive can leave a split undecided.
+        missing = [outcome for outcome in ("late", "lost") if phase.round.tally.voters(outcome)]
+        name = f"{listed(['split', *missing])} votes" if missing else name
+    return f"mainly {name}" if _is_mixed(analysis, phase) else name
 
 
 def _is_mixed(analysis: Analysis, phase: Phase) -> bool:

@@ -36,7 +36,8 @@ DELAYS: Final = {
 
 def summary(analysis: Analysis, onset: Account) -> Account:
     """Returns a sentence for each main share of the outage. ``onset`` is what the card has said before."""
-    clauses, blamed = [], []
+    clauses: list[str] = []
+    blamed: list[FaultSpan] = []
     for position, share in enumerate(blame.main_shares(analysis)):
         amount = length_text(share.seconds) if position else _part_of_outage(analysis, share.seconds)
         clause = DELAYS[share.kind].format(amount)
@@ -128,9 +129,7 @@ def _other_causes(analysis: Analysis, share: Share) -> Iterator[str]:
     longest = max(share.phases, key=attrgetter("duration"))
     match share.kind:
         case "no_majority":
-            view = analysis.views.at(longest.start)
-            if absent := [peer for peer, why in view.absences(view.best_linked).items() if why == "left"]:
-                yield f"{names(absent)} {were(absent)} not in the group"
+            yield from _absent_voters(analysis, share)
         case "old_leader" if "check_quorum" in evidence.rules_off:
             yield f"the rule {code('check_quorum')} was off"
         case "timeout":
@@ -142,3 +141,14 @@ def _other_causes(analysis: Analysis, share: Share) -> Iterator[str]:
             found = mechanisms.of_phase(analysis, longest)
             if found.round_trip and not any(fault.kind == "latency" for fault in found.faults):
                 yield f"a round trip took {size_text(*found.round_trip)}"
+
+
+def _absent_voters(analysis: Analysis, share: Share) -> Iterator[str]:
+    """Names the voters that had left the group, or had not joined it yet."""
+    views = [view for phase in share.phases for view in analysis.views.between(phase.start, phase.end)]
+    absent = [{peer for peer, why in view.absences(view.best_linked).items() if why == "left"} for view in views]
+    always = set.intersection(*absent)
+    if always:
+        yield f"{names(always)} {were(always)} not in the group"
+    if sometimes := set.union(*absent) - always:
+        yield f"{names(sometimes)} {were(sometimes)} not in the group for some of that time"

@@ -5,7 +5,7 @@ These are not faults, so ``fault_spans.py`` does not list them.
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -17,6 +17,7 @@ from groupkit.timeline.sentences import reason_code
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.connectivity import View
     from groupkit.timeline.analysis.downtime.phases import Analysis
+    from groupkit.timeline.analysis.elections import Election
 
 RECENT_TIMEOUTS: Final = 30  # An action counts as recent for this many election timeouts.
 
@@ -27,6 +28,7 @@ class Transfer(NamedTuple):
     time: float
     leader: str
     target: str
+    outcome: str  # of that election, as in ``Timeline.elections``
     failed_at: float | None = None
 
 
@@ -50,20 +52,20 @@ def transfer(analysis: Analysis) -> Transfer | None:
     evidence, outage, old = analysis.evidence, analysis.outage, analysis.old_leader
     candidacies, key = periods_of(evidence.run.recorder).candidacies, attrgetter("start")
     first = bisect_left(candidacies, _recently(analysis), key=key)
-    for candidacy in candidacies[first : bisect_right(candidacies, outage.end, key=key)]:
+    for candidacy in candidacies[first : bisect_left(candidacies, outage.end, key=key)]:
         election = candidacy.as_election(evidence.run.end)
         if old and election.term > old.term and reason_code(election.reason) == "handed_over":
-            return _transfer_to(analysis, election.peer, before=election.start)
+            return _transfer_to(analysis, election)
     return None
 
 
-def _transfer_to(analysis: Analysis, target: str, before: float) -> Transfer | None:
-    """Returns the latest transfer to ``target``. There is none if a removed leader handed over by itself."""
-    found = None
+def _transfer_to(analysis: Analysis, election: Election) -> Transfer | None:
+    """Returns the latest transfer to the candidate. There is none if a removed leader handed over by itself."""
+    target, before, found = election.peer, election.start, None
     for row in analysis.evidence.operations(_recently(analysis), analysis.outage.end):
         match row:
             case (time, "transfer", leader, peer, ()) if peer == target and time <= before:
-                found = Transfer(time, leader, target)
+                found = Transfer(time, leader, target, election.outcome)
             case (time, "transfer", leader, peer, (_, *_)) if found and (leader, peer) == (found.leader, target):
                 found = found._replace(failed_at=time)
             case (time, "change", leader, _, removed, ()) if leader in removed and time <= before:
