@@ -1,4 +1,4 @@
-"""Histories to judge, and the plainest possible judge to compare with."""
+"""Generates histories, and provides a brute-force linearizability checker to compare groupkit's checker with."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ def start_of(model: Any) -> Any:
 
 
 def by_permutation(operations: Sequence[Operation], model: Any) -> bool:
-    """Tries one order after the other, with nothing clever: pending operations take effect or not, keys are parts."""
+    """Returns whether a history is linearizable, by trying every order of its operations.
+
+    A pending operation may or may not take effect. Each key is checked separately.
+    """
 
     def goes_on(left: list[Operation], state: Any) -> bool:
         if all(one.ret is None for one in left):
@@ -38,7 +41,10 @@ def by_permutation(operations: Sequence[Operation], model: Any) -> bool:
 
 
 def prefixes(operations: Sequence[Operation]) -> list[tuple[Operation, list[Operation]]]:
-    """For each return in order of time (equal times: in the order of the history): the operation, and what was seen."""
+    """Returns each completed operation, together with the history as it was known when that operation returned.
+
+    The pairs are sorted by the time of the response. Responses with equal times keep their order in the history.
+    """
     events = sorted(
         [(one.call, 0, place) for place, one in enumerate(operations)]
         + [(one.ret, 1, place) for place, one in enumerate(operations) if one.ret is not None]
@@ -57,7 +63,7 @@ def prefixes(operations: Sequence[Operation]) -> list[tuple[Operation, list[Oper
 
 
 def explains(order: Sequence[Operation], operations: Sequence[Operation], model: Any) -> bool:
-    """Whether this order is one of these operations, in their time, with every output right, key by key."""
+    """Returns whether ``order`` contains all completed operations, respects real time and produces their outputs."""
     key = getattr(model, "key", lambda _: None)
     states: dict[Any, Any] = {}
     for place, one in enumerate(order):
@@ -74,8 +80,11 @@ def explains(order: Sequence[Operation], operations: Sequence[Operation], model:
 def answered(
     calls: Sequence[tuple[Any, float, float | None, Any, float]], model: Any, updates: bool = False
 ) -> list[Operation]:
-    """A linearizable history: calls as (client, call, ret, input, instant of effect), answered in that order. Every
-    second update answers, too, with the new value."""
+    """Builds a linearizable history by executing the calls in the order in which they take effect.
+
+    Each call is a tuple (client, call, ret, input, time of effect). If ``updates`` is true, the updates at odd indexes
+    return the new value.
+    """
     key = getattr(model, "key", lambda _: None)
     states: dict[Any, Any] = {}
     outputs: dict[int, Any] = {}
@@ -102,9 +111,10 @@ def answer(question: Any, state: Any, new: Any) -> Any:
 def busy(
     kind: str, count: int, clients: int, *, seed: int = 1, keys: int = 1, lost: float = 0.0, values: int | None = None
 ) -> list[Operation]:
-    """A long linearizable history: clients that call again and again; a fraction `lost` of the calls never returns.
+    """Returns a linearizable history of ``count`` operations, from clients that send one request after another.
 
-    Values are written once, or drawn from as many as `values`.
+    About a fraction ``lost`` of the requests never get a response. Each write uses a new value, unless ``values``
+    limits the number of different values.
     """
     draw = random.Random(seed)
     names = list(range(clients))
@@ -117,7 +127,7 @@ def busy(
         question = _question(kind, draw, serial if values is None else draw.randrange(values), keys)
         if draw.random() < lost:
             calls.append((names[client], call, None, question, draw.uniform(call, call + draw.choice([1, 20, 10**9]))))
-            names[client] = clients + serial  # a client whose call was lost calls no more
+            names[client] = clients + serial  # A new client replaces the one that got no response.
         else:
             calls.append((names[client], call, ret, question, draw.uniform(call, ret)))
         free[client] = ret + draw.expovariate(5)
@@ -135,7 +145,10 @@ def _question(kind: str, draw: random.Random, value: int, keys: int) -> tuple[An
 
 
 def with_stale_read(history: Sequence[Operation], where: float) -> list[Operation]:
-    """The same history, with one read, at this fraction of them, that answers what held some time before."""
+    """Returns a copy of the history in which one read returns what a much earlier read returned.
+
+    ``where`` selects the read: 0 is the first one, and 1 is the last one.
+    """
     reads = [
         place for place, one in enumerate(history) if one.input[0] in ("read", "get", "value") and one.ret is not None
     ]

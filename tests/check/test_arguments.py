@@ -1,4 +1,7 @@
-"""Bad input is refused, with the values and the way out."""
+"""Tests that ``Operation``, ``linearizable`` and the built-in models reject invalid arguments.
+
+The expected parts of each error message, such as the invalid value or a hint, are written out in the cases.
+"""
 
 from __future__ import annotations
 
@@ -26,26 +29,28 @@ from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel
         (0, True, TypeError, "not True"),
     ],
 )
-def test_times(call: Any, ret: Any, error: type[Exception], says: str) -> None:
+def test_operation_rejects_invalid_call_and_return_times(
+    call: Any, ret: Any, error: type[Exception], says: str
+) -> None:
     with pytest.raises(error) as caught:
         Operation("a", call, ret, ("read",), None)
     assert says in str(caught.value)
     assert "a: read" in str(caught.value)
 
 
-def test_times_may_be_any_numbers() -> None:
+def test_operation_accepts_fractions_floats_and_integers_as_times() -> None:
     third: Any = Fraction(1, 3)
     history = [Operation("a", third, third * 2, ("write", 1)), Operation("b", 0.7, 1, ("read",), 1)]
     assert linearizable(history, RegisterModel)
 
 
 @pytest.mark.parametrize("history", [None, 3, ("a", 0, 1, ("read",), None), [("a", 0, 1, ("read",), None)], "ab"])
-def test_a_history_holds_operations(history: Any) -> None:
+def test_linearizable_rejects_a_history_that_is_not_a_sequence_of_operations(history: Any) -> None:
     with pytest.raises(TypeError, match="Operation"):
         linearizable(history, RegisterModel)
 
 
-def test_the_place_of_an_unknown_peer_is_named() -> None:
+def test_linearizable_reports_the_index_of_an_item_that_is_not_an_operation() -> None:
     with pytest.raises(TypeError, match=r"history\[1\] is 7"):
         linearizable([Operation("a", 0, 1, ("read",)), 7], RegisterModel)  # type: ignore[list-item]
 
@@ -69,7 +74,9 @@ def test_the_place_of_an_unknown_peer_is_named() -> None:
         (CounterModel, ("get", "x"), None, "not ('get', 'x')"),
     ],
 )
-def test_unknown_operations(model: Any, question: Any, output: Any, says: str) -> None:
+def test_built_in_models_reject_unsupported_inputs_and_outputs(
+    model: Any, question: Any, output: Any, says: str
+) -> None:
     history = [Operation("a", 0, 1, question, output)]
     with pytest.raises(ValueError) as caught:
         linearizable(history, model)
@@ -77,31 +84,31 @@ def test_unknown_operations(model: Any, question: Any, output: Any, says: str) -
     assert "history[0]: a: " in str(caught.value)
 
 
-def test_an_unknown_operation_is_refused_though_it_never_returned() -> None:
+def test_pending_operation_is_rejected_for_an_unknown_input_but_not_for_its_missing_output() -> None:
     with pytest.raises(ValueError, match="not \\('raed',\\)"):
         linearizable([Operation("a", 0, None, ("raed",))], RegisterModel)
     assert linearizable([Operation("a", 0, None, ("cas", 1, 2))], RegisterModel).linearizable
 
 
 @pytest.mark.parametrize("budget", [True, 1.5, "9"])
-def test_budget_is_a_number(budget: Any) -> None:
+def test_linearizable_rejects_a_budget_that_is_not_an_integer(budget: Any) -> None:
     with pytest.raises(TypeError, match="budget is a number of steps"):
         linearizable([], RegisterModel, budget=budget)
 
 
 @pytest.mark.parametrize("budget", [0, -1])
-def test_budget_is_positive(budget: int) -> None:
+def test_linearizable_rejects_a_budget_below_one_step(budget: int) -> None:
     with pytest.raises(ValueError, match="at least 1 step"):
         linearizable([], RegisterModel, budget=budget)
 
 
 @pytest.mark.parametrize("model", [None, 3, object(), dict])
-def test_a_model_can_step(model: Any) -> None:
+def test_linearizable_rejects_a_model_without_a_step_method(model: Any) -> None:
     with pytest.raises(TypeError, match="RegisterModel, KeyValueModel and CounterModel"):
         linearizable([], model)
 
 
-def test_a_class_that_needs_arguments_is_no_model() -> None:
+def test_model_class_that_requires_arguments_must_be_passed_as_an_instance() -> None:
     class Shelf:
         def __init__(self, size: int) -> None:
             self.init = size
@@ -114,6 +121,6 @@ def test_a_class_that_needs_arguments_is_no_model() -> None:
     assert linearizable([], Shelf(3)).linearizable
 
 
-def test_a_counter_starts_at_a_number() -> None:
+def test_counter_model_rejects_an_initial_value_that_is_not_an_integer() -> None:
     with pytest.raises(ValueError, match="starts at a whole number, not 'x'"):
         CounterModel("x")  # type: ignore[arg-type]

@@ -1,4 +1,4 @@
-"""Small histories of every sort, against a judge that tries all orders."""
+"""Compares ``linearizable`` with a brute-force checker that tries every order, on small generated histories."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ outputs = {RegisterModel: st.one_of(st.none(), small), KeyValueModel: value, Cou
 
 @st.composite
 def histories(draw: st.DrawFn, model: type[Any]) -> list[Operation]:
-    """Mostly right histories, some with a wrong answer or two."""
+    """Generates a linearizable history, and then replaces up to two of its results."""
     span = draw(st.sampled_from([4, 12, 30]))
     calls: list[Any] = []
     for _ in range(draw(st.integers(0, 7))):
@@ -48,7 +48,7 @@ def histories(draw: st.DrawFn, model: type[Any]) -> list[Operation]:
         ret = call + draw(st.integers(0, 8))
         effect = call + draw(st.floats(0, 1)) * (ret - call)
         if draw(st.integers(0, 4)) == 0:
-            # Never returned; takes effect soon, late, or after everything.
+            # A pending call, which takes effect soon, late, or after all other calls.
             calls.append((draw(small), call, None, draw(questions[model]), effect + draw(st.sampled_from([0, 9, 99]))))
         else:
             calls.append((draw(small), call, ret, draw(questions[model]), effect))
@@ -66,7 +66,7 @@ def _another_answer(operation: Operation, output: Any) -> Operation:
 
 
 def agree(history: list[Operation], model: Any) -> LinearizabilityResult:
-    """Compares verdict, order and shortest failing prefix with what trying all orders says."""
+    """Asserts that the verdict, the order and the shortest failing prefix agree with the brute-force checker."""
     result = linearizable(history, model)
     assert result.exhaustive
     assert result.linearizable == by_permutation(history, model)
@@ -132,11 +132,11 @@ def test_user_model_agrees_with_all_orders(history: list[Operation]) -> None:
 
 
 class PlainRegister(RegisterModel):
-    """The same answers by a `step` of its own: what the ready-made one knows beyond its steps must not be used."""
+    """Overrides ``step``, so the checker must not use the shortcuts that are valid for ``RegisterModel``."""
 
     def step(self, state: Any, input: Any, output: Any) -> tuple[bool, Any]:
         if input[0] == "read":
-            return output in (None, state), state  # may also answer that it does not know
+            return output in (None, state), state  # A read may also return None.
         return super().step(state, input, output)
 
 
@@ -147,8 +147,8 @@ def test_derived_model_agrees_with_all_orders(history: list[Operation]) -> None:
 
 
 @pytest.mark.slow
-def test_every_three_calls_on_one_key_in_a_row():
-    """A cas that failed sees what was appended, though it returns no text."""
+def test_key_value_model_agrees_with_brute_force_on_sequences_of_three_calls():
+    """A failed cas depends on what was appended, although it does not return the value."""
     calls = [(("append", "k", text), None) for text in "xy"] + [(("put", "k", "x"), None), (("get", "k"), "xy")]
     calls += [(("cas", "k", old, "y"), swapped) for old in ("", "x", "xy") for swapped in (False, True)]
     for chosen in itertools.product(calls, repeat=3):

@@ -1,4 +1,8 @@
-"""`groupkit check`: what was not checked or not understood never passes."""
+"""Tests ``groupkit check`` and ``read_history``: a history that was not understood or not checked must not pass.
+
+The histories and their expected results are written by hand. The command's exit status is 0 for a linearizable history,
+1 for a violation, 2 for invalid input and 3 for an unknown verdict.
+"""
 
 from __future__ import annotations
 
@@ -31,12 +35,12 @@ def check(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Check:
 
 
 def table(*calls: str) -> str:
-    """Calls such as `get x>1`, one after the other."""
+    """Returns a CSV history of consecutive calls. ``get x>1`` means that ``get x`` returned 1."""
     return HEADER + "".join(f"a,{call.replace('>', f',{2 * n},{2 * n + 1},')}\n" for n, call in enumerate(calls))
 
 
 def events(*calls: tuple[Any, ...]) -> str:
-    """Both events of each (process, f, value, result, start, end)."""
+    """Returns JSON lines with an invoke event and an ok event for each (process, f, value, result, start, end)."""
     return "\n".join(
         json.dumps({"process": process, "type": kind, "f": f, "value": value, "time": time})
         for process, f, asked, result, start, end in calls
@@ -106,22 +110,26 @@ CASES = [
     ("[" * 2000 + "]" * 2000, 2, "100 levels"),
     (events((0, "write", "V", 1, 1, 2)).replace('"V"', "[" * 2000 + "]" * 2000), 2, "100 levels"),
     (table("read>" + "[" * 2000 + "]" * 2000), 2, "100 levels"),
-    ("x" * 1_000_000 + "\n" + WRITE, 0, "1 call,"),  # takes hours if the time is quadratic
+    ("x" * 1_000_000 + "\n" + WRITE, 0, "1 call,"),  # A quadratic parser would take hours.
 ]
 
 
 @pytest.mark.parametrize(("text", "status", "words"), CASES, ids=[case[2] for case in CASES])
-def test_verdict_or_refusal(text: str, status: int, words: str, check: Check) -> None:
+def test_check_command_prints_the_verdict_or_the_input_error_and_sets_the_exit_status(
+    text: str, status: int, words: str, check: Check
+) -> None:
     found, printed = check(text)
     assert found == status and words in printed, printed
 
 
 @pytest.mark.parametrize("calls", [["read>5"], ["value>5"], ["get x>5", "delete x>ok", "get x>", "get y>5"]])
-def test_initial_value(calls: list[str], check: Check) -> None:
+def test_initial_option_sets_the_starting_value_of_the_model(calls: list[str], check: Check) -> None:
     assert (check(table(*calls))[0], check(table(*calls), "--initial", "5")[0]) == (1, 0)
 
 
-def test_budget_progress_and_size(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_command_applies_its_step_budget_and_file_size_limit_and_shows_progress(
+    check: Check, monkeypatch: pytest.MonkeyPatch
+) -> None:
     text = table(*["inc 1>ok"] * 20, "value>20")
     monkeypatch.setattr(command, "QUIET_SECONDS", 0)
     status, printed = check(text, "--budget", "3")
@@ -131,13 +139,15 @@ def test_budget_progress_and_size(check: Check, monkeypatch: pytest.MonkeyPatch)
     assert status == 2 and "has more than 100 bytes" in printed
 
 
-def test_a_budget_of_time(check: Check) -> None:
-    text = table(*[f"inc {2**n}>timeout" for n in range(40)], "value>-1")  # 2**40 sums, and none fits
+def test_seconds_option_ends_the_search_without_a_verdict_and_must_be_positive(check: Check) -> None:
+    text = table(*[f"inc {2**n}>timeout" for n in range(40)], "value>-1")  # None of the 2**40 possible sums is -1.
     assert check(text, "--seconds", "0.01")[0] == 3
     assert "seconds is above 0, not -1.0" in check(text, "--seconds", "-1")[1]
 
 
-def test_a_pipe_of_windows_takes_any_name(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_command_escapes_characters_that_stdout_cannot_encode(
+    check: Check, monkeypatch: pytest.MonkeyPatch
+) -> None:
     pipe = io.TextIOWrapper(io.BytesIO(), encoding="cp1252")
     with monkeypatch.context() as patch:
         patch.setattr("sys.stdout", pipe)
@@ -145,7 +155,7 @@ def test_a_pipe_of_windows_takes_any_name(check: Check, monkeypatch: pytest.Monk
     assert rb"at key '\u0141'" in pipe.buffer.getvalue()
 
 
-def test_results_reach_a_model_of_your_own(tmp_path: Path) -> None:
+def test_read_history_keeps_the_results_of_custom_operations_and_raw_results(tmp_path: Path) -> None:
     path = tmp_path / "history"
     path.write_text("0 :invoke :dequeue nil\n0 :ok :dequeue 7", encoding="utf-8")
     assert [(one.input, one.output) for one in read_history(path)] == [(("dequeue", None), 7)]
@@ -155,7 +165,7 @@ def test_results_reach_a_model_of_your_own(tmp_path: Path) -> None:
     assert [one.output for one in read_history(path, raw_results=True)] == [7, "timeout"]
 
 
-def test_a_frame_is_a_history() -> None:
+def test_dataframe_is_accepted_as_a_history_if_it_has_the_required_columns() -> None:
     frame = pd.read_csv(io.StringIO(table("put x 1>", "get x>1", "get x>") + "b,put x 2,9,,"))
     dates = {name: pd.to_datetime(frame[name]) for name in ("start", "end")}
     spans = {name: pd.to_timedelta(frame[name]) for name in ("start", "end")}
@@ -165,5 +175,5 @@ def test_a_frame_is_a_history() -> None:
         read_history(frame.drop(columns="end"))
 
 
-def test_pickles_find_the_former_module() -> None:
+def test_read_history_can_be_unpickled_under_its_former_module_name() -> None:
     assert pickle.loads(b"cgroupkit.check.histories\nread_history\n.") is read_history

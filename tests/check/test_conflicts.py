@@ -1,4 +1,4 @@
-"""The requests that a failed check shows as conflicting. They are verified by trying every order of the requests."""
+"""Tests which requests a failed check marks as conflicting. The marks are verified by trying every order."""
 
 import copy
 import pickle

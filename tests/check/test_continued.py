@@ -1,4 +1,7 @@
-"""``Linearizable`` continues from its last check: with the verdict of a whole check, and with steady work."""
+"""Tests the incremental checks of the ``Linearizable`` invariant, which continues from its previous check.
+
+Its verdicts are compared with those of checking the whole history. Its work is measured in calls of ``step``.
+"""
 
 import asyncio
 from random import Random
@@ -10,7 +13,7 @@ from groupkit.check.checker import ContinuedCheck
 
 
 class Calls:
-    """A growing history of a store with two keys, which sometimes answers wrongly, or refuses what it has done."""
+    """A growing history of a store with two keys, which sometimes returns a wrong result or drops an executed call."""
 
     def __init__(self, seed):
         self.random, self.now = Random(seed), 0
@@ -42,7 +45,7 @@ class Calls:
 
 
 @pytest.mark.slow
-def test_each_verdict_is_that_of_a_whole_check():
+def test_incremental_linearizability_check_has_the_same_verdict_as_a_full_check():
     broken = 0
     for seed in range(60):
         calls = Calls(seed)
@@ -79,7 +82,9 @@ class Adder(Node):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("protocol", ["raft", "node"])
-def test_five_times_the_commands_ask_the_model_about_five_times_as_often(protocol):
+def test_work_of_the_linearizable_invariant_grows_about_linearly_with_the_number_of_commands(protocol):
+    """Five times as many commands must cause less than eight times as many calls of the model's ``step``."""
+
     async def main(count):
         given = {"machine": Counter} if protocol == "raft" else {"node": Adder}
         async with Cluster(3, seed=1, invariants=[check.Linearizable(Counting)], **given) as cluster:
@@ -113,7 +118,7 @@ class Forgets(KeyValue):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("machine", [KeyValue, Forgets])
-def test_in_storms_it_fails_when_a_whole_check_does(machine):
+def test_incremental_and_full_linearizability_checks_report_violations_at_the_same_times_in_storms(machine):
     def commands(random):
         return KeyValue.Put(random.choice("xy"), str(random.random()))
 

@@ -1,4 +1,7 @@
-"""Each element of the EDN specification (github.com/edn-format/edn), and what Clojure prints beyond it."""
+"""Tests the EDN parser.
+
+The cases follow the EDN specification (github.com/edn-format/edn), and add other syntax that Clojure prints.
+"""
 
 from decimal import Decimal
 from fractions import Fraction
@@ -26,7 +29,7 @@ from groupkit.check.formats.edn import first_value, items
     ("1 #_2 #_ [3] #_#_ 4 5 #_ #a/b 6 #a/b #_7 8 #_9", [1, 8]),
     (r'1/3 ##-Inf #object[A 0x1f "a"] #"\d"', [Fraction(1, 3), -inf, ["A", "0x1f", "a"], r"\d"]),
 ])  # fmt: skip
-def test_elements(text: str, values: list[Any]) -> None:
+def test_edn_elements_are_parsed_into_python_values(text: str, values: list[Any]) -> None:
     assert repr(first_value(f"[{text}]")[0]) == repr(values)
 
 
@@ -36,6 +39,6 @@ def test_elements(text: str, values: list[Any]) -> None:
     ('"a', "a quote is never closed"), (r'"\q"', "unknown escape"), ("\\ ", "cannot be read"),
     (r"\abc", "cannot be read"), ("#_" * 2000, "100 levels"), ("9" * 5000, "too many digits"),
 ], ids=lambda text: text[:20])  # fmt: skip
-def test_errors_name_their_line(text: str, error: str) -> None:
+def test_edn_syntax_errors_report_their_line_number(text: str, error: str) -> None:
     with pytest.raises(ValueError, match=f"^line 2: .*{error}"):
         list(items(f"1\n{text}"))

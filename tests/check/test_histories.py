@@ -1,4 +1,7 @@
-"""Histories of others: the same operations from each format, and errors that name the place."""
+"""Tests that ``read_history`` reads histories from EDN, JSON, Jepsen logs and CSV, and locates errors in them.
+
+The same four operations are written by hand in each format.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,7 @@ client;call;start;end;result
 INPUTS = [("write", 1), ("read",), ("cas", 1, 2), ("write", 3)]
 
 
-def saved(folder: Path, text: str, encoding: str = "utf-8") -> Path:
+def write_history(folder: Path, text: str, encoding: str = "utf-8") -> Path:
     path = folder / "history"
     path.write_text(text, encoding=encoding)
     return path
@@ -78,20 +81,20 @@ def saved(folder: Path, text: str, encoding: str = "utf-8") -> Path:
         CSV.replace(";", "\t").replace("\n", "\r\n"),
     ],
 )
-def test_each_format_gives_the_same_operations(text: str, tmp_path: Path) -> None:
+def test_read_history_returns_the_same_operations_for_each_format_and_encoding(text: str, tmp_path: Path) -> None:
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
-        history = read_history(saved(tmp_path, text, encoding))
+        history = read_history(write_history(tmp_path, text, encoding))
         assert [one.input for one in history] == INPUTS
         assert [one.output for one in history if one.input[0] != "write"] == [1, True]
         assert [one.ret is None for one in history] == [False, False, False, True]
         assert linearizable(history, RegisterModel)
 
 
-def test_times_are_seconds_and_keep_the_order_of_events(tmp_path: Path) -> None:
-    first, second, *_, last = read_history(saved(tmp_path, EDN))
+def test_read_history_converts_nanoseconds_and_dates_to_seconds(tmp_path: Path) -> None:
+    first, second, *_, last = read_history(write_history(tmp_path, EDN))
     assert (first.call, first.ret, second.call) == (1, 2, 1.5) and last.call == 6
     dated = "client,call,start,end,result\na,read,2026-01-31 12:00:00,2026-01-31 12:00:00.5,\n"
-    (one,) = read_history(saved(tmp_path, dated))
+    (one,) = read_history(write_history(tmp_path, dated))
     assert one.ret == pytest.approx(one.call + 0.5)
 
 
@@ -107,12 +110,12 @@ KEYED = """
 """
 
 
-def test_registers_with_keys_are_a_store(tmp_path: Path) -> None:
-    history = read_history(saved(tmp_path, KEYED))
+def test_jepsen_operations_with_keys_are_read_as_key_value_operations(tmp_path: Path) -> None:
+    history = read_history(write_history(tmp_path, KEYED))
     assert [one.input for one in history] == [("put", 7, 1), ("cas", 7, 1, 2), ("get", 8), ("get", 7)]
     assert linearizable(history, KeyValueModel).failed is history[-1]
     porcupine = '{:process 0, :type :invoke, :f :append, :key "0", :value "x"}'
-    assert read_history(saved(tmp_path, porcupine))[0].input == ("append", "0", "x")
+    assert read_history(write_history(tmp_path, porcupine))[0].input == ("append", "0", "x")
 
 
 @pytest.mark.parametrize(
@@ -134,14 +137,18 @@ def test_registers_with_keys_are_a_store(tmp_path: Path) -> None:
         ('[{"process": 0, "type": "invoke", "f": "read"},\n', r"history, line 2: .*; is the file complete\?"),
     ],
 )
-def test_what_cannot_be_read_is_refused_with_its_place(text: str, error: str, tmp_path: Path) -> None:
+def test_read_history_rejects_a_malformed_file_and_reports_where_the_error_is(
+    text: str, error: str, tmp_path: Path
+) -> None:
     with pytest.raises(ValueError, match=error):
-        read_history(saved(tmp_path, text))
+        read_history(write_history(tmp_path, text))
 
 
-def test_the_command_says_whether_a_file_is_linearizable(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["check", str(saved(tmp_path, EDN))]) == 0
-    assert main(["check", str(saved(tmp_path, KEYED))]) == 1
+def test_check_command_exits_with_0_if_linearizable_1_if_not_and_2_for_a_missing_file(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(["check", str(write_history(tmp_path, EDN))]) == 0
+    assert main(["check", str(write_history(tmp_path, KEYED))]) == 1
     assert main(["check", str(tmp_path / "missing")]) == 2
     printed, errors = capsys.readouterr()
     assert printed.startswith("Linearizable: 4 operations") and "Not linearizable at key 7" in printed

@@ -1,4 +1,8 @@
-"""Histories and models with which a broken system would pass are refused, or pass with a warning."""
+"""Tests the errors, warnings and hints for histories and models that could produce a misleading verdict.
+
+Most cases are written by hand. Generated histories are compared with a brute-force checker, or with facts that the test
+records while it generates them.
+"""
 
 from __future__ import annotations
 
@@ -35,17 +39,19 @@ def table(folder: Path, *rows: str, more: str = "") -> list[Operation]:
 
 
 @pytest.mark.parametrize("call", ["put x, 1", "put x: 1", "put x= 1", "put (x, 1)", "put 'x', 1", "cas x 1, 2"])
-def test_punctuation_between_words_is_refused(call: str, tmp_path: Path) -> None:
+def test_csv_call_with_punctuation_between_its_words_is_rejected(call: str, tmp_path: Path) -> None:
     with pytest.raises(ValueError, match=r"line \d: .* separate the words of a call with spaces only"):
         table(tmp_path, f"a|{call}|0|1|ok", "b|get x|2|3|")
 
 
 @pytest.mark.parametrize("rows", [("a|put x: 1|0|1|ok", "b|get x:|2|3|1"), ("a|put 'x,' 1|0|1|ok", "b|get x|2|3|")])
-def test_a_key_may_have_punctuation(rows: tuple[str, ...], tmp_path: Path) -> None:
+def test_csv_key_may_contain_punctuation_if_it_is_quoted_or_spelled_consistently(
+    rows: tuple[str, ...], tmp_path: Path
+) -> None:
     assert linearizable(table(tmp_path, *rows), KeyValueModel).linearizable
 
 
-def test_a_column_of_keys_is_not_ignored(tmp_path: Path) -> None:
+def test_unused_key_column_in_a_csv_file_raises_or_warns_if_the_keys_would_be_merged(tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="line 2: key is 'x', but the column key is not read: write the key in each"):
         table(tmp_path, "a|write 1|0|1|ok|x", "b|read|2|3|1|y", more="|Key")
     with pytest.warns(RuntimeWarning, match="the column key is not read"):
@@ -61,7 +67,9 @@ def test_a_column_of_keys_is_not_ignored(tmp_path: Path) -> None:
         (("a|put x 1|0|1|ok", "b|get x|2|3|timeout"), "No read has a result"),
     ],
 )
-def test_a_verdict_that_says_little_warns(rows: tuple[str, ...], text: str, tmp_path: Path) -> None:
+def test_passing_result_warns_when_used_as_a_bool_if_no_read_has_a_result(
+    rows: tuple[str, ...], text: str, tmp_path: Path
+) -> None:
     found = linearizable(table(tmp_path, *rows), KeyValueModel)
     assert found.linearizable and text in str(found)
     with pytest.warns(RuntimeWarning, match=text) as caught:
@@ -69,12 +77,12 @@ def test_a_verdict_that_says_little_warns(rows: tuple[str, ...], text: str, tmp_
     assert caught[0].filename == __file__
 
 
-def test_rounded_times_warn(tmp_path: Path) -> None:
+def test_read_history_warns_about_times_that_were_rounded_to_scientific_notation(tmp_path: Path) -> None:
     with pytest.warns(RuntimeWarning, match="use more precise times"):
         table(tmp_path, "a|put x 1|1.7E+12|1.7E+12|ok", "a|get x|1.7E+12|1.7E+12|")
 
 
-def test_a_step_that_returns_the_state_first_warns() -> None:
+def test_linearizable_warns_if_step_seems_to_return_the_state_before_the_ok_flag() -> None:
     class Swapped:
         init = 0
 
@@ -98,7 +106,7 @@ class Bag:
         return (True, (*state, input[1])) if input[0] == "drop" else (output == len(state), state)
 
 
-STYLES: list[Any] = [  # a model, a write and a read of key k, and the answer after n writes
+STYLES: list[Any] = [  # (model, write to key k, read of key k, result of a read after n writes)
     (RegisterModel, lambda k, n: ("write", n), lambda k: ("read",), lambda n: n or None),
     (CounterModel, lambda k, n: ("inc", 1), lambda k: ("value",), int),
     (Bag, lambda k, n: ("drop", n), lambda k: ("size",), int),
@@ -108,7 +116,9 @@ STYLES: list[Any] = [  # a model, a write and a read of key k, and the answer af
 
 
 @pytest.mark.parametrize(("model", "write", "read", "answer"), STYLES)
-def test_there_is_a_doubt_exactly_if_no_read_follows_a_write_of_its_key(model, write, read, answer) -> None:
+def test_passing_result_reports_a_doubt_exactly_if_no_write_is_followed_by_a_read_of_its_key(
+    model, write, read, answer
+) -> None:
     for seed in range(60):
         random, history, written, shown = Random(seed), [], Counter[str](), False
         for time in range(0, 2 * random.randint(1, 5), 2):
@@ -124,7 +134,7 @@ def test_there_is_a_doubt_exactly_if_no_read_follows_a_write_of_its_key(model, w
         assert found.linearizable and ("No answer has shown the state" in str(found)) == (bool(written) and not shown)
 
 
-def test_answers_of_writes_and_concurrent_reads_leave_no_doubt() -> None:
+def test_no_warning_if_an_update_returns_the_state_or_a_read_overlaps_the_write() -> None:
     assert linearizable([Operation("a", 0, 1, ("inc", 1), 1)], CounterModel)
     assert linearizable([Operation("a", 1, 3, ("write", 1)), Operation("b", 0, 2, ("read",))], RegisterModel)
 
@@ -140,7 +150,7 @@ class SwapsOrIsImpossible:
         return RegisterModel().step(state, input, output)
 
 
-def test_an_impossible_call_has_no_effect_with_or_without_an_answer() -> None:
+def test_call_for_which_step_returns_impossible_has_no_effect_whether_pending_or_completed() -> None:
     verdicts = set()
     for seed in range(300):
         random, history = Random(seed), []
@@ -153,7 +163,7 @@ def test_an_impossible_call_has_no_effect_with_or_without_an_answer() -> None:
     assert verdicts == {True, False}
 
 
-def test_impossible_inside_a_pair_is_refused() -> None:
+def test_step_that_returns_impossible_inside_a_tuple_raises_type_error() -> None:
     model = SimpleNamespace(init=0, step=lambda state, input, output: (IMPOSSIBLE, state))
     with pytest.raises(TypeError, match=r"returns check\.IMPOSSIBLE alone"):
         linearizable([Operation("a", 0, 1, "x")], model)
@@ -175,7 +185,9 @@ def test_impossible_inside_a_pair_is_refused() -> None:
         (["value|five"], ""),
     ],
 )
-def test_a_history_that_begins_with_a_value_gets_the_option(calls, option, tmp_path, capsys) -> None:
+def test_check_command_suggests_the_initial_option_only_if_an_initial_value_explains_the_failure(
+    calls, option, tmp_path, capsys
+) -> None:
     rows = [f"a|{call.replace('|', f'|{2 * time}|{2 * time + 1}|')}" for time, call in enumerate(calls)]
     table(tmp_path, *rows)
     assert main([str(tmp_path / "h.csv")]) == 1
@@ -184,13 +196,13 @@ def test_a_history_that_begins_with_a_value_gets_the_option(calls, option, tmp_p
     assert not option or main([str(tmp_path / "h.csv"), *shlex.split(option)]) == 0
 
 
-def test_python_gets_the_model_with_the_first_value() -> None:
+def test_failed_result_suggests_a_model_with_the_initial_value_that_the_first_read_returned() -> None:
     found = linearizable([Operation("a", 0, 1, ("read",), 5)], RegisterModel)
     assert "If the value was 5 before the history began, check with RegisterModel(5)." in str(found)
 
 
 @pytest.mark.parametrize("calls", [[], [Operation("a", 0, 1, ("read",), 5)], [Operation("a", 0, 1, ("read",))]])
-def test_a_history_without_its_beginning_gets_no_verdict(calls: list[Operation]) -> None:
+def test_incomplete_history_raises_undecided_instead_of_giving_a_verdict(calls: list[Operation]) -> None:
     history = type("Cut", (list,), {"incomplete": "It lacks the calls before 8 s."})(calls)
     with pytest.raises(Undecided, match="lacks the calls before 8 s"):
         bool(linearizable(history, RegisterModel))
@@ -198,7 +210,9 @@ def test_a_history_without_its_beginning_gets_no_verdict(calls: list[Operation])
         Linearizable(RegisterModel)((), history)
 
 
-def test_the_history_of_a_register_is_plain_data_and_true_equals_1_in_it() -> None:
+def test_register_history_equals_plain_operations_but_its_cas_treats_true_as_equal_to_1() -> None:
+    """``Register`` compares with ``==``, whereas ``RegisterModel`` normally distinguishes ``True`` from 1."""
+
     async def swaps() -> list[Operation]:
         cluster = Cluster(1, machine=Register)
         await cluster["a"].group.execute(Register.Write(True))

@@ -25,7 +25,7 @@ def random_history(seed, read, write):
             yield Operation("a", start, end, (read, key), value)
 
 
-def test_read_and_write_have_the_same_verdicts_as_get_and_put():
+def test_key_value_model_gives_read_and_write_the_same_verdicts_as_get_and_put():
     def verdicts(*names):
         return [linearizable(random_history(seed, *names), KeyValueModel).linearizable for seed in range(60)]
 
@@ -34,7 +34,7 @@ def test_read_and_write_have_the_same_verdicts_as_get_and_put():
 
 
 @pytest.mark.parametrize(("returned", "status"), [(1, 0), (2, 1)])
-def test_the_command_checks_events_and_tables_as_a_key_value_store(tmp_path, capsys, returned, status):
+def test_check_command_uses_the_key_value_model_for_reads_and_writes_with_a_key(tmp_path, capsys, returned, status):
     events = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", None), ("ok", "read", returned)]
     lines = [json.dumps({"process": 0, "type": kind, "f": f, "key": "x", "value": value}) for kind, f, value in events]
     (tmp_path / "events.jsonl").write_text("\n".join(lines), encoding="utf-8")
@@ -46,13 +46,13 @@ def test_the_command_checks_events_and_tables_as_a_key_value_store(tmp_path, cap
 
 
 @pytest.mark.parametrize("row", ["a,write x 1,0,1,fail", "a,write x 1,0,1,false", "a,read x,0,1,Failed"])
-def test_a_call_that_may_have_failed_is_not_checked_as_a_success(tmp_path, row):
+def test_keyed_read_or_write_whose_result_may_report_a_failure_is_rejected(tmp_path, row):
     history = read_history(write_table(tmp_path / "table.csv", row))
     with pytest.raises(ValueError, match="with a key may report a failure: name the calls get and put"):
         linearizable(history, KeyValueModel)
 
 
-def test_a_subclass_can_define_its_own_read_that_changes_the_state():
+def test_key_value_model_subclass_can_define_a_read_that_changes_the_state():
     class Mailboxes(KeyValueModel):
         def key(self, input):
             return input[1]

@@ -1,4 +1,4 @@
-"""Histories whose verdict is known beforehand."""
+"""Tests ``linearizable`` on small, hand-written histories whose verdicts follow from the definition."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ GOOD = {
         RegisterModel,
         [op("a", 0, None, "write", 1), op("b", 3, 4, "read"), op("c", 9, 10, "cas", None, 3, gives=False)],
     ),
-    "a lost write is kept for later": (  # the order that comes first to mind uses it too early
+    "a lost write is kept for later": (  # The most obvious order applies the pending write too early.
         RegisterModel,
         [
             op("p", 0, None, "write", 9),
@@ -185,7 +185,7 @@ BAD = {
 
 
 @pytest.mark.parametrize("name", GOOD)
-def test_good(name: str) -> None:
+def test_known_linearizable_history_passes_in_either_input_order(name: str) -> None:
     model, history = GOOD[name]
     for given in (history, history[::-1]):
         result = linearizable(given, model)
@@ -195,7 +195,7 @@ def test_good(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", BAD)
-def test_bad(name: str) -> None:
+def test_known_non_linearizable_history_fails_in_either_input_order(name: str) -> None:
     model, history = BAD[name]
     for given in (history, history[::-1]):
         result = linearizable(given, model())
@@ -204,28 +204,28 @@ def test_bad(name: str) -> None:
         assert result.shortest and result.failed in result.prefix
 
 
-def test_a_generator_is_a_history() -> None:
+def test_linearizable_accepts_a_generator_of_operations() -> None:
     assert linearizable((one for one in [op("a", 0, 1, "read")]), RegisterModel)
 
 
-def test_the_register_starts_with_the_given_value() -> None:
+def test_register_and_counter_models_start_from_their_init_argument() -> None:
     assert linearizable([op("a", 0, 1, "read", gives=4)], RegisterModel(init=4))
     assert linearizable([op("a", 0, 1, "value", gives=4)], CounterModel(init=4))
     assert not linearizable([op("a", 0, 1, "value", gives=0)], CounterModel(4))
 
 
-def test_the_order_that_was_found_is_returned() -> None:
+def test_passing_result_contains_the_linearization_order() -> None:
     history = [op("a", 0, 9, "write", 1), op("b", 0, 9, "write", 2), op("c", 1, 2, "read", gives=2)]
     result = linearizable([*history, op("c", 20, 21, "read", gives=1)], RegisterModel)
     assert [one.summary() for one in result.order] == ["write 2", "read -> 2", "write 1", "read -> 1"]
 
 
-def test_the_orders_of_all_keys_are_merged_in_time() -> None:
+def test_linearization_orders_of_separate_keys_are_merged_by_time() -> None:
     history = [op("a", t, t + 0.5, *question) for t, question in enumerate([("put", "x", "1"), ("put", "y", "2")] * 3)]
     assert linearizable(history, KeyValueModel).order == tuple(history)
 
 
-def test_the_shortest_prefix_ends_with_the_first_failure_of_any_key() -> None:
+def test_shortest_failing_prefix_ends_at_the_earliest_failure_among_all_keys() -> None:
     history = [
         op("a", 0, 1, "put", "x", "1"),
         op("a", 10, 11, "get", "x", gives="stale"),
@@ -238,7 +238,7 @@ def test_the_shortest_prefix_ends_with_the_first_failure_of_any_key() -> None:
     assert result.prefix == (history[2], history[3])
 
 
-def test_the_prefix_hides_what_had_not_been_seen() -> None:
+def test_failing_prefix_omits_later_calls_and_later_responses() -> None:
     history = [
         op("a", 0, 1, "write", 1),
         op("b", 2, 9, "read", gives=1),

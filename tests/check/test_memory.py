@@ -1,4 +1,7 @@
-"""The checker cannot fill the memory, and shows that it works."""
+"""Tests the checker's memory limit and progress output.
+
+One test measures the memory of a real subprocess. The others replace the clock and the memory measurement.
+"""
 
 import subprocess
 import sys
@@ -31,11 +34,11 @@ print(max(used) - used[0])
 
 
 @pytest.mark.slow
-def test_a_hard_history_ends_as_not_known_within_the_bound():
+def test_search_stops_with_an_unknown_verdict_when_it_exceeds_max_memory():
     done = subprocess.run([sys.executable, "-c", QUEUE], capture_output=True, text=True, check=True)
     *verdicts, grown = done.stdout.splitlines()
     assert len(verdicts) == 3
-    assert 1e7 < int(grown) < 15e7  # each check may add its 20 MB; without the bound, one takes gigabytes
+    assert 1e7 < int(grown) < 15e7  # Each check may add 20 MB. Without the limit, it would need gigabytes.
     assert all(text.startswith("Not known") and "more than 20 MB of memory; max_memory=" in text for text in verdicts)
 
 
@@ -48,13 +51,13 @@ FILES = {
 
 @pytest.fixture
 def growing(monkeypatch):
-    """Each look finds a second and a gigabyte more."""
+    """Makes each reading of the clock one second later, and each reading of the memory one gigabyte larger."""
     monkeypatch.setattr(monitor, "monotonic", count().__next__)
     monkeypatch.setattr(monitor, "_memory", count(1, 10**9).__next__)
 
 
 @pytest.mark.parametrize("kind", FILES)
-def test_reading_has_the_bound_and_shows_progress(kind, tmp_path, growing, capsys):
+def test_reading_a_history_obeys_the_memory_limit_and_shows_progress(kind, tmp_path, growing, capsys):
     (path := tmp_path / "history").write_text(FILES[kind], encoding="utf-8")
     with pytest.raises(MemoryError, match="needs more than 1,000 MB"):
         check.read_history(path)
@@ -62,7 +65,7 @@ def test_reading_has_the_bound_and_shows_progress(kind, tmp_path, growing, capsy
     assert main([str(path), "--max-memory", "none"]) == 0 and " in 5 s" in capsys.readouterr().err
 
 
-def test_keys_that_were_not_searched_do_not_pass(growing):
+def test_verdict_is_unknown_if_the_memory_limit_leaves_keys_unchecked(growing):
     history = [check.Operation("a", n, n + 0.5, ("get", n)) for n in range(2000)]
     assert check.linearizable(history, check.KeyValueModel).unknown
     with pytest.raises(check.Undecided):

@@ -1,4 +1,7 @@
-"""Models: the ready-made ones step by step, and what is done for a user's own."""
+"""Tests single steps of the built-in models, and how ``linearizable`` calls and validates custom models.
+
+The expected values are written by hand.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from groupkit import Index
 from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, linearizable
 
 
-def test_register_steps() -> None:
+def test_register_model_steps_through_read_write_and_cas() -> None:
     model = RegisterModel()
     assert model.init is None
     assert model.step(None, ("read",), None) == (True, None)
@@ -23,7 +26,7 @@ def test_register_steps() -> None:
     assert model.step(1, ("cas", True, 4), True) == (False, 1)
 
 
-def test_key_value_steps() -> None:
+def test_key_value_model_steps_through_get_put_and_append() -> None:
     model = KeyValueModel()
     assert model.init == ""
     assert [model.key(question) for question in (("get", "x"), ("put", "y", "1"), ["append", "z", "1"])] == list("xyz")
@@ -37,7 +40,7 @@ def test_key_value_steps() -> None:
     assert model.step(5, ("append", "x", "2"), None) == (False, 5)
 
 
-def test_counter_steps() -> None:
+def test_counter_model_steps_through_inc_dec_reset_and_value() -> None:
     model = CounterModel()
     assert model.init == 0
     assert model.step(0, ("inc", 2), None) == (True, 2)
@@ -55,15 +58,17 @@ def test_counter_steps() -> None:
     ("model", "call", "wrong", "right"),
     [(CounterModel, ("inc", 1), [1, 1], [2, 1]), (KeyValueModel, ("append", "k", "x"), ["xx", "xx"], ["xx", "x"])],
 )
-def test_a_lost_update_shows_in_what_the_updates_returned(model: Any, call: Any, wrong: Any, right: Any) -> None:
+def test_lost_update_is_detected_from_the_results_of_the_updates_alone(
+    model: Any, call: Any, wrong: Any, right: Any
+) -> None:
     for outputs, verdict in ((wrong, False), (right, True)):
         history = [Operation(client, 0, 1, call, output) for client, output in zip("ab", outputs)]
         assert linearizable(history, model).linearizable is verdict
 
 
 @pytest.mark.parametrize("init", ["", None])
-def test_a_missing_key_reads_as_none_or_as_empty_text(init: Any) -> None:
-    """Also for a model that was derived because only one of them was possible."""
+def test_key_value_model_accepts_none_or_an_empty_string_for_a_missing_key(init: Any) -> None:
+    """This also holds for a subclass that sets ``init`` to either value."""
     model = type("Missing", (KeyValueModel,), {"init": init})
     for missing in ("", None):
         read = Operation("a", 0, 1, ("get", "k"), missing)
@@ -75,27 +80,27 @@ def test_a_missing_key_reads_as_none_or_as_empty_text(init: Any) -> None:
         assert not linearizable(stale, model)
 
 
-def test_equal_keys_are_one_key() -> None:
+def test_key_value_model_treats_keys_that_compare_equal_as_one_key() -> None:
     history = [Operation("a", 0, 1, ("put", 1, "v")), Operation("a", 2, 3, ("get", True), "v")]
     assert linearizable(history, KeyValueModel)
 
 
-def own(step: Any, init: Any = 0, **more: Any) -> Any:
+def custom_model(step: Any, init: Any = 0, **more: Any) -> Any:
     return SimpleNamespace(init=init, step=step, **more)
 
 
 ASK = [Operation("a", 0, 1, "ask", 1)]
 
 
-def test_init_may_be_a_value_or_a_method() -> None:
+def test_init_of_a_custom_model_may_be_a_value_or_a_callable() -> None:
     def step(state: Any, input: Any, output: Any) -> Any:
         return state == [1], state
 
-    assert linearizable(ASK, own(step, [1]))
-    assert linearizable(ASK, own(step, lambda: [1]))
+    assert linearizable(ASK, custom_model(step, [1]))
+    assert linearizable(ASK, custom_model(step, lambda: [1]))
 
 
-def test_a_key_splits_the_history() -> None:
+def test_key_function_of_a_custom_model_splits_the_history_into_independent_parts() -> None:
     seen = []
 
     def step(state: int, input: tuple[str, int], output: Any) -> Any:
@@ -103,12 +108,12 @@ def test_a_key_splits_the_history() -> None:
         return True, state + 1
 
     history = [Operation("a", place, place + 0.5, (name, place)) for place, name in enumerate("xyxy")]
-    result = linearizable(history, own(step, key=lambda input: [input[0]]))  # a key that cannot be hashed will do
+    result = linearizable(history, custom_model(step, key=lambda input: [input[0]]))  # Keys need not be hashable.
     assert result.linearizable and result.parts == 2
-    assert sorted(seen[:4]) == [(0, ("x", 0)), (0, ("y", 1)), (1, ("x", 2)), (1, ("y", 3))]  # the search
+    assert sorted(seen[:4]) == [(0, ("x", 0)), (0, ("y", 1)), (1, ("x", 2)), (1, ("y", 3))]  # calls made by the search
 
 
-def test_an_unknown_output_is_not_shown_and_not_checked() -> None:
+def test_output_of_a_pending_operation_is_neither_passed_to_step_nor_checked() -> None:
     outputs = []
 
     def step(state: Any, input: Any, output: Any) -> Any:
@@ -118,42 +123,42 @@ def test_an_unknown_output_is_not_shown_and_not_checked() -> None:
         return False, "touched"
 
     history = [Operation("a", 0, None, "touch", "junk"), Operation("b", 1, 2, "look", "touched")]
-    assert linearizable(history, own(step))
+    assert linearizable(history, custom_model(step))
     assert "junk" not in outputs
 
 
-def test_a_step_that_changes_its_state_is_found_out() -> None:
+def test_step_that_mutates_its_state_raises_value_error() -> None:
     def step(state: list[int], input: Any, output: Any) -> Any:
         state.append(1)
         return True, state
 
     with pytest.raises(ValueError, match=r"changed the state it was given.*copy"):
-        linearizable(ASK, own(step, []))
+        linearizable(ASK, custom_model(step, []))
 
 
 @pytest.mark.parametrize("answer", [None, True, (True,), (True, 1, 2), "ab c"])
-def test_a_step_returns_two_things(answer: Any) -> None:
+def test_step_that_does_not_return_a_pair_raises_type_error(answer: Any) -> None:
     with pytest.raises(TypeError, match=r"step returns \(ok, state\), not"):
-        linearizable(ASK, own(lambda state, input, output: answer))
+        linearizable(ASK, custom_model(lambda state, input, output: answer))
 
 
-def test_an_error_in_step_names_the_operation() -> None:
+def test_exception_in_step_gets_a_note_with_the_operation_and_the_state() -> None:
     def step(state: Any, input: Any, output: Any) -> Any:
         raise ZeroDivisionError("oh")
 
     with pytest.raises(ZeroDivisionError) as caught:
-        linearizable(ASK, own(step))
+        linearizable(ASK, custom_model(step))
     assert caught.value.__notes__ == ["while SimpleNamespace checked a: 'ask' -> 1 (called 0, returned 1) in state 0"]
 
 
-def test_a_broken_promise_of_a_read_is_found_out() -> None:
-    model = own(lambda state, input, output: (True, state + 1), is_read=lambda input, output: True)
+def test_step_that_changes_the_state_although_is_read_is_true_raises_value_error() -> None:
+    model = custom_model(lambda state, input, output: (True, state + 1), is_read=lambda input, output: True)
     with pytest.raises(ValueError, match="is_read promises that nothing changes, but step does"):
         linearizable(ASK, model)
 
 
-def test_states_of_different_kinds_are_kept_apart() -> None:
-    """1, True and 1.0 are equal in Python, but a model may tell them apart: none may stand for another."""
+def test_search_distinguishes_model_states_that_are_equal_but_have_different_types() -> None:
+    """1, True and 1.0 are equal in Python, but a model may distinguish them, so the search must not merge them."""
 
     def step(state: Any, input: Any, output: Any) -> Any:
         return (True, output) if input == "set" else (type(state).__name__ == output, state)
@@ -162,10 +167,10 @@ def test_states_of_different_kinds_are_kept_apart() -> None:
     for last in values:
         history = [Operation("a", 0, 5, "set", value) for value in values]
         history.append(Operation("b", 6, 7, "type", type(last).__name__))
-        assert linearizable(history, own(step)), last
+        assert linearizable(history, custom_model(step)), last
 
 
-def test_states_may_be_of_any_sort() -> None:
+def test_model_state_may_be_unhashable_and_unpicklable() -> None:
     class Odd:
         """Neither hashable nor to be pickled."""
 
@@ -179,11 +184,12 @@ def test_states_may_be_of_any_sort() -> None:
         return (True, Odd(state.count + 1)) if input == "inc" else (state.count == output, state)
 
     history = [Operation("a", place, place + 1.5, "inc") for place in range(5)]
-    assert linearizable([*history, Operation("b", 9, 10, "count", 5)], own(step, Odd(0)))
-    assert not linearizable([*history, Operation("b", 9, 10, "count", 4)], own(step, Odd(0)))
+    assert linearizable([*history, Operation("b", 9, 10, "count", 5)], custom_model(step, Odd(0)))
+    assert not linearizable([*history, Operation("b", 9, 10, "count", 4)], custom_model(step, Odd(0)))
 
 
 @pytest.mark.parametrize("model", [RegisterModel, KeyValueModel])
 @pytest.mark.parametrize("init", [list(range(9)), "long" * 20])
-def test_the_repr_makes_the_same_model_since_the_cell_of_a_storm_has_it(model: Any, init: Any) -> None:
+def test_repr_of_a_model_evaluates_to_a_model_with_the_same_long_initial_value(model: Any, init: Any) -> None:
+    """The generated cell that repeats a storm contains this repr, so the value must not be abbreviated."""
     assert eval(repr(model(init))).init == init

@@ -1,4 +1,7 @@
-"""Generated models whose answers depend on order and type, against a judge that tries all orders and caches nothing."""
+"""Tests the checker with models whose results depend on details that ``==`` ignores, such as order and type.
+
+Most verdicts of generated histories are compared with those of a brute-force checker, which caches no states.
+"""
 
 import copy
 from collections import defaultdict, deque
@@ -53,7 +56,7 @@ def aliased(_, key):
     return first, first if key else []
 
 
-KINDS = {  # the first state, what touch(key) makes of a copy of it, and what a look answers
+KINDS = {  # (initial state, effect of "touch" on a copy of the state, result of "look")
     "dict": ({}, touched, list),
     "nested": (({},), lambda state, key: (touched(state[0], key),), lambda state: list(state[0])),
     "set": (set(), lambda state, key: {8 * key, 8 * (key + 1) % 16}, list),
@@ -80,13 +83,13 @@ class Model:
 
 
 def overlapping(random, calls):
-    """Gives these pairs of input and output times, so that their order is one of several that are possible."""
+    """Turns (input, output) pairs into overlapping operations that can take effect in the given order."""
     returns = [place + 2 * random.random() if random.random() < 0.9 else None for place in range(len(calls))]
     return [Operation(place, place - 2 * random.random(), returns[place], *call) for place, call in enumerate(calls)]
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_states_that_a_model_can_tell_apart_are_not_merged(kind):
+def test_search_does_not_merge_states_that_the_model_can_distinguish(kind):
     model, verdicts = Model(kind), set()
     for seed in range(60):
         random, state, calls = Random(seed), model.init, []
@@ -104,7 +107,7 @@ def test_states_that_a_model_can_tell_apart_are_not_merged(kind):
     assert verdicts == {True, False}
 
 
-def test_the_order_of_a_dict_in_a_call_counts():
+def test_inputs_that_differ_only_in_the_order_of_a_dict_are_treated_as_different():
     class First:
         init = None
 
@@ -117,7 +120,7 @@ def test_the_order_of_a_dict_in_a_call_counts():
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::groupkit.check.HistoryWarning")
-def test_the_model_of_a_register_agrees_with_the_machine_where_only_types_differ():
+def test_register_model_agrees_with_the_register_machine_on_values_that_differ_only_in_type():
     values = [["ann"], ("ann",), 1, True, 1.0, 0, False, {"k": [1]}, {"k": (True,)}, "x"]
     for seed in range(400):
         random, register, calls = Random(seed), Register(), []
@@ -136,7 +139,7 @@ def test_the_model_of_a_register_agrees_with_the_machine_where_only_types_differ
         assert bool(linearizable(history, RegisterModel())) == by_permutation(history, RegisterModel()), history
 
 
-def test_a_read_may_return_a_copy_of_a_set_whose_order_differs():
+def test_read_may_return_a_copy_of_a_set_state_with_a_different_iteration_order():
     class Members:
         init = set
 

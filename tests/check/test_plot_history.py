@@ -1,4 +1,4 @@
-"""``plot_history`` draws the operations of a history, and no verdict."""
+"""Tests that ``plot_history`` draws the operations of a history without a verdict, by inspecting its artists."""
 
 import io
 
@@ -10,7 +10,7 @@ from groupkit.check import Operation, RegisterModel, linearizable, plot_history
 pytestmark = pytest.mark.further
 
 
-def test_each_operation_is_a_bar_from_its_call_to_its_return():
+def test_plot_history_draws_each_operation_as_a_bar_from_its_call_to_its_return():
     stale = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 4, 7, ("read",), None)]
     ax = plot_history(iter(stale))
     assert [(bar.get_x(), bar.get_width(), bar.get_hatch()) for bar in ax.patches] == [(0, 3, None), (4, 3, None)]
@@ -19,18 +19,18 @@ def test_each_operation_is_a_bar_from_its_call_to_its_return():
     plt.close(ax.figure)
 
 
-def test_what_is_no_operation_is_named():
+def test_plot_history_rejects_an_item_that_is_not_an_operation():
     with pytest.raises(TypeError, match="contains 'write'"):
         plot_history(["write"])
 
 
-def test_the_axis_of_a_history_with_dates_has_its_times():
+def test_html_time_axis_shows_unix_timestamps_without_rounding():
     html = linearizable([Operation("a", 1769860800, 1769860805.25, ("read",))], RegisterModel)._repr_html_()
     assert ">1769860800</text>" in html and ">1769860805.25</text>" in html
 
 
 def drawn_labels(ax):
-    """Returns the labels of the bars that a saved picture has."""
+    """Returns the bar labels that appear when the figure is saved as SVG."""
     picture = io.StringIO()
     with plt.rc_context({"svg.fonttype": "none"}):
         ax.figure.savefig(picture, format="svg")
@@ -39,28 +39,28 @@ def drawn_labels(ax):
 
 @pytest.fixture
 def ax():
-    """Has three bars, about 3, 7 and 600 points wide."""
+    """A plot with three bars, which are about 3, 7 and 600 points wide."""
     ax = plot_history([Operation(f"c{end}", 0, end, ("write", end)) for end in (1, 11, 1000)])
     yield ax
     plt.close(ax.figure)
 
 
-def test_each_bar_has_a_container_and_a_label(ax):
+def test_plot_history_creates_a_container_and_a_label_for_each_bar(ax):
     assert [list(container) for container in ax.containers] == [[bar] for bar in ax.patches]
     assert [list(container.datavalues) for container in ax.containers[1:]] == [[11], [1000]]
     assert [label.get_in_layout() for label in ax.texts] == [False, True, True]
 
 
-def test_a_label_is_drawn_only_if_its_bar_has_room_for_a_letter(ax):
+def test_plot_history_draws_a_label_only_if_its_bar_is_wide_enough_for_a_letter(ax):
     assert drawn_labels(ax) == ax.texts[1:]
 
 
 @pytest.mark.parametrize("limits", [(0, 20), (20, 0)])
-def test_a_hidden_label_appears_after_a_zoom(ax, limits):
+def test_hidden_bar_label_appears_after_zooming_in(ax, limits):
     ax.set_xlim(limits)
     assert drawn_labels(ax) == list(ax.texts)
 
 
-def test_a_hidden_label_appears_without_clipping(ax):
+def test_hidden_bar_label_appears_if_its_clipping_is_turned_off(ax):
     ax.texts[0].set_clip_on(False)
     assert drawn_labels(ax) == list(ax.texts)

@@ -1,4 +1,7 @@
-"""The printed report of the linearizability checker."""
+"""Tests the printed report of the linearizability checker.
+
+The expected texts are written by hand. The results that a report calls expected are verified by brute force.
+"""
 
 import random
 import re
@@ -21,7 +24,7 @@ LOST_WRITE = [
 ]
 
 
-def test_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests():
+def test_report_of_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests():
     assert str(linearizable(LOST_WRITE, RegisterModel)).splitlines() == [
         "Not linearizable: 5 operations, RegisterModel.",
         "Request 5 (read) returned 1; expected 9.",
@@ -38,7 +41,7 @@ def test_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests(
     ]
 
 
-def test_a_users_model_gets_its_state_instead_of_a_guessed_result():
+def test_report_shows_the_state_of_a_custom_model_instead_of_guessing_the_expected_result():
     class Doubling(RegisterModel):
         def step(self, state, input, output):
             return (True, input[1]) if input[0] == "write" else (output == 2 * (state or 0), state)
@@ -80,7 +83,7 @@ def test_expected_results_agree_with_trying_every_result_in_every_order(model, s
     assert completeness == {True, False}
 
 
-def test_omissions_before_and_after_a_slow_request_are_marked():
+def test_request_table_marks_omitted_requests_before_and_after_a_slow_request():
     writes = [Operation("a", 2 * n, 2 * n + 1, ("write", n)) for n in range(30)]
     lines = request_table(linearizable([*writes, Operation("b", 5, 99, ("read",), -1)], RegisterModel))
     assert lines[1].strip() == "... 3 requests omitted" and lines[3].strip() == "... 16 requests omitted"
@@ -95,7 +98,7 @@ def test_rounding_does_not_make_consecutive_requests_look_concurrent(origin, gap
 
 
 @pytest.mark.parametrize("model", [RegisterModel, type("Own", (RegisterModel,), {})])
-def test_every_value_can_be_masked(model):
+def test_custom_value_formatter_masks_the_values_in_the_report(model):
     result = linearizable([Operation("a", 0, 1, ("write", "pin1")), Operation("a", 2, 3, ("read",), "pin2")], model)
     text = "\n".join([seen_and_expected(result, lambda _: "***"), *request_table(result, lambda _: "***")])
     assert "***" in text and "pin" not in text

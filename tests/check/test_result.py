@@ -1,4 +1,4 @@
-"""What a result shows: words, HTML, a picture."""
+"""Tests the text, the HTML and the plot of a ``LinearizabilityResult``. The expected output is written by hand."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ STALE = [
 ]
 
 
-def test_words_of_a_failure() -> None:
+def test_explanation_of_a_failure_shows_the_failed_call_a_valid_order_and_the_prefix() -> None:
     assert linearizable(STALE, RegisterModel).explanation == (
         "Not linearizable: 5 operations, RegisterModel.\n"
         "b: read -> None (called 2.0, returned 3.5) fits no order of the calls made until it returned.\n"
@@ -36,21 +36,21 @@ def test_words_of_a_failure() -> None:
     )
 
 
-def test_words_name_the_key() -> None:
+def test_explanation_of_a_key_value_failure_names_the_key() -> None:
     history = [Operation("a", 0, 1, ("put", "x", "1")), Operation("b", 2, 3, ("get", "x"), "")]
     text = linearizable(history, KeyValueModel).explanation
     assert text.startswith("Not linearizable at key 'x': 2 operations in 1 part, KeyValueModel.\n")
     assert "By then every order of the others leads to the state '1'." in text
 
 
-def test_words_of_a_success() -> None:
+def test_text_of_a_passing_result_shows_the_number_of_operations_and_the_model() -> None:
     assert str(linearizable(STALE[:2], RegisterModel)).startswith("Linearizable: 2 operations, RegisterModel.\n")
     assert str(linearizable([], KeyValueModel)) == "Linearizable: 0 operations in 0 parts, KeyValueModel."
     assert repr(linearizable([], KeyValueModel)).startswith("<LinearizabilityResult: Linearizable")
 
 
 @pytest.mark.slow
-def test_long_failures_are_shortened() -> None:
+def test_text_and_html_of_a_long_failing_history_are_abbreviated() -> None:
     history = with_stale_read(busy("register", 1_200, 10), 0.9)
     result = linearizable(history, RegisterModel)
     text = result.explanation
@@ -61,15 +61,15 @@ def test_long_failures_are_shortened() -> None:
     assert len(result._repr_html_()) < 30_000
 
 
-def test_long_values_are_shortened() -> None:
+def test_long_values_are_abbreviated_in_the_text_and_html_of_a_result() -> None:
     history = [Operation("a" * 10_000, 0, 1, ("write", "v" * 10**6)), Operation("b", 2, 3, ("read",), "w" * 10**6)]
     result = linearizable(history, RegisterModel)
     assert len(str(result)) < 1_500
     assert len(result._repr_html_()) < 6_000
 
 
-class Strict(HTMLParser):
-    """Collects tags and text, and checks that all that is opened is closed."""
+class StrictParser(HTMLParser):
+    """Collects tags, attributes and text, and asserts that every opened tag is closed."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -93,18 +93,18 @@ class Strict(HTMLParser):
     def handle_data(self, data: str) -> None:
         self.text += data
 
-    def end(self) -> Strict:
+    def end(self) -> StrictParser:
         assert self._open == []
         return self
 
 
-def parsed(result: LinearizabilityResult) -> Strict:
-    parser = Strict()
+def parsed(result: LinearizabilityResult) -> StrictParser:
+    parser = StrictParser()
     parser.feed(result._repr_html_())
     return parser.end()
 
 
-def test_html_shows_verdict_picture_and_table() -> None:
+def test_html_of_a_failed_result_shows_the_verdict_a_plot_and_a_table() -> None:
     page = parsed(linearizable(STALE, RegisterModel))
     assert "✗ Not linearizable" in page.text
     assert "Request 3 (read) returned None; expected 1, 5 or 2." in page.text
@@ -114,7 +114,7 @@ def test_html_shows_verdict_picture_and_table() -> None:
 
 
 @pytest.mark.parametrize("evil", ["<script>alert(1)</script>", "\"'><img src=x onerror=alert(1)>", "</svg></div>&amp;"])
-def test_html_escapes_every_value(evil: str) -> None:
+def test_html_of_a_result_escapes_values_clients_keys_and_model_names(evil: str) -> None:
     model = type(evil, (RegisterModel,), {})
     history = [Operation(evil, 0, 1, ("write", evil)), Operation(f"{evil}2", 2, 3, ("read",), f"{evil}!")]
     for result in (linearizable(history, model), linearizable(history[:1], model)):
@@ -128,7 +128,7 @@ def test_html_escapes_every_value(evil: str) -> None:
     assert "script" not in parsed(linearizable(keyed, KeyValueModel)).tags
 
 
-def test_html_of_a_success_and_of_an_unknown() -> None:
+def test_html_shows_the_verdict_of_passing_and_unknown_results() -> None:
     assert "✓ Linearizable: 2 operations" in parsed(linearizable(STALE[:2], RegisterModel)).text
     assert "✓ Linearizable: 0 operations" in parsed(linearizable([], RegisterModel)).text
     unknown = linearizable(busy("register", 300, 10), RegisterModel, budget=5)
@@ -144,7 +144,7 @@ def figures() -> Iterator[Any]:
 
 
 @pytest.mark.further
-def test_plot_marks_the_failing_call(figures: Any) -> None:
+def test_result_plot_marks_the_failed_call_and_dashes_pending_calls(figures: Any) -> None:
     axes = linearizable(STALE, RegisterModel).plot()
     axes.figure.canvas.draw()
     bars: list[Any] = list(axes.patches)
@@ -156,20 +156,20 @@ def test_plot_marks_the_failing_call(figures: Any) -> None:
     assert " ✗ read -> None" in [text.get_text() for text in axes.texts]
 
 
-def test_plot_draws_into_the_given_axes(figures: Any) -> None:
+def test_result_plot_draws_into_the_axes_that_are_passed(figures: Any) -> None:
     _, axes = figures.subplots()
     assert linearizable(STALE[:2], RegisterModel).plot(ax=axes) is axes
     assert len(axes.patches) == 2
     assert linearizable([], RegisterModel).plot() is not axes
 
 
-def test_plot_takes_any_text(figures: Any) -> None:
+def test_result_plot_renders_labels_that_are_invalid_mathtext(figures: Any) -> None:
     history = [Operation("$a$", 0, 1, ("write", r"$\frac{$")), Operation("b_{", 1, 1, ("read",), "$")]
     linearizable(history, RegisterModel).plot().figure.canvas.draw()
 
 
 @pytest.mark.slow
-def test_plot_of_a_long_history_says_what_it_leaves_out(figures: Any) -> None:
+def test_result_plot_obeys_its_limit_and_reports_how_many_requests_it_omits(figures: Any) -> None:
     history = with_stale_read(busy("register", 500, 10), 0.9)
     result = linearizable(history, RegisterModel)
     axes = result.plot(limit=20)
@@ -179,7 +179,7 @@ def test_plot_of_a_long_history_says_what_it_leaves_out(figures: Any) -> None:
         result.plot(limit=0)
 
 
-def test_effects_lie_inside_their_calls_in_the_order_found(figures: Any) -> None:
+def test_drawn_linearization_points_lie_within_their_calls_and_follow_the_order(figures: Any) -> None:
     from groupkit.check.result import drawing
 
     history = busy("register", 200, 6)
@@ -194,7 +194,7 @@ def test_effects_lie_inside_their_calls_in_the_order_found(figures: Any) -> None
         last = bar.effect
 
 
-def test_overlapping_calls_of_one_client_get_rows_of_their_own() -> None:
+def test_overlapping_calls_of_one_client_are_drawn_in_separate_rows() -> None:
     from groupkit.check.result import drawing
 
     history = [
@@ -207,7 +207,7 @@ def test_overlapping_calls_of_one_client_get_rows_of_their_own() -> None:
     assert [bar.row for bar in drawn.bars] == [0, 1, 1]
 
 
-def test_importing_and_checking_loads_nothing_big() -> None:
+def test_checking_a_history_does_not_import_matplotlib_numpy_pandas_or_asyncio() -> None:
     program = (
         "import sys\n"
         "from groupkit.check import *\n"

@@ -1,4 +1,7 @@
-"""Random histories read back the same from each format and spelling. Damaged ones give a verdict or a refusal."""
+"""Tests the history parsers with random histories, written in each format with randomly chosen syntax.
+
+An intact file must yield the operations that were written. A corrupted file must produce a verdict or an error message.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from groupkit.check.__main__ import main
 
 pytestmark = pytest.mark.further
 
-Calls = list[tuple[Operation, str]]  # with ok, fail or info
+Calls = list[tuple[Operation, str]]  # Each operation has a status: "ok", "fail" or "info".
 VALUES = [0, -7, 2.5, True, None, "Ł", "a b", "a,b;c", 'a"b', "1.10", "timeout", [1, 2, 3]]
 TIMES: list[Callable[[Any], Any]] = [
     int,
@@ -31,7 +34,7 @@ DAMAGE = [bytes([byte]) for byte in b"\"'\\[]{}()#:;,\n\0\xff 9-"] + [b"", b"#_"
 
 
 def random_calls(rng: Random) -> Calls:
-    """The calls of three clients, client by client."""
+    """Returns three calls for each of three clients, grouped by client."""
     times, calls = rng.sample(range(60), 18), []
     for client in ("0", "1", "ann"):
         own = sorted(times.pop() for _ in range(6))
@@ -97,8 +100,8 @@ def as_csv(calls: Calls, rng: Random) -> str:
     return text.getvalue()
 
 
-def meaning(history: list[Operation]) -> str:
-    """The operations, with the ranks of their times."""
+def canonical_form(history: list[Operation]) -> str:
+    """Returns the operations as text, with each time replaced by its rank so that time formats can be compared."""
     times = [None, *sorted({time for one in history for time in (one.call, one.ret) if time is not None})]
     rows = [(times.index(one.call), times.index(one.ret), str(one.client), one.input, one.output) for one in history]
     return repr(sorted(rows))
@@ -106,20 +109,22 @@ def meaning(history: list[Operation]) -> str:
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
-def test_a_history_reads_back_the_same(write: Callable[[Calls, Random], str], tmp_path: Path) -> None:
+def test_read_history_returns_the_operations_that_were_written_in_each_format(
+    write: Callable[[Calls, Random], str], tmp_path: Path
+) -> None:
     for seed in range(150):
         rng, path = Random(seed), tmp_path / str(seed)
         calls = random_calls(rng)
         encoding, newline = rng.choice(["utf-8", "utf-8-sig", "utf-16"]), rng.choice(["\n", "\r\n", "\r"])
         path.write_text(write(calls, rng), encoding=encoding, newline=newline)
         expected = [one if kind == "ok" else one.cut_off() for one, kind in calls if kind != "fail"]
-        assert meaning(read_history(path)) == meaning(expected), seed
+        assert canonical_form(read_history(path)) == canonical_form(expected), seed
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seeds", [range(200), pytest.param(range(200, 1000), marks=pytest.mark.long)])
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
-def test_damaged_text_gives_a_verdict_or_a_refusal(
+def test_check_command_prints_a_verdict_or_an_error_message_for_a_corrupted_file(
     write: Callable[[Calls, Random], str], seeds: range, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     beginnings = ["Linearizable", "Not linearizable", "groupkit check: ", "Not known"]

@@ -1,4 +1,8 @@
-"""A history gets its verdict by brute force, and keeps it with other types, models and formats of numbers."""
+"""Tests that a verdict does not depend on how values, model states or numbers in a file are represented.
+
+Generated histories get their expected verdicts from a brute-force checker, and the other cases are written by hand. A
+representation that is ambiguous or unsafe may be rejected instead.
+"""
 
 import copy
 import csv
@@ -30,8 +34,8 @@ def verdict(history, model):
     return check.linearizable(history, model).linearizable
 
 
-def drawn(random, model, values=(1, 2, 3)):
-    """A history of whole numbers, in which some calls never return. Half of the histories have a changed answer."""
+def random_history(random, model, values=(1, 2, 3)):
+    """Returns a history of integers in which some calls never return. The last result may be replaced at random."""
     calls = []
     for client in range(random.randint(2, 5)):
         old, new = random.choices(values, k=2)
@@ -55,7 +59,7 @@ def respelled(history, argument, output):
     ]
 
 
-def typed(random, kinds, shape):
+def random_type_converter(random, kinds, shape):
     def spell(value):
         if type(value) is bool:
             return random.choice([bool, np.bool_])(value)
@@ -66,26 +70,28 @@ def typed(random, kinds, shape):
 
 @pytest.mark.parametrize("seeds", SEEDS)
 @pytest.mark.parametrize("model", MODELS)
-def test_types_of_values_do_not_change_the_verdict(model, seeds):
+def test_numeric_types_of_values_do_not_change_the_linearizability_verdict(model, seeds):
     numbers = [int, float, np.int64, np.float64, Decimal, Fraction]
     shapes = [lambda x: x, lambda x: [x], lambda x: {"n": (x,)}]
     for seed in seeds:
         random = Random(seed)
-        history = drawn(random, model())
+        history = random_history(random, model())
         expected = by_permutation(history, model())
         shape = shapes[0] if model is CounterModel else random.choice(shapes)
         for kinds in ([int], [np.uint8] if model is CounterModel else numbers, [np.int64]):
-            other = respelled(history, typed(random, kinds, shape), typed(random, numbers, shape))
+            other = respelled(
+                history, random_type_converter(random, kinds, shape), random_type_converter(random, numbers, shape)
+            )
             assert verdict(other, model) == expected, other
         rows = [(one.client, one.input, one.call, one.ret, one.output) for one in other]
         assert verdict(pd.DataFrame(rows, columns=COLUMNS, dtype=object), model) == expected, other
 
 
 @pytest.mark.parametrize("base, start", [*[(model, 2) for model in MODELS], (KeyValueModel, None)])
-def test_each_way_to_give_the_first_state_counts(base, start):
+def test_model_subclass_may_define_init_as_a_value_a_method_or_a_property(base, start):
     models = [type("Own", (base,), {"init": init}) for init in (start, lambda _: start, property(lambda _: start))]
     for seed in range(15):
-        history = drawn(Random(seed), base(start))
+        history = random_history(Random(seed), base(start))
         expected = by_permutation(history, base(start))
         assert [verdict(history, model) for model in models] == [expected] * 3, history
     assert {repr(model()) for model in models} == {"Own()"}
@@ -109,7 +115,7 @@ class Frozen:
     items: list = field(hash=False)
 
 
-STATES = {  # a first state, and the way to the sequence in it
+STATES = {  # (function that creates the initial state, function that returns the container inside it)
     "list": (lambda: [0], lambda state: state),
     "object": (lambda: Box([0]), lambda state: state._items),
     "array": (lambda: Box(np.zeros(1)), lambda state: state._items),
@@ -133,9 +139,9 @@ class OwnRegister:
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("kind", STATES)
-def test_a_model_that_changes_its_state_gets_no_wrong_verdict(kind):
+def test_model_that_mutates_its_state_is_rejected_or_gets_the_correct_verdict(kind):
     for seed in range(25):
-        history = drawn(Random(seed), RegisterModel(0))
+        history = random_history(Random(seed), RegisterModel(0))
         expected = by_permutation(history, RegisterModel(0))
         assert verdict(history, OwnRegister(kind, copy.deepcopy)) == expected
         for copier in (copy.copy, lambda state: state):
@@ -149,7 +155,7 @@ def test_a_model_that_changes_its_state_gets_no_wrong_verdict(kind):
 
 
 @pytest.mark.slow
-def test_caches_and_tools_in_a_state_are_no_change():
+def test_caches_locks_and_loggers_in_a_model_state_do_not_count_as_mutations():
     @dataclass(unsafe_hash=True)
     class Value:
         _text: str = field(default="", compare=False)
@@ -178,7 +184,7 @@ def test_caches_and_tools_in_a_state_are_no_change():
     assert verdict([Operation("a", n, n, "add", n) for n in range(1200)], Chain)
 
 
-def test_a_field_that_is_not_compared_may_be_a_cache():
+def test_dataclass_field_excluded_from_comparison_may_be_used_as_a_cache_in_a_model_state():
     @dataclass(frozen=True)
     class Numbers:
         items: tuple = ()
@@ -203,18 +209,18 @@ def table(folder, rows, delimiter):
 
 @pytest.mark.parametrize("seeds", SEEDS)
 @pytest.mark.parametrize("model", MODELS)
-def test_a_file_with_separators_of_thousands_keeps_its_verdict_or_is_refused(model, seeds, tmp_path):
+def test_csv_file_with_thousands_separators_keeps_its_verdict_or_is_rejected(model, seeds, tmp_path):
     def spell(value, mark):
         return f"{value:,}".replace(",", mark) if type(value) is int else value
 
     for seed in seeds:
         random = Random(seed)
         start = random.choice([0, 1200])
-        history = drawn(random, model(start), (5, 1000, 1200, 1_200_300))
+        history = random_history(random, model(start), (5, 1000, 1200, 1_200_300))
         expected = by_permutation(history, model(start))
         delimiter, mark = random.choice([",,", ";.", ";,", "\t,", "\t.", ";'"])
         for of_calls, of_times, of_results in [("", "", ""), (mark, "", ""), ("", mark, ""), ("", "", mark)]:
-            if start and (of_calls or mark == "'"):  # the reader cannot compare a spelling with the model's start
+            if start and (of_calls or mark == "'"):  # The parser does not know the model's initial value.
                 continue
             rows = []
             for one in history:
@@ -232,8 +238,8 @@ def test_a_file_with_separators_of_thousands_keeps_its_verdict_or_is_refused(mod
     "delimiter, rows, last",
     [
         (";", ["write 1|0,100|0,900|", "read|1,100|1,200|1"], (1.2, 1)),
-        (";", ["write 1|0|1,050|", "read|1,100|1,200|1"], (1.2, 1)),  # both readings have one order
-        (";", ["write 1|0|1|", "read|1,125|2|1"], (2, 1)),  # no call ends before its start
+        (";", ["write 1|0|1,050|", "read|1,100|1,200|1"], (1.2, 1)),  # Both interpretations give the same order.
+        (";", ["write 1|0|1|", "read|1,125|2|1"], (2, 1)),  # A call cannot end before it starts.
         (";", ["write 1|2|5000|", "read|1|1,125|1"], (1.125, 1)),  # 5000 has no separator
         (",", ["add 1|2|3|", "sum|1|1.125|1.125"], (1.125, 1.125)),
         (";", ["write 1.125|0|1|", "read|2|3|1,125"], (3, 1.125)),
@@ -244,14 +250,14 @@ def test_a_file_with_separators_of_thousands_keeps_its_verdict_or_is_refused(mod
         (",", ["paint 255,255,255|0|1|", "look|2|3|255,255,255"], (3, (255, 255, 255))),
     ],
 )
-def test_a_file_with_one_reading_is_read(delimiter, rows, last, tmp_path):
+def test_csv_numbers_with_separators_are_read_if_the_context_makes_them_unambiguous(delimiter, rows, last, tmp_path):
     operation = read_history(table(tmp_path, [["a", *row.split("|")] for row in rows], delimiter))[-1]
     assert (operation.ret, operation.output) == last
 
 
 @pytest.mark.parametrize("raw", [False, True])
 @pytest.mark.parametrize("call, result", [("deposit 1,200", ""), ("balance", "1,200"), ("balance", "1,200.50")])
-def test_a_model_of_ones_own_gets_no_guessed_number(call, result, raw, tmp_path):
+def test_ambiguous_thousands_separator_in_a_custom_operation_is_rejected(call, result, raw, tmp_path):
     with pytest.raises(
         ValueError, match=r"line 2: in '1,200[.50]*', ',' could be a thousands separator: write numbers like"
     ):
@@ -284,9 +290,9 @@ class LazyRegister:
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
-def test_a_state_may_fill_its_caches_but_they_hide_no_change(seeds):
+def test_model_state_may_fill_its_caches_without_hiding_a_real_mutation(seeds):
     for seed in seeds:
-        history = drawn(Random(seed), RegisterModel())
+        history = random_history(Random(seed), RegisterModel())
         expected = by_permutation(history, RegisterModel())
         assert verdict(history, LazyRegister(in_place=False)) == expected, history
         try:
@@ -296,18 +302,18 @@ def test_a_state_may_fill_its_caches_but_they_hide_no_change(seeds):
 
 
 @pytest.mark.parametrize("read", ["3.142", "2.718"])
-def test_a_read_with_three_decimals_gets_its_verdict_if_writes_have_them_too(read, tmp_path):
+def test_csv_read_with_three_decimals_is_accepted_if_a_write_also_has_three_decimals(read, tmp_path):
     rows = [["a", "write 3.142", 1, 2, "ok"], ["b", "read", 3, 4, read]]
     assert verdict(read_history(table(tmp_path, rows, "\t")), RegisterModel) == (read == "3.142")
 
 
 @pytest.mark.parametrize("word", ["done", "ok", "success", "ack", "yes"])
-def test_the_acknowledgement_of_an_append_is_not_its_new_text(word, tmp_path):
+def test_acknowledgement_of_an_append_is_not_mistaken_for_the_new_value(word, tmp_path):
     for read, expected in ((f"x{word[-1]}", True), (word, False)):
         rows = [["a", "append k x", 0, 1, word], ["a", f"append k {word[-1]}", 2, 3, word], ["b", "get k", 4, 5, read]]
         assert verdict(read_history(table(tmp_path, rows, ",")), KeyValueModel) == expected
 
 
-def test_a_verdict_is_drawn_if_its_large_times_are_almost_equal():
+def test_result_html_is_drawn_for_large_timestamps_that_are_almost_equal():
     now = 1_700_000_000_000_000_000  # nanoseconds since 1970
     assert "<svg" in check.linearizable([Operation("a", now, now + 50, ("read",), 2)], RegisterModel())._repr_html_()

@@ -1,4 +1,4 @@
-"""A model that changes its state in place is refused, or gets the verdict of the same model with copies."""
+"""Tests models that mutate their state in place. The expected verdicts come from an equivalent, immutable model."""
 
 from copy import copy
 from random import Random
@@ -59,7 +59,7 @@ class Caches(InPlace):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("model", [InPlace, ShallowCopy, SharedStart, Caches])
-def test_no_wrong_verdict(model):
+def test_model_that_mutates_its_state_in_place_is_rejected_or_agrees_with_an_immutable_model(model):
     random, verdicts = Random(1), set()
     for _ in range(25):
         history = []

@@ -1,4 +1,7 @@
-"""Histories that a broken store would pass, too, and things that are given in place of a history."""
+"""Tests ``result.doubt`` for histories that a broken store would also pass, and hints for wrong history arguments.
+
+The histories are recorded from a dict, so they are all linearizable.
+"""
 
 from itertools import product
 
@@ -9,7 +12,7 @@ from tests.helpers import virtual
 
 
 def doubt_about(calls):
-    """Returns the doubt about the history that a right store gives for these calls."""
+    """Executes the calls on a correct store, and returns the ``doubt`` of the result for that history."""
     store, history = {}, []
     for time, call in enumerate(calls):
         if call[0] == "put":
@@ -20,7 +23,7 @@ def doubt_about(calls):
     return result.doubt
 
 
-def test_one_value_or_no_write_is_a_doubt_and_a_second_value_ends_it():
+def test_result_has_a_doubt_if_a_long_history_has_no_writes_or_only_repeats_one_write():
     same = [("put", "x", 1), ("get", "x")] * 6
     assert "All writes are the same" in doubt_about(same)
     assert "No call writes" in doubt_about([("get", "x")] * 12)
@@ -30,7 +33,7 @@ def test_one_value_or_no_write_is_a_doubt_and_a_second_value_ends_it():
 
 
 @virtual
-async def test_a_cluster_or_a_timeline_gets_the_way_to_its_history():
+async def test_passing_a_cluster_or_a_timeline_to_linearizable_suggests_calling_history():
     cluster = Cluster(3, machine=Register)
     with pytest.raises(TypeError, match=r"give cluster\.history\(\)"):
         check.linearizable(cluster, check.RegisterModel)
@@ -38,7 +41,7 @@ async def test_a_cluster_or_a_timeline_gets_the_way_to_its_history():
         check.linearizable(cluster.timeline, check.RegisterModel)
 
 
-def test_writes_count_as_the_same_only_if_none_differs():
+def test_doubt_about_identical_writes_is_reported_only_if_all_written_values_are_equal():
     for values in product((1, 2), repeat=5):
         calls = [call for value in values for call in (("put", "x", value), ("get", "x"))]
         assert bool(doubt_about(calls)) == (len(set(values)) == 1), values

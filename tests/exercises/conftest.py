@@ -1,4 +1,4 @@
-"""Grading in the process of the tests, which is quicker than the command."""
+"""A fixture that loads submissions in the test process, which is quicker than running the grading command."""
 
 import sys
 
@@ -10,7 +10,7 @@ from groupkit.exercises.grading.loading import LoadedFile
 
 @pytest.fixture
 def load(tmp_path, monkeypatch):
-    """Loads a file with this content. Afterwards the modules of the temporary folder are forgotten."""
+    """Returns a function that writes and loads a submission. Modules imported from its folder are unloaded later."""
     monkeypatch.setattr(sys, "path", list(sys.path))
     before = set(sys.modules)
 

@@ -1,5 +1,8 @@
-"""Wrong solutions, each with a mistake that students make. ``ALL`` has them by exercise, with the part that fails, and
-words that its text must have."""
+"""Wrong solutions, each with a bug that is typical of students.
+
+``ALL`` lists each solution with its exercise, the part that must fail, and phrases that the feedback must contain.
+``WARNED`` lists the solutions that must pass with a warning.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ WARNED = []
 
 
 def fails(exercise, part, *words, before=(), after=()):
-    """The class below is a wrong solution of ``exercise``, with the classes ``before`` and ``after`` it."""
+    """Registers the decorated class as a wrong solution. ``before`` and ``after`` are the solution's other classes."""
 
     def add(solution):
         ALL.append((exercise, (*before, solution, *after), part, words))
@@ -30,7 +33,7 @@ def fails(exercise, part, *words, before=(), after=()):
 
 
 def warned(exercise, *words, before=(), after=()):
-    """The class below does what its task asks for, and gets a warning with these words."""
+    """Registers the decorated class as a solution that passes, but gets a warning that contains ``words``."""
 
     def add(solution):
         WARNED.append((exercise, (*before, solution, *after), words))

@@ -1,10 +1,10 @@
-"""A Raft and a Paxos with switches: one for each legitimate style, and one for each usual mistake."""
+"""Implementations of Raft and Paxos with switches for valid implementation styles and for common bugs."""
 
 from groupkit import Node
 
 
 def made(protocol, style, mistake=""):
-    """The protocol in a style, which is some switches, and with a mistake."""
+    """Returns a subclass of the protocol with the space-separated switches in ``style``, and optionally one bug."""
     durable = tuple(name for name in protocol.durable if mistake != f"forgets {name}")
     return type("Mine", (protocol,), {"style": frozenset(style.split()), "mistake": mistake, "durable": durable})
 

@@ -1,4 +1,7 @@
-"""Grading gives the same result with the encodings, file names and locked files of every system."""
+"""Tests that grading copes with platform differences in encodings, file names, unwritable files and memory limits.
+
+The tests simulate these conditions, so they can run on any operating system.
+"""
 
 from __future__ import annotations
 
@@ -32,25 +35,25 @@ def without_utf8(folder: Path, *arguments: str) -> subprocess.CompletedProcess[b
 
 
 @pytest.mark.slow
-def test_a_file_may_print_any_text(tmp_path):
+def test_submitted_file_may_print_unicode_if_stdout_is_not_utf8(tmp_path):
     (tmp_path / "mine.py").write_text(PRINTS, encoding="utf-8")
     assert b"3 of 3 parts passed" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
 
 
 @pytest.mark.slow
-def test_a_class_may_print_any_text_while_it_is_checked(tmp_path):
+def test_solution_may_print_unicode_during_check_if_stdout_is_not_utf8(tmp_path):
     script = DISK + PRINTS[PRINTS.index("    def send") :] + "print(exercises.disk.check(Mine))"
     (tmp_path / "mine.py").write_text(script, encoding="utf-8")
     assert b"3 of 3 parts passed" in without_utf8(tmp_path, "mine.py").stdout
 
 
 @pytest.mark.slow
-def test_a_grade_is_printed_into_a_pipe_that_lacks_a_character(tmp_path):
+def test_grading_command_escapes_characters_that_stdout_cannot_encode(tmp_path):
     (tmp_path / "mine.py").write_text("raise ValueError('Łukasz')", encoding="utf-8")
     assert rb"ValueError: \u0141ukasz" in without_utf8(tmp_path, "-m", "groupkit.exercises", "disk", "mine.py").stdout
 
 
-def test_every_name_in_an_archive_is_unpacked_and_students_keep_their_names(tmp_path):
+def test_archive_members_with_non_portable_names_are_unpacked_and_students_keep_their_names(tmp_path):
     members = {
         "Ann": "Ann/week 1 /vote.py",
         "ann": "ann/week 1 /vote.py",
@@ -72,7 +75,7 @@ def test_every_name_in_an_archive_is_unpacked_and_students_keep_their_names(tmp_
     assert not [part for part in parts if part.endswith((" ", ".")) or part in ("con", "aux.py")]
 
 
-def test_a_damaged_file_in_the_archive_concerns_only_its_student(tmp_path):
+def test_corrupt_archive_member_affects_only_its_own_student(tmp_path):
     (tmp_path / "all.zip").write_bytes(packed({"ann.py": "x = 123", "bob.py": "y = 1"}).replace(b"x = 123", b"x = 124"))
     ann, bob = submissions.find(tmp_path / "all.zip", tmp_path / "unpacked", "vote").submissions
     with pytest.raises(Unreadable, match="damaged in its archive, or needs a password"):
@@ -80,13 +83,13 @@ def test_a_damaged_file_in_the_archive_concerns_only_its_student(tmp_path):
     assert read(bob.files["bob.py"])[0].text == "y = 1"
 
 
-def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monkeypatch, capsys):
+def test_class_command_writes_to_a_new_file_if_the_grades_file_cannot_be_written(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("all.zip").write_bytes(packed({"ann.py": DISK}))
     Path("grades-2.csv").write_bytes(b"older")
 
     def grade_all(wanted, found):
-        Path("grades.csv").mkdir()  # no system can write to it now
+        Path("grades.csv").mkdir()  # No operating system can open a folder for writing.
         return [class_grading.Mark(file_grading.ungraded(exercises.disk, "why"), {})]
 
     monkeypatch.setattr(class_grading, "grade_all", grade_all)
@@ -100,8 +103,8 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
 
 
 @pytest.mark.slow
-def test_memory_is_limited_also_where_the_system_does_not_do_it(tmp_path, monkeypatch):
-    monkeypatch.setattr(file_grading, "MEMORY", 2**27)  # the other process keeps the larger limit of the system
+def test_grader_enforces_its_memory_limit_without_help_from_the_operating_system(tmp_path, monkeypatch):
+    monkeypatch.setattr(file_grading, "MEMORY", 2**27)  # The subprocess keeps its larger operating system limit.
     (tmp_path / "mine.py").write_text(
         DISK + "    def on_start(self):\n        x = b'x' * 2**28\n        while True: pass", encoding="utf-8"
     )

@@ -1,4 +1,7 @@
-"""Grading a file from the command line, in pytest, and the notebooks that it writes."""
+"""Tests grading one file with ``python -m groupkit.exercises`` or with pytest, and creating an exercise notebook.
+
+In the submission ``WRONG``, the class ``First`` is correct, and ``Last`` ignores the candidate's log.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,7 @@ def solution(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_file_is_graded_and_the_grade_is_written_as_json(solution, tmp_path):
+def test_grading_command_prints_the_grade_and_writes_it_as_json(solution, tmp_path):
     file = tmp_path / "grade.json"
     done = subprocess.run(
         [sys.executable, "-m", "groupkit.exercises", "vote", f"{solution(WRONG)}:Last", "--json", str(file)],
@@ -55,13 +58,13 @@ def test_a_file_is_graded_and_the_grade_is_written_as_json(solution, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_class_can_be_named(solution, capsys):
+def test_grading_command_grades_the_class_named_after_the_colon(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:First", "--seed", "5"]) == 0
     assert "4 of 4 parts passed" in capsys.readouterr().out
 
 
 @pytest.mark.slow
-def test_two_phase_commit_takes_the_two_classes_by_their_names():
+def test_grading_command_finds_both_classes_of_a_two_phase_commit_solution():
     assert command.main(["two_phase_commit", str(SOLUTIONS / "two_phase_commit.py")]) == 0
 
 
@@ -76,7 +79,9 @@ FILES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("text, printed", FILES)
-def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, capsys, tmp_path):
+def test_grading_command_exits_with_2_and_no_score_if_a_file_cannot_be_graded(
+    text, printed, solution, capsys, tmp_path
+):
     file = tmp_path / "grade.json"
     assert command.main(["raft", solution(text), "--json", str(file)]) == 2
     assert unwrapped(printed) in unwrapped(capsys.readouterr().out)
@@ -85,7 +90,7 @@ def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, cap
 
 
 @pytest.mark.slow
-def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
+def test_grading_command_stops_an_infinite_loop_at_the_time_limit(solution, capsys, monkeypatch):
     assert command.LIMIT == 60
     monkeypatch.setattr(command, "LIMIT", 5)
     endless = WRONG.replace("return term == self.term and self.vote in (None, candidate)\n", "while True: pass\n")
@@ -104,7 +109,7 @@ def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
         (["vote", __file__, "--json", "nowhere/grade.json"], "the folder for 'nowhere/grade.json' does not exist"),
     ],
 )
-def test_wrong_calls_are_refused(arguments, message, capsys):
+def test_grading_command_rejects_invalid_arguments(arguments, message, capsys):
     with pytest.raises(SystemExit) as stopped:
         command.main(arguments)
     assert stopped.value.code == 2
@@ -112,13 +117,13 @@ def test_wrong_calls_are_refused(arguments, message, capsys):
 
 
 @pytest.mark.slow
-def test_an_unknown_class_is_wrong_use(solution, capsys):
+def test_grading_command_lists_the_available_classes_if_the_named_one_does_not_exist(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:Other"]) == 2
     assert "defines First, Last. Specify what to grade, as in solution.py:Name" in capsys.readouterr().out
 
 
 @pytest.mark.slow
-def test_in_pytest_a_check_is_an_assertion(solution, tmp_path):
+def test_failed_assertion_of_a_grade_in_pytest_shows_the_failed_parts(solution, tmp_path):
     test = "\ndef test_my_vote():\n    assert exercises.vote.check(Last)\n"
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--rootdir", str(tmp_path),
@@ -130,7 +135,7 @@ def test_in_pytest_a_check_is_an_assertion(solution, tmp_path):
 
 
 @pytest.mark.parametrize("name", command.ALL)
-def test_a_new_notebook_has_the_task_and_the_check(name, tmp_path, monkeypatch, capsys):
+def test_new_command_writes_a_runnable_exercise_notebook_and_does_not_overwrite_it(name, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     assert command.main(["new", name]) == 0
     notebook = nbformat.read(tmp_path / f"{name}.ipynb", as_version=4)

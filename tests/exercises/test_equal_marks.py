@@ -1,4 +1,7 @@
-"""Equal code gets equal marks, and a grade has the warnings about its solution."""
+"""Tests that grading is deterministic, even for solutions that use global randomness or the wall clock.
+
+Each solution is a correct election timeout with one added expression.
+"""
 
 import random
 import secrets
@@ -41,7 +44,7 @@ def solution(draw):
         (lambda self: time.perf_counter() % 1, "self.now"),
     ],
 )
-def test_a_solution_whose_runs_differ_always_fails_with_the_way_out(draw, way_out):
+def test_nondeterministic_solution_always_scores_zero_with_a_hint_and_leaves_global_random_unchanged(draw, way_out):
     state = random.getstate()
     first, second = (exercises.timeout.check(solution(draw)) for _ in range(2))
     assert first == second and first.points() == 0
@@ -54,7 +57,7 @@ def test_a_solution_whose_runs_differ_always_fails_with_the_way_out(draw, way_ou
     ("draw", "note"),
     [(lambda self: print(time.time()) or 0, "Mine.draw uses time"), (lambda self: id and 0, "write self.id")],
 )
-def test_a_warning_that_no_run_confirms_costs_no_points_and_stands_in_the_notes(draw, note):
+def test_warning_about_a_deterministic_solution_appears_in_the_notes_and_costs_no_points(draw, note):
     grade = exercises.timeout.check(solution(draw))
     assert grade.points() == 1 and note in unwrapped(grade)
     assert note in as_result(grade, "mine.py").grade["notes"][0]

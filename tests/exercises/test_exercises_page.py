@@ -1,4 +1,4 @@
-"""The test file for Otter in the docstring of ``Grade.points`` works as it stands there."""
+"""Runs the Otter test file from the docstring of ``Grade.points``, with a stub in place of Otter."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.exercises.mistakes import IgnoresTheLog
 
 
 @pytest.mark.slow
-def test_otter_gives_as_many_points_as_nbgrader(monkeypatch) -> None:
-    """Otter collects what ``test_case`` decorates, and gives the points of those that raise nothing."""
+def test_otter_example_awards_the_same_points_as_grade_points(monkeypatch) -> None:
+    """Otter collects the functions that ``test_case`` decorates, and awards the points of those that do not raise."""
     cases = []
     otter = ModuleType("otter.test_files")
     otter.test_case = lambda points: lambda function: cases.append((points, function))

@@ -1,4 +1,8 @@
-"""However a lecturer writes a run, a wrong solution loses that part and no other."""
+"""Tests how custom exercises handle solutions that hang, raise or flood the network.
+
+However the author writes a run, such a solution must fail only the part that contains the run. The exercise here has
+two parts, so the expected result is 5 of 10 points.
+"""
 
 import asyncio
 import threading
@@ -103,7 +107,10 @@ def storms(run):
 
 @pytest.fixture(autouse=True)
 def as_in_a_kernel(monkeypatch):
-    """Beside other threads, the event loop cannot know that nothing more will happen."""
+    """Lowers the event limit, and starts a second thread, as a kernel has.
+
+    While another thread is running, the event loop cannot tell that a wait will never end.
+    """
     monkeypatch.setattr("groupkit.exercises.limit.MAX_EVENTS", 1000)
     done = threading.Event()
     thread = threading.Thread(target=done.wait)
@@ -121,7 +128,7 @@ def graded(run, solution, **options):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
-def test_a_mistake_costs_its_part(run):
+def test_solution_that_hangs_raises_or_floods_fails_only_its_part_in_each_style_of_run(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10
     waiting = "was answered" if run is storms else "waited for"
     flood = "messages and timers"
@@ -133,14 +140,14 @@ def test_a_mistake_costs_its_part(run):
         assert grade.parts[0].timeline is not None
 
 
-def test_an_invariant_does_not_read_a_flood_again_and_again():
+def test_invariant_is_not_passed_the_same_messages_repeatedly_during_a_message_flood():
     read = []
     assert graded(awaits, Echoes, invariants=[lambda nodes, messages: not read.append(len(messages))]).score == 0.5
     assert sum(read) < 1000
 
 
 @pytest.mark.further
-def test_a_long_run_can_have_more_events():
+def test_event_limit_of_a_run_can_be_changed_and_allows_for_a_long_storm():
     async def long(run, **options):
         run.start(**options)
         await run.wait(500)
@@ -151,12 +158,12 @@ def test_a_long_run_can_have_more_events():
     assert not graded(lambda run: run.storm(1, seconds=500, most_events=100), Ticks)
 
 
-def test_a_search_names_the_line():
+def test_exception_in_a_solution_during_explore_is_reported_with_its_line_number():
     grade = graded(lambda run: run.explore(requests={"a": 1}), Raises, invariants=[lambda nodes: len(nodes) == 3])
     assert "(line " in grade.parts[0].text
 
 
-def test_a_mistake_of_the_lecturer_gives_no_grade():
+def test_exception_in_the_exercises_own_run_propagates_instead_of_producing_a_grade():
     async def misspelt(run):
         async with asyncio.TaskGroup():
             run.strat()
@@ -165,7 +172,7 @@ def test_a_mistake_of_the_lecturer_gives_no_grade():
         graded(misspelt, Right)
 
 
-def test_what_was_not_checked_has_no_points():
+def test_points_raises_not_graded_if_a_run_never_reaches_its_scenario():
     async def never(run):
         run.start()
         await run.reach("a miracle", lambda nodes: False)

@@ -1,4 +1,7 @@
-"""The displayed feedback of a failed part."""
+"""Tests the feedback that a failed part displays, and how a part is compared, exported and pickled.
+
+The reported results of a wrong case are verified by executing the state and the call that the feedback shows.
+"""
 
 import pickle
 from dataclasses import asdict, astuple, replace
@@ -48,28 +51,28 @@ def part_with_facts(value="x"):
     return with_feedback(Part("rule", False, ""), Feedback("stored", (facts,), value, value))
 
 
-def test_equality_ignores_the_facts():
+def test_equality_of_parts_ignores_their_feedback_facts():
     assert {part_with_facts()} == {Part("rule", False, "stored")}
 
 
-def test_the_text_is_shown_if_it_was_replaced_or_if_the_facts_are_missing():
+def test_part_shows_its_plain_text_if_the_text_was_replaced_or_the_facts_are_missing():
     part = part_with_facts()
     assert str(replace(part, text="See me.")) == "FAILED  rule\n        See me."
     object.__delattr__(part, "_feedback")  # as in an older pickle
     assert str(part) == "FAILED  rule\n        stored"
 
 
-def test_every_fact_is_escaped():
+def test_html_of_a_grade_escapes_every_feedback_fact():
     assert Grade("mine", (part_with_facts("<i>"),))._repr_html_().count("&lt;i&gt;") == 7
 
 
-def test_several_failed_parts_may_have_one_cause():
+def test_grade_with_several_failed_parts_suggests_fixing_the_first_one_first():
     log, disk = Part("log", False, "Lost."), Part("disk", False, "Lost after a crash.")
     assert 'One bug can fail several parts. Fix "log" first.' in str(Grade("raft", (log, disk)))
     assert "One bug" not in str(Grade("raft", (log, replace(disk, missed=("a crash",)))))
 
 
-def test_the_text_for_a_returned_result_does_not_depend_on_its_display():
+def test_part_text_uses_the_explanation_of_a_returned_linearizability_result():
     class Mine(Node):
         pass
 

@@ -1,4 +1,7 @@
-"""Habits of lecturers and students that the examples do not have."""
+"""Tests grading with unusual code, such as assertions in background tasks and variables that all peers share.
+
+The exercises and solutions are small enough that the expected grades follow from their code.
+"""
 
 import asyncio
 import itertools
@@ -33,7 +36,7 @@ def asserted(run):
 
 @pytest.mark.parametrize("steps", [in_a_task, in_a_gather, asserted])
 @pytest.mark.parametrize("number", [0, 1])
-def test_the_asserts_of_a_run_count_wherever_they_stand(steps, number):
+def test_assertions_in_tasks_and_on_storm_or_explore_results_decide_the_grade(steps, number):
     class Mine(Node):
         def __init__(self):
             self.number = number
@@ -45,7 +48,7 @@ def test_the_asserts_of_a_run_count_wherever_they_stand(steps, number):
     assert exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine).score == number
 
 
-def test_a_task_that_has_not_come_to_its_check_gives_no_points():
+def test_task_error_propagates_and_unreached_scenario_is_a_doubt_but_a_request_timeout_passes():
     class Mine(Node):
         def on_client_request(self, request, value):
             if value:
@@ -73,7 +76,7 @@ def test_a_task_that_has_not_come_to_its_check_gives_no_points():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("timeout", [None, 120, 86_400])
-def test_no_timeout_of_a_prepared_worker_is_long_enough(timeout):
+def test_two_phase_commit_worker_that_aborts_on_a_timeout_fails_even_if_it_waits_a_day(timeout):
     class Worker(Node):
         durable, decision = "decision", None
 
@@ -130,7 +133,7 @@ class Notes(Node):
 
 
 @pytest.mark.parametrize("node, name", [(Counts, "Counts.last"), (Draws, "TICKETS"), (Notes, "SEEN")])
-def test_peers_that_share_a_variable_get_no_mark(node, name):
+def test_solution_whose_peers_share_a_mutable_variable_is_not_graded(node, name):
     parts = [exercises.Section("one", "the notes", [in_a_task])]
     grade = exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(node)
     assert f"Not graded: all peers share {name}" in unwrapped(grade)
@@ -138,7 +141,7 @@ def test_peers_that_share_a_variable_get_no_mark(node, name):
         grade.points()
 
 
-def test_a_run_that_would_not_run_is_refused():
+def test_exercise_rejects_a_run_that_is_a_generator_function():
     async def steps(run):
         yield
 

@@ -1,4 +1,8 @@
-"""The command that looks for holes in the graders: it finds one where there is one, and none in a seeded sample."""
+"""Tests the mutation testing of the graders, which is in ``mutation/``.
+
+A *hole* is an incorrect mutant that keeps full marks. The command must find holes in a deliberately weakened grader,
+and none in a seeded sample of mutants for the real graders.
+"""
 
 import pytest
 
@@ -11,20 +15,20 @@ from tests.exercises.mutation.grading import RIGHT, first_failure, mutants_of, r
 from tests.exercises.mutation.reasons import reasons
 
 
-def test_each_exercise_has_mutants():
+def test_mutation_testing_covers_every_built_in_exercise():
     assert set(RIGHT) == set(ALL)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("exercise", RIGHT)
-def test_each_reason_is_about_a_mutant_that_exists(exercise):
+def test_each_documented_surviving_mutant_exists_and_has_a_reason(exercise):
     names = {mutant.name for right in RIGHT[exercise] for mutant in mutants_of(exercise, right)}
     assert set(reasons(exercise)) <= names and all(reasons(exercise).values())
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("exercise", RIGHT)
-def test_a_sample_of_mutants_shows_no_hole(exercise, tmp_path):
+def test_sampled_mutants_lose_marks_get_a_warning_or_are_known_to_be_harmless(exercise, tmp_path):
     survey = command.Survey(exercise, command.Results(tmp_path / "results"), effort=1)
     right = RIGHT[exercise][0]
     for mutant in command.shuffled(exercise, right, seed=1)[:5]:
@@ -41,7 +45,7 @@ def test_a_sample_of_mutants_shows_no_hole(exercise, tmp_path):
         ("raft", "('term', 'vote', 'log') -> ('term', 'vote')"),
     ],
 )
-def test_judge_and_grader_both_break_a_wrong_mutant(exercise, change):
+def test_incorrect_mutant_is_caught_by_both_the_grader_and_the_independent_judge(exercise, change):
     right = RIGHT[exercise][0]
     (solution,) = (one.applied(right) for one in mutants(right[0]) if one.change.endswith(change))
     assert judges.broken(exercise, solution, effort=1)
@@ -49,7 +53,7 @@ def test_judge_and_grader_both_break_a_wrong_mutant(exercise, change):
 
 
 @pytest.mark.slow
-def test_a_weak_grader_has_holes_and_a_second_call_repeats_no_work(tmp_path, monkeypatch, capsys):
+def test_mutation_command_finds_holes_in_a_weakened_grader_and_caches_its_results(tmp_path, monkeypatch, capsys):
     first = exercises.two_phase_commit._parts[0]
     monkeypatch.setattr(exercises.two_phase_commit, "_parts", [first._replace(runs=first.runs[:1])])
     monkeypatch.setitem(RIGHT, "two_phase_commit", RIGHT["two_phase_commit"][:1])

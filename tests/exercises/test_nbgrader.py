@@ -1,4 +1,4 @@
-"""nbgrader grades a notebook with an exercise, and gives a part of the points for a part of the exercise."""
+"""Runs nbgrader on a notebook with an exercise. ``STUDENTS`` lists each answer with the points that it must get."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from nbformat.v4 import new_code_cell, new_notebook
 from tests.repository import tree
 from tests.repository.environments import uv
 
-# Installed beside JupyterLab, nbgrader would add menus and seconds to each start of it. So it gets a folder of its own,
-# with those packages that it needs and the environment does not have.
+# In the main environment, nbgrader would add menus to JupyterLab and slow down its start. It is therefore installed
+# in a separate folder, together with the dependencies that the environment lacks.
 PACKAGES = ["nbgrader==0.9.6", "alembic", "mako", "rapidfuzz", "setuptools", "sqlalchemy"]
 BEGIN = """from groupkit import exercises
 
@@ -39,7 +39,7 @@ STUDENTS = {
 
 @pytest.fixture
 def nbgrader(tmp_path):
-    """Runs a command of nbgrader in the folder of a course."""
+    """Installs nbgrader, and returns a function that runs its commands in the folder of a course."""
     packages, course = tmp_path / "packages", tmp_path / "course"
     course.mkdir()
     (course / "nbgrader_config.py").write_text('get_config().CourseDirectory.course_id = "raft"\n', encoding="utf-8")
@@ -52,7 +52,7 @@ def nbgrader(tmp_path):
     def run(*arguments):
         command = [sys.executable, "-m", "nbgrader", *arguments]
         env = {**os.environ, "PYTHONPATH": path, "JUPYTER_CONFIG_DIR": str(tmp_path / "config")}
-        env["PATH"] = f"{packages / 'bin'}{os.pathsep}{env['PATH']}"  # it starts alembic
+        env["PATH"] = f"{packages / 'bin'}{os.pathsep}{env['PATH']}"  # nbgrader runs the alembic command.
         done = subprocess.run(command, capture_output=True, text=True, cwd=course, env=env, timeout=600)
         assert done.returncode == 0, done.stderr
 
@@ -61,14 +61,14 @@ def nbgrader(tmp_path):
 
 
 def cell(source, name, **more):
-    """A cell that nbgrader knows."""
+    """Returns a code cell with nbgrader's metadata."""
     kind = {"schema_version": 3, "grade_id": name, "grade": False, "solution": False, "locked": False, "task": False}
     return new_code_cell(source, metadata={"nbgrader": {**kind, **more}})
 
 
 @pytest.mark.long
 @pytest.mark.registry
-def test_students_get_points(nbgrader):
+def test_nbgrader_awards_full_partial_or_no_points_according_to_the_grade(nbgrader):
     answer = f"{BEGIN}        ### BEGIN SOLUTION{ANSWER}        ### END SOLUTION"
     cells = [cell(answer, "vote", solution=True), cell(CHECK, "check", grade=True, locked=True, points=10)]
     python = {"kernelspec": {"name": "python3", "display_name": "Python 3", "language": "python"}}

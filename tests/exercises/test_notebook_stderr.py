@@ -55,7 +55,7 @@ def check(front, statement, code="result = exercise.check(Mine)\nprint(result)")
         ("warnings.warn('take care')", "UserWarning: take care"),
     ],
 )
-def test_grade_displays_the_text_once_and_stderr_stays_empty(front, statement, shown):
+def test_grade_displays_captured_stderr_once_and_the_cells_stderr_stays_empty(front, statement, shown):
     stdout, stderr, errors = check(front, statement)
     assert (stderr, errors) == ("", [])
     assert "1 of 1 parts passed" in stdout and " ".join(stdout.split()).count(shown) == 1
@@ -63,7 +63,7 @@ def test_grade_displays_the_text_once_and_stderr_stays_empty(front, statement, s
 
 
 @pytest.mark.slow
-def test_captured_text_is_escaped_and_pickled_but_is_not_a_field(front):
+def test_captured_stderr_is_escaped_and_pickled_but_is_not_a_field_of_the_grade(front):
     check(front, "print('<b>', file=sys.stderr)")
     assert "Output: &lt;b&gt;" in front.run("print(result._repr_html_())")
     assert "Output: <b>" in front.run("print(pickle.loads(pickle.dumps(result)))")
@@ -89,14 +89,14 @@ def test_text_reaches_stderr_after_the_check_and_if_there_is_no_grade(front):
 
 
 @pytest.mark.slow
-def test_a_callers_redirection_receives_the_text(front):
+def test_capture_magic_receives_what_a_solution_writes_to_stderr(front):
     code = "%%capture captured\nresult = exercise.check(Mine)"
     check(front, "print('mine', file=sys.stderr)", code)
     assert front.run("captured.stderr.split(), 'mine' in str(result)") == "(['mine', 'mine', 'mine'], False)"
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_summary_is_short_and_accounts_for_every_line(seed):
+def test_stderr_summary_is_short_and_accounts_for_every_line(seed):
     rng = random.Random(seed)
     written = [f"line {rng.randint(0, 3 * seed)}" for _ in range(rng.randint(1, 60))]
     lines = summary("\n\n".join(written))
@@ -105,5 +105,5 @@ def test_summary_is_short_and_accounts_for_every_line(seed):
     assert len(lines) <= MAX_LINES + 1 and lines[0].startswith(written[0])
 
 
-def test_summary_shortens_a_long_line():
+def test_stderr_summary_shortens_a_long_line():
     assert summary("x" * 10_000) == ("x" * MAX_LINE_LENGTH + "…",)

@@ -1,4 +1,8 @@
-"""The exercise of docs/own-exercises.md works with all commands, and mistakes of its author are named."""
+"""Tests custom exercises, using the lock exercise in docs/own-exercises.md.
+
+The correct solutions are a central lock, the algorithm of Ricart and Agrawala, and a token ring. Each wrong solution
+adds a bug to one of them.
+"""
 
 import re
 from pathlib import Path
@@ -136,7 +140,7 @@ def lock(load, tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_all_commands_take_it(lock, capsys):
+def test_custom_exercise_works_with_the_new_grade_and_class_commands(lock, capsys):
     assert command.main(["new", "my.py:lock"]) == 0
     assert command.main(["my.py:lock", "lock.ipynb"]) == 1
     assert "Mine.on_client_request is not written yet" in capsys.readouterr().out
@@ -148,7 +152,7 @@ def test_all_commands_take_it(lock, capsys):
 
 
 @pytest.mark.parametrize("name", ["in_turn", "at_once", "slow_message", "every_order", "partitions"])
-def test_each_kind_of_run_finds_the_mistake(name, lock, load):
+def test_each_run_of_the_lock_exercise_finds_a_violation_of_mutual_exclusion(name, lock, load):
     import my
 
     one = Exercise("one", "", "", parts=[Section("x", "", [getattr(my, name)])], invariants=[my.one_inside])
@@ -158,7 +162,7 @@ def test_each_kind_of_run_finds_the_mistake(name, lock, load):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("code", [RIGHT, ASKS_ALL, RING], ids=["central", "asks all", "ring"])
-def test_right_locks_pass_and_are_right(code, lock, load):
+def test_correct_locks_get_full_marks_and_also_pass_independent_searches_and_storms(code, lock, load):
     import my
 
     right = load(code).defined[0].cls
@@ -173,14 +177,14 @@ def test_right_locks_pass_and_are_right(code, lock, load):
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", MISTAKES)
-def test_wrong_locks_lose_points(name, lock, load):
+def test_lock_with_a_known_bug_loses_points_without_raising_an_exception(name, lock, load):
     code, old, new = MISTAKES[name]
     assert old in code
     grade = lock.check(load(code.replace(old, new)).defined[0].cls)
     assert grade.points(10) < 10 and "raised" not in grade.parts[0].text
 
 
-def test_the_search_alone_finds_a_deadlock(lock, load):
+def test_explore_run_of_the_lock_exercise_finds_a_deadlock(lock, load):
     import my
 
     one = Exercise("one", "", "", parts=[Section("x", "", [my.every_order])])
@@ -198,13 +202,13 @@ def too_small(run):
 
 
 @pytest.mark.parametrize("run, words", [(never, "a miracle (run never)"), (too_small, "the end of the search")])
-def test_what_was_not_reached_is_neither_passed_nor_marked(run, words, lock, load):
+def test_unreached_scenario_or_incomplete_search_leaves_a_submission_without_a_score(run, words, lock, load):
     exercise = Exercise("one", "", "", parts=[Section("x", "", [Trial.check, run])])
     grade = judge(exercise, load(RIGHT), "mine.py").grade
     assert grade["score"] is None and words in grade["error"]
 
 
-def test_a_run_that_may_miss_its_situation_is_named():
+def test_may_miss_reports_an_unreached_scenario_and_passes_the_part_only_if_another_run_completes():
     lenient, idle = type("Lenient", (Trial,), {"may_miss": True}), type("Idle", (Node,), {})
     parts = [Section("some", "", [Trial.check, never]), Section("all", "", [never])]
     grade = Exercise("one", "", "", lenient, parts).check(idle)
@@ -222,14 +226,14 @@ def test_a_run_that_may_miss_its_situation_is_named():
     ],
     ids=range(5),
 )
-def test_mistakes_of_the_author_are_named(name, text, words, lock, capsys):
+def test_new_command_explains_errors_in_the_definition_of_a_custom_exercise(name, text, words, lock, capsys):
     Path(f"{name}.py").write_text(text, encoding="utf-8")
     with pytest.raises(SystemExit):
         command.main(["new", f"{name}.py:lock"])
     assert words in capsys.readouterr().err
 
 
-def test_checks_that_cannot_fail_are_named():
+def test_invariant_without_a_return_and_check_without_an_await_are_reported_to_the_author():
     def forgets_await(run):
         run.start()
         assert run.until(lambda nodes: False)

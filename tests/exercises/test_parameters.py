@@ -1,4 +1,7 @@
-"""The names of a method's parameters do not matter, and a wrong number of them gets a plain message."""
+"""Tests that a solution's methods may rename their parameters, and that a wrong signature gets a clear message.
+
+Most solutions here wrap a correct solution in methods with other signatures.
+"""
 
 import inspect
 import re
@@ -16,7 +19,10 @@ RIGHT = {"vote": vote.InOneLine, "append": append.Slices, "commit": commit.Count
 
 
 def with_parameters(name, write, base=None):
-    """A right solution, whose methods have the parameters and pass on the values that ``write(names)`` returns."""
+    """Wraps the methods of a correct solution in methods with other signatures.
+
+    ``write(names)`` returns the source of the new parameter list, and of the arguments for the wrapped method.
+    """
     right, members = RIGHT[name], {}
     for method in getattr(exercises, name).methods:
         names = list(inspect.signature(getattr(right, method)).parameters)[1:]
@@ -32,12 +38,12 @@ def renamed(names):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["commit", "vote", "append"])
-def test_other_names_get_full_marks(name):
+def test_solution_with_renamed_parameters_gets_full_marks(name):
     grade = getattr(exercises, name).check(with_parameters(name, renamed))
     assert grade.points() == 1 and grade.classes == ("Mine",) and not grade.warnings
 
 
-def test_a_handler_needs_the_names_of_its_message():
+def test_message_handler_with_renamed_parameters_fails_and_shows_the_required_signature():
     grade = exercises.acceptor.check(with_parameters("acceptor", renamed))
     assert grade.score == 0 and "Write def on_prepare(self, sender, ballot)." in grade.parts[0].text
     assert "other names" not in grade.parts[0].text
@@ -56,20 +62,20 @@ STYLES = [
 
 
 @pytest.mark.parametrize("base", [exercises.vote.Start, Raft])
-def test_each_value_reaches_its_parameter_in_any_style(base):
+def test_adapted_method_receives_the_right_arguments_with_any_style_of_signature(base):
     for parameters, values in STYLES:
         method = eval(f"lambda self, {parameters}: [{values}]")
         solution = adapted(type("Mine", (base,), {"grants_vote": method}), ["grants_vote"])
         assert solution.grants_vote(None, **dict(zip(NAMES, range(4)))) == [0, 1, 2, 3], parameters
 
 
-def test_a_solution_with_other_names_also_runs_outside_a_check():
+def test_solution_with_renamed_parameters_also_runs_in_an_ordinary_cluster():
     class Mine(exercises.append.Start):
         def fits(self, i, t):
             return i <= len(self.log) and self.term_at(i) == t
 
         def take(self, i, new):
-            assert self.fits(i=0, t=0)  # its own calls have its own names
+            assert self.fits(i=0, t=0)  # The solution's own calls use its own parameter names.
             Raft.take(self, i, new)
 
     class Whole(with_parameters("vote", renamed, exercises.vote.Start), Mine):
@@ -84,7 +90,7 @@ def test_a_solution_with_other_names_also_runs_outside_a_check():
 
 @pytest.mark.parametrize("name", RIGHT)
 @pytest.mark.parametrize("parameters", ["", "p, q, r, s, t"])
-def test_a_wrong_number_of_parameters_shows_the_right_line(name, parameters):
+def test_method_with_the_wrong_number_of_parameters_fails_and_shows_the_required_signature(name, parameters):
     exercise = getattr(exercises, name)
     grade = exercise.check(with_parameters(name, lambda names: (parameters, "")))
     right_line = re.search(rf"def {exercise.methods[0]}\(.*\)", exercise.begin)[0]
@@ -92,7 +98,7 @@ def test_a_wrong_number_of_parameters_shows_the_right_line(name, parameters):
 
 
 @pytest.mark.slow
-def test_a_solution_that_makes_the_call_itself_may_have_any_parameters():
+def test_method_may_have_any_signature_if_the_solution_also_overrides_its_caller():
     class Mine(exercises.commit.Start):
         def find_committed(self):
             for index in range(self.committed + 1, len(self.log) + 1):
@@ -105,7 +111,7 @@ def test_a_solution_that_makes_the_call_itself_may_have_any_parameters():
     assert exercises.commit.check(Mine)
 
 
-def test_an_empty_method_with_other_names_is_not_written_yet():
+def test_empty_method_with_renamed_parameters_is_reported_as_not_written_yet():
     class Mine(exercises.commit.Start):
         def can_commit(self, i):
             return ...

@@ -14,7 +14,7 @@ def cells_of(number):
 
 
 def definitions(number):
-    """The imports, classes, functions and plain data of a lesson, by name. Each task is solved."""
+    """Returns a namespace with the imports, classes, functions and plain data of a lesson, with its tasks solved."""
     names = {"__name__": "lesson", "verdict": "Right"}
     cells = cells_of(number)
     for place, cell in enumerate(cells):
@@ -28,13 +28,13 @@ def definitions(number):
 
 
 def is_definition(statement):
-    """Whether a statement only defines something. A decorated coroutine is an app, which starts at once."""
+    """Returns whether a statement only defines something. A decorated coroutine is an app, which starts immediately."""
     is_app = isinstance(statement, ast.AsyncFunctionDef) and statement.decorator_list
     return isinstance(statement, DEFINITIONS) and not is_app
 
 
 def is_data(statement):
-    """Whether a statement only gives a name to data, such as ``READ = ("read",)``."""
+    """Returns whether a statement only assigns plain data to a name, such as ``READ = ("read",)``."""
     if not isinstance(statement, ast.Assign) or isinstance(statement.targets[0], ast.Attribute):
         return False
     if ast.unparse(statement.targets[0]) == "verdict":

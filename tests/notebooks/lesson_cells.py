@@ -14,7 +14,7 @@ def is_a(tag, cell):
 
 
 def solution_of(task, later):
-    """The code of the first solution after a task. Indented code is the methods that the task's class lacks."""
+    """Returns the code of the first solution after a task. An indented solution is appended to the task's class."""
     for cell in later:
         if is_a("solution", cell):  # a class under another name, which the rest of the lesson uses
             return task.source + "\n" + cell.source.split("\n", 1)[1]

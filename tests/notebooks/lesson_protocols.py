@@ -12,7 +12,7 @@ DEFINITIONS = ast.Import | ast.ImportFrom | ast.ClassDef | ast.FunctionDef | ast
 
 
 class Lesson:
-    """What a lesson defines, without running the rest of it."""
+    """The imports, classes and functions of a lesson, and the source code of its solutions."""
 
     def __init__(self, name: str):
         cells = nbformat.read(NOTEBOOKS / f"{name}.ipynb", as_version=4).cells
@@ -26,6 +26,6 @@ class Lesson:
                 exec(compile(tree, name, "exec"), self.names)
 
     def solved(self, gap: str, solution: str) -> type:
-        """The class `gap` with the methods of a solution."""
+        """Returns a subclass of the class named ``gap``, with the methods in ``solution``."""
         exec(f"class Solved({gap}):\n{solution}", self.names)
         return self.names["Solved"]

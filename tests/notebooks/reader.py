@@ -1,4 +1,4 @@
-"""What a reader does with the mouse. This module runs in the kernel of a lesson."""
+"""Simulates a reader's mouse clicks. This module is imported in the kernel that runs a lesson."""
 
 import asyncio
 import math
@@ -37,7 +37,7 @@ def cause(verb, *args):
 
 
 def unseat_leader_in_next_cell():
-    """Freeze the leader for a while. It may be the peer at which the cell waits, so it must not stay away."""
+    """Freezes the leader when the next cell starts. It is thawed later, because the cell may be waiting on it."""
     events = vars(sys.modules["__main__"])["get_ipython"]().events
 
     def freeze(_):
@@ -50,7 +50,7 @@ def unseat_leader_in_next_cell():
 
 
 def stop_at_fault(on):
-    """Press the stop button at the worst moment: when a cell that takes time has caused a fault."""
+    """If ``on`` is true, simulates the stop button right after a cell next injects a fault at a finite pace."""
 
     def do(run, verb, *arguments):
         if run.clock.pace < math.inf and undo(verb, "a"):

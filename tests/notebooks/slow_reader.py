@@ -1,6 +1,6 @@
-"""Runs single cells of a lesson in this process, in virtual time, with a pause after each.
+"""Runs individual cells of a lesson in the test process, in virtual time, with a pause after each cell.
 
-A test can then do what the text invites, and look at more than the outputs of the cells.
+A test can then follow the lesson's instructions, and inspect state that the cells do not display.
 """
 
 import ast
@@ -32,7 +32,7 @@ def no_wall_time_and_no_pictures(monkeypatch):
 
 
 class SlowReader:
-    """A reader of one lesson. ``reader["name"]`` is a variable of the lesson, ``printed`` the last cell's text."""
+    """A reader of one lesson. ``reader["name"]`` is a lesson's variable, and ``printed`` is the last cell's output."""
 
     def __init__(self, lesson, pause=0):
         self.cells, self.pause, self.printed = cells_of(lesson), pause, ""
@@ -44,12 +44,12 @@ class SlowReader:
         return self.names[name]
 
     def reads(self, *quotations):
-        """Checks that the lesson or its answers say this, so that a changed sentence leads to its test."""
+        """Asserts that the lesson or its answers contain the quotations, so that editing one of them fails its test."""
         for quotation in quotations:
             assert quotation in self.text, quotation
 
     async def run(self, fragment):
-        """Runs the one cell that has this code, and then waits. Returns the value of the cell's last line."""
+        """Runs the only code cell that contains ``fragment``, and pauses. Returns the value of the cell's last line."""
         (source,) = [cell.source for cell in self.cells if cell.cell_type == "code" and fragment in cell.source]
         tree = ast.parse(source)
         if isinstance(tree.body[-1], ast.Expr):

@@ -1,4 +1,4 @@
-"""A student who has solved each task of a lesson, and runs some of its cells in this process, in virtual time."""
+"""Simulates a student who has solved a lesson's tasks, and runs its cells in the test process, in virtual time."""
 
 import ast
 import inspect
@@ -16,16 +16,17 @@ lesson = cache(definitions)
 
 
 def says(number, *quotations):
-    """Asserts that a lesson, or its part of answers.md, has these words. So a test cannot outlive its sentence."""
+    """Asserts that a lesson or its answers contain the quotations, so that editing one of them fails its test."""
     answers = LESSONS[0].with_name("answers.md").read_text(encoding="utf-8").split("\n## ")[number]
     text = " ".join(" ".join([*(cell.source for cell in cells(number)), answers]).split())
     assert [words for words in quotations if words not in text] == []
 
 
 class Student:
-    """After each cell, ``reading`` virtual seconds pass in the cluster of the dashboard, if its clock runs.
+    """A student who spends ``reading`` virtual seconds reading after each cell.
 
-    ``student["live"]`` is a variable of the lesson.
+    This time passes in the dashboard's cluster, if its clock is running. ``student["live"]`` returns the lesson's
+    variable ``live``.
     """
 
     def __init__(self, number, reading=0):
@@ -48,10 +49,12 @@ class Student:
         self.shown = cluster
 
     async def run(self, words, instead=None):
-        """Runs the one code cell that has ``words``, or with ``instead`` in their place. Returns what it prints."""
+        """Runs the only code cell that contains ``words``, replacing them with ``instead`` if given. Returns its
+        output.
+        """
         (source,) = [cell.source for cell in cells(self.number) if cell.cell_type == "code" and words in cell.source]
         tree = ast.parse(source.replace(words, instead or words))
-        # The imports are done. They would also bring back the real ``Cluster`` and ``Dashboard``.
+        # The imports have already run. Repeating them would restore the real ``Cluster`` and ``Dashboard``.
         tree.body = [statement for statement in tree.body if not isinstance(statement, ast.ImportFrom)]
         with redirect_stdout(io.StringIO()) as printed:
             result = eval(compile(tree, "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), self.names)

@@ -1,7 +1,7 @@
-"""The checks inside lessons refuse wrong answers, and accept right ones in other styles.
+"""Tests that the check cells of the lessons reject wrong answers, and accept correct answers in other styles.
 
-The wrong answers are the mutants of each solution, as the graders get them. ``wrong_answers/`` has the mistakes that
-students make, with the feedback for each.
+Most wrong answers here are mutants of the lessons' solutions, generated in the same way as for the graders. Typical
+students' bugs and their feedback are in ``wrong_answers/``, which ``test_notebooks.py`` uses.
 """
 
 import ast
@@ -23,7 +23,7 @@ from tests.notebooks.lesson_cells import PASSED, is_a, solution_of
 
 pytestmark = pytest.mark.further
 
-# Each task that asks for code, as (lesson, number of the task). Its mutants that pass, and why they are right.
+# Maps (lesson, number of the task) to the mutants that pass the task's check, each with the reason why it is correct.
 SURVIVORS = {
     (3, 0): {},
     (3, 1): {},
@@ -44,7 +44,7 @@ SURVIVORS = {
     },
 }
 
-# Right answers in other styles: a part of the solution, and what a student writes in its place.
+# Correct answers in other styles. Each entry of STYLES is (lesson, task, part of the solution, its replacement).
 READ_AFTER = "await group.when().committed().reaches(index)"
 REMEMBER = """        name = (request.client, request.key)
         if name not in self.answers:
@@ -144,7 +144,7 @@ STYLES = [
     (8, 1, "0, 5", "0, None"),
 ]
 
-# Words of the cells whose results a task or its check uses.
+# Fragments that identify the cells which must run before a task and its check.
 NEEDED_CELLS = {
     (4, 1): ["def bad_day", "bad_cluster = "],
     (4, 3): ["def bad_day", "bad_cluster = ", "now = "],
@@ -165,7 +165,7 @@ class Task:
         self._before = [cell.source for cell in cells if any(words in cell.source for words in needed)]
 
     def feedback(self, answer):
-        """What the check prints about an answer, or the exception that it raises."""
+        """Returns what the check prints for an answer, or the repr of the exception that is raised."""
         names = dict(self.names)
 
         async def main():
@@ -186,7 +186,7 @@ class Task:
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("lesson, number, old, new", STYLES, ids=range(len(STYLES)))
-def test_a_right_answer_in_another_style_passes(lesson, number, old, new):
+def test_lesson_check_accepts_a_correct_answer_in_another_style(lesson, number, old, new):
     task = Task(lesson, number)
     assert old in task.solution
     feedback = task.feedback(task.solution.replace(old, new))
@@ -194,7 +194,7 @@ def test_a_right_answer_in_another_style_passes(lesson, number, old, new):
 
 
 def mutants_of_class(task, folder, monkeypatch):
-    """The graders' mutants. They are made from the file of a class."""
+    """Yields (line, change, source) for each mutant of a class. ``mutants`` requires the class to be in a file."""
     path = folder / "solution.py"
     path.write_text(task.solution, encoding="utf-8")
     module = importlib.util.module_from_spec(importlib.util.spec_from_file_location("solution", path))
@@ -207,7 +207,7 @@ def mutants_of_class(task, folder, monkeypatch):
 
 
 def mutants_of_function(task):
-    """The same changes as far as they fit a function, and each ``await`` forgotten or left out with its call."""
+    """Yields (line, change, source) for each mutant of a function, including a missing ``await`` or awaited call."""
     tree = ast.parse(task.solution)
     for node in ast.walk(tree):
         changes = [*replacements(node)]
@@ -220,7 +220,7 @@ def mutants_of_function(task):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("lesson, number", SURVIVORS)
-def test_a_mutant_that_passes_is_right(lesson, number, tmp_path, monkeypatch):
+def test_lesson_check_accepts_only_the_mutants_that_are_known_to_be_correct(lesson, number, tmp_path, monkeypatch):
     task = Task(lesson, number)
     assert PASSED.search(task.feedback(task.solution))
     is_class = task.solution.startswith("class")
@@ -235,7 +235,7 @@ def test_a_mutant_that_passes_is_right(lesson, number, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("lesson, name", [(7, "MyPair"), (9, "MyQuorum")])
-def test_an_error_names_the_class_of_the_student(lesson, name):
+def test_lesson_check_names_the_students_class_in_an_attribute_error(lesson, name):
     task = Task(lesson, 0)
     feedback = task.feedback(task.solution.replace("self.send", "self.sned"))
     assert f"'{name}' object has no attribute" in feedback and "Repeating" not in feedback, feedback
@@ -255,7 +255,7 @@ def test_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(
     "times, is_right",
     [("1, 2", False), ("self.random.uniform(1, 1.1), 2", False), ("low, self.random.uniform(2, 3) * low", True)],
 )
-def test_an_election_timeout_must_depend_on_the_latency(times, is_right):
+def test_lesson_11_requires_the_election_timeout_to_depend_on_the_latency(times, is_right):
     task = Task(11, 1)
     task.names["display"] = lambda grade: print(repr(grade))
     feedback = task.feedback(task.solution.replace("low, 2 * low", times))

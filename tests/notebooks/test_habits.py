@@ -1,6 +1,7 @@
-"""No cell of a lesson hangs or raises for a reader who runs it twice, stops it, or clicks as the text invites.
+"""Tests that no lesson hangs or raises if a reader reruns cells, interrupts them, or clicks as the text suggests.
 
-A lecturer who exports it as slides gets one for each section."""
+Each lesson runs in a real kernel. A further test checks that each section starts a slide when a lesson is exported.
+"""
 
 import json
 import re
@@ -13,8 +14,8 @@ from jupyter_client.manager import run_kernel
 from tests.notebooks.hurry import hurry
 from tests.notebooks.lesson_cells import LESSONS
 
-HANGS = 180  # seconds; the slowest cell needs a few
-# Words of a lesson, and what the reader does then in the dashboard of `cluster`. Nothing of it is undone.
+TIMEOUT = 180  # seconds; the slowest cell needs a few
+# Maps an instruction in a lesson's text to the reader's action in the dashboard. The actions are never undone.
 CLICKS = {
     r"press \*(write|order rice)\*": "click('write', peer=None)",
     r"choose the pace": "click('pace', pace=0.1)",
@@ -36,7 +37,7 @@ CLICKS = {
 
 
 class Notebook:
-    """Runs cells as JupyterLab does, with their ids. ``errors``: what they have raised."""
+    """Runs cells with their ids, as JupyterLab does, and collects unexpected exceptions in ``errors``."""
 
     def __init__(self, client):
         self.client, self.errors = client, []
@@ -45,7 +46,7 @@ class Notebook:
         content = {"code": code, "silent": False, "stop_on_error": False}
         request = self.client.session.msg("execute_request", content, metadata=metadata)
         self.client.shell_channel.send(request)
-        while (reply := self.client.get_shell_msg(timeout=HANGS))["parent_header"]["msg_id"] != request["msg_id"]:
+        while (reply := self.client.get_shell_msg(timeout=TIMEOUT))["parent_header"]["msg_id"] != request["msg_id"]:
             pass
         return reply["content"]
 
@@ -54,7 +55,7 @@ class Notebook:
         assert reply["status"] == "ok", f"{code}: {reply.get('evalue')}"
 
     def run(self, cell, when, allowed=None):
-        """Returns whether the cell ran to its end."""
+        """Runs a cell, and returns whether it finished without an exception."""
         try:
             reply = self.execute(cell.source, cellId=cell.id)
         except Empty:
@@ -68,22 +69,24 @@ class Notebook:
         return reply["status"] == "ok"
 
 
-def invited(cell):
+def suggested_clicks(cell):
     return [click for words, click in CLICKS.items() if re.search(words, " ".join(cell.source.lower().split()))]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
-def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
+def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_clicks(
+    path, tmp_path, monkeypatch, request
+):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
     hurry(tmp_path / "ipython")
     (tmp_path / "reader.py").write_bytes(request.path.with_name("reader.py").read_bytes())
-    with run_kernel(cwd=tmp_path, startup_timeout=HANGS) as client:
+    with run_kernel(cwd=tmp_path, startup_timeout=TIMEOUT) as client:
         notebook, above, clicks = Notebook(client), None, []
         for cell in nbformat.read(path, as_version=4).cells:
             if cell.cell_type == "markdown":
-                clicks += invited(cell)
-                for click in invited(cell):
+                clicks += suggested_clicks(cell)
+                for click in suggested_clicks(cell):
                     notebook.reader(click)
                     notebook.run(above, f"after {click}")
                 continue
@@ -91,26 +94,26 @@ def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
             ended = notebook.run(cell, f"after {clicks}" if clicks else "at its first run", allowed="CancelledError")
             notebook.reader("stop_at_fault(False)")
             if not ended:
-                notebook.execute(
-                    "await cluster.clock.advance(5)"
-                )  # the reader takes a moment, and the fault has effects
+                notebook.execute("await cluster.clock.advance(5)")  # The fault takes effect while the reader hesitates.
                 notebook.run(cell, "after the stop button")
-            if "waits-for-a-change" in cell.metadata.get("tags", ()):  # as its text says, until there is another one
+            if "waits-for-a-change" in cell.metadata.get("tags", ()):  # This cell waits until the leader changes.
                 notebook.execute("await cluster.when().leader_elected()")
                 notebook.reader("unseat_leader_in_next_cell()")
             notebook.run(cell, "at its second run")
-            above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # a task may begin with its picture
+            above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # A task may start with a dashboard.
     if notebook.errors:
         pytest.fail("\n\n".join(notebook.errors), pytrace=False)
 
 
-def test_each_click_is_invited_somewhere():
+def test_each_simulated_click_is_suggested_by_some_lesson():
     cells = [cell for path in LESSONS for cell in nbformat.read(path, as_version=4).cells]
-    assert {click for cell in cells if cell.cell_type == "markdown" for click in invited(cell)} == {*CLICKS.values()}
+    assert {click for cell in cells if cell.cell_type == "markdown" for click in suggested_clicks(cell)} == {
+        *CLICKS.values()
+    }
 
 
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
-def test_each_section_begins_a_slide(path):
+def test_each_section_of_a_lesson_starts_a_slide(path):
     cells = json.loads(path.read_bytes())["cells"]
     texts = [cell["source"] for cell in cells if cell["cell_type"] == "markdown"]
     sections = [line for text in texts for line in text if line.startswith("## ")]

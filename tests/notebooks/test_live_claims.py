@@ -1,6 +1,7 @@
-"""The sentences of lessons 1, 2, 3 and 13 hold for quick and slow readers, who do each section twice.
+"""Tests that the statements in lessons 1, 2, 3 and 13 hold for fast and slow readers who repeat sections.
 
-The clocks of these lessons run between the cells, so each reader has another run.
+The clocks of these lessons keep running between cells, so each length of pause produces a different run. The expected
+values come from the sentences that ``reader.reads`` quotes.
 """
 
 import re
@@ -23,12 +24,12 @@ TWICE = range(2)
 ONE = Counter.Increment(1)
 
 
-async def begin(lesson, pause):
+async def start_lesson(lesson, pause):
     """Runs the cell that starts a lesson's cluster. Returns the reader and the cluster."""
     reader = SlowReader(lesson)
     if lesson == 1:
         await reader.run("settings = ")
-    reader.pause = pause  # only now, because a pause needs the cluster
+    reader.pause = pause  # A pause needs the cluster, which the next cell creates.
     await reader.run({2: "def repair", 3: "import pprint"}.get(lesson, "cluster = Cluster("))
     return reader, reader["cluster"]
 
@@ -46,7 +47,7 @@ def followers(cluster):
 
 
 async def step_to_commit(cluster):
-    """Steps until the leader commits. Returns how many peers have this entry, and how many know of the commit."""
+    """Steps until the leader commits an entry. Returns how many peers store it, and how many know of the commit."""
     leader = cluster[cluster.leader()].group
     index = leader.status().committed + 1
     cluster.clock.pause()
@@ -58,8 +59,8 @@ async def step_to_commit(cluster):
 
 @each_pause
 @virtual
-async def test_01_the_election_and_a_write(pause):
-    reader, cluster = await begin(1, pause)
+async def test_lesson_01_e_wins_the_first_election_and_the_leader_applies_a_write_before_its_followers(pause):
+    reader, cluster = await start_lesson(1, pause)
     reader.reads("`e` has the shortest arc", "so no follower starts another election", "e leads term 1")
     assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
     reader.reads("rules off: pre_vote")
@@ -86,13 +87,13 @@ async def test_01_the_election_and_a_write(pause):
 
 @each_pause
 @virtual
-async def test_01_the_leader_fails_and_comes_back(pause):
-    reader, cluster = await begin(1, pause)
+async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_after_its_restart(pause):
+    reader, cluster = await start_lesson(1, pause)
     reader.reads("There is a new leader, in a higher term. Four of the five peers are left", "continue from their old")
     for _ in TWICE:
         await reader.run("cluster.client(")
         term, value, crash = reader["group"].term(), max(counters(cluster)), cluster.clock.now
-        changed = reader["group"].when().leader_changed()  # only a kernel lets the lesson call it afterwards
+        changed = reader["group"].when().leader_changed()  # Outside a kernel, the wait must start first.
         await reader.run("pause()\ncluster.kill(")
         assert cluster.clock.paused and not leaders(cluster)
         cluster.clock.resume()
@@ -125,8 +126,8 @@ async def test_01_the_leader_fails_and_comes_back(pause):
 @pytest.mark.in_ci
 @pytest.mark.parametrize("pause", [0, 0.01, 0.03, 0.1])
 @virtual
-async def test_01_the_solid_line_goes_on_under_run_all(pause):
-    reader, cluster = await begin(1, pause)
+async def test_lesson_01_followers_commit_index_rises_while_the_old_leader_is_down_under_run_all(pause):
+    reader, cluster = await start_lesson(1, pause)
     reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
     for cell in reader.cells[4:]:
         if cell.cell_type == "code":
@@ -139,8 +140,8 @@ async def test_01_the_solid_line_goes_on_under_run_all(pause):
 
 @each_pause
 @virtual
-async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
-    reader, cluster = await begin(1, pause)
+async def test_lesson_01_three_of_five_peers_commit_a_write_and_the_health_line_warns(pause):
+    reader, cluster = await start_lesson(1, pause)
     reader.reads("Any two peers may fail now", "warns you that the next failure would stop the cluster")
     await reader.run("leader_elected()")
     for name, is_last in [("a", False), ("e", True)]:
@@ -155,8 +156,8 @@ async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
 @pytest.mark.parametrize("stopped", ["abc", "cde"])
 @each_pause
 @virtual
-async def test_01_two_of_five_accept_no_write(pause, stopped):
-    reader, cluster = await begin(1, pause)
+async def test_lesson_01_two_of_five_peers_elect_no_leader_and_accept_no_write(pause, stopped):
+    reader, cluster = await start_lesson(1, pause)
     reader.reads("gives up after four seconds", "it never accepted it", "their terms go up, but neither wins")
     await reader.run("leader_elected()")
     for name in stopped:
@@ -176,8 +177,8 @@ async def test_01_two_of_five_accept_no_write(pause, stopped):
 
 @each_pause
 @virtual
-async def test_02_writes_with_and_without_a_leader(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_write_commits_on_a_majority_even_if_submitted_while_there_is_no_leader(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("Three or more have it", "The followers' entries change later")
     for _ in TWICE:
         await reader.run("pace = 0.1")
@@ -197,8 +198,8 @@ async def test_02_writes_with_and_without_a_leader(pause):
 
 @each_pause
 @virtual
-async def test_02_one_cut_link(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("They refuse, because they still get heartbeats", "There is no election, and the leader stays")
     await reader["repair"]()
     start = cluster.clock.now
@@ -210,8 +211,8 @@ async def test_02_one_cut_link(pause):
 
 @each_pause
 @virtual
-async def test_02_the_minority_discards_its_write(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_write_on_the_minority_side_of_a_partition_is_lost_and_discarded(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("It is never committed", "**discards** the entry", "gets a `CommandLost` error")
     for _ in TWICE:
         old = await reader["repair"]()
@@ -231,8 +232,8 @@ async def test_02_the_minority_discards_its_write(pause):
 
 @each_pause
 @virtual
-async def test_02_two_crowns(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_terms_and_a_stale_read(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("There are two leaders, but in different terms", "and becomes a follower")
     for _ in TWICE:
         cluster.freeze(await reader["repair"]())
@@ -246,8 +247,8 @@ async def test_02_two_crowns(pause):
 
 @each_pause
 @virtual
-async def test_02_a_split_vote(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("Nobody wins, because each peer has only its own vote")
     for by_mouse in [True, False] * 2:
         await reader.run("in_flight()")
@@ -266,8 +267,8 @@ async def test_02_a_split_vote(pause):
 
 @each_pause
 @virtual
-async def test_02_faults_cost_only_liveness(pause):
-    reader, cluster = await begin(2, pause)
+async def test_lesson_02_faults_cause_outages_and_timeouts_but_no_safety_violation(pause):
+    reader, cluster = await start_lesson(2, pause)
     reader.reads("**Look at** an outage", "The write times out, but there is no violation")
     for _ in TWICE:
         await reader.run("an empty timeline")
@@ -287,8 +288,8 @@ async def test_02_faults_cost_only_liveness(pause):
 
 
 @virtual
-async def test_02_a_write_that_timed_out_is_discarded_if_a_peer_without_it_wins():
-    reader, cluster = await begin(2, 0)
+async def test_lesson_02_timed_out_write_is_discarded_if_a_peer_without_it_wins_the_election():
+    reader, cluster = await start_lesson(2, 0)
     reader.reads("If all three come back at once, they may also elect a leader that discards it")
     await reader.run("cluster.violations")
     cluster.recover()
@@ -301,7 +302,7 @@ async def test_02_a_write_that_timed_out_is_discarded_if_a_peer_without_it_wins(
 
 
 async def commits_with(cluster, kept):
-    """Cuts all other links. Returns whether any peer can then commit a command."""
+    """Cuts all links except those in ``kept``. Returns whether a command can still be committed."""
     for one, other in combinations("abcde", 2):
         if one + other not in kept:
             cluster.cut(one, other)
@@ -314,7 +315,7 @@ async def commits_with(cluster, kept):
 
 @pytest.mark.parametrize("stride", [12, 1])
 @virtual
-async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride):
+async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an_outdated_log(stride):
     reader = SlowReader(2)
     reader.reads("Eight, if all logs are equal", "a–b and c–d", "Then the other four elect a new leader")
 
@@ -339,8 +340,8 @@ async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride)
 
 @each_pause
 @virtual
-async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
-    reader, cluster = await begin(3, pause)
+async def test_lesson_03_quick_shop_loses_a_confirmed_order_and_the_waits_print_what_the_text_says(pause):
+    reader, cluster = await start_lesson(3, pause)
     for _ in TWICE:
         await reader.run("when().online()")
         assert reader.printed == "online: False\nonline: True\n"
@@ -388,8 +389,8 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
 
 @each_pause
 @virtual
-async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(pause):
-    reader, cluster = await begin(13, pause)
+async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_rejects(pause):
+    reader, cluster = await start_lesson(13, pause)
 
     def count(words):
         return cluster.timeline.events()["text"].str.contains(words).sum()
@@ -430,7 +431,7 @@ async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(paus
 
 
 @virtual
-async def test_02_check_quorum_alone_has_fewer_but_longer_outages():
+async def test_lesson_02_check_quorum_alone_has_fewer_but_longer_outages_than_neither_rule():
     reader = SlowReader(2)
     await reader.run("async def repair")
     await reader.run("runs = {}")

@@ -1,6 +1,7 @@
-"""The sections of lessons 6 to 11, 14, 16 and 17 that keep a cluster from cell to cell do what their text says.
+"""Tests the sections of lessons 6 to 11, 14, 16 and 17 that keep a cluster from one cell to the next.
 
-That holds with a minute between the cells, at the second run, and with the student's own classes.
+They must behave as the text says, even with long pauses between cells, when cells are rerun, and with the student's own
+classes. The expected values come from the lessons, which ``says`` quotes.
 """
 
 import re
@@ -22,7 +23,7 @@ quick_or_slow = pytest.mark.parametrize("reading", [0, 60])
 
 @pytest.mark.parametrize("server", ["Once", "Durable"])
 @virtual
-async def test_06_the_value_stays_the_sum_only_if_retries_are_recognised(server):
+async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_deduplicates_retries(server):
     says(6, "the sum of the two clients' `done` counts, plus at most one unconfirmed request per client")
     student = Student(6, reading=60)
     for _ in range(2):
@@ -41,7 +42,7 @@ async def test_06_the_value_stays_the_sum_only_if_retries_are_recognised(server)
 
 @quick_or_slow
 @virtual
-async def test_07_the_own_pair_needs_no_solution_and_gets_two_primaries(reading):
+async def test_lesson_07_runs_with_the_students_pair_and_a_cut_link_gives_two_primaries(reading):
     says(7, "Both get the same number", "repair the link: both servers remain primaries")
     student = Student(7, reading)
     del student.names["Careful"], student.names["pair"]
@@ -63,7 +64,7 @@ async def test_07_the_own_pair_needs_no_solution_and_gets_two_primaries(reading)
 
 
 @virtual
-async def test_08_the_picture_of_the_weak_read_has_wide_bars_and_all_labels():
+async def test_lesson_08_plot_of_the_stale_weak_read_has_wide_bars_and_all_labels():
     student = Student(8, reading=60)
     for _ in range(2):
         await student.run("machine=Register")
@@ -77,7 +78,7 @@ async def test_08_the_picture_of_the_weak_read_has_wide_bars_and_all_labels():
 
 
 @virtual
-async def test_09_the_diagram_shows_that_only_a_stores_the_write():
+async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
     says(9, "`a` stores the copy `(1, 7)`", "but `b` does not store it")
     await Student(9).run("two_reads(Quorum)")
     labels = [text.get_text() for text in plt.gca().texts]
@@ -88,7 +89,7 @@ async def test_09_the_diagram_shows_that_only_a_stores_the_write():
 
 @quick_or_slow
 @virtual
-async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_of_c(reading):
+async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c(reading):
     says(9, "The read gets no response", "The copy on `c` changes only with the read", "Both get 1")
     student = Student(9, reading)
     del student.names["WriteBack"], student.names["mine"]
@@ -109,11 +110,11 @@ async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_o
 
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
-async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(seed):
+async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_new_command(seed):
     says(10, "There is no leader at first", "sends each follower the entries that it is missing")
     says(10, "The leader commits nothing", "`d` keeps two more entries than the leader `a`")
     says(10, "the simplified Raft of lesson 11, which does not append one")
-    student = Student(10, reading=3)  # a minute at its pace
+    student = Student(10, reading=3)  # This is one real minute at the lesson's pace.
     await student.run("seed=7", f"seed={seed}")
     entries = student["question"].entries()
     assert any(len(peers.split()) >= 3 for peers in entries[entries["fate"] != "safe"]["stored by"])
@@ -125,7 +126,7 @@ async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(
             await cluster.clock.advance(3)
             assert student["question"].elections()["can win"][cluster.leader()]
             log = cluster[cluster.leader()].node.log
-            assert all(peer.node.log[: len(log)] == log for peer in cluster)  # a longer log keeps its end
+            assert all(peer.node.log[: len(log)] == log for peer in cluster)  # A longer log keeps its extra entries.
             assert all(peer.node.committed == 0 for peer in cluster)
             assert all(term < cluster[cluster.leader()].node.term for term, _ in log)  # It has appended no blank entry.
             if seed == 7:
@@ -140,7 +141,7 @@ async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(
 
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
-async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
+async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_of_the_students(is_right):
     student = Student(11)
     student.names["grade"] = is_right
     for _ in range(2):
@@ -152,7 +153,7 @@ async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
 
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
-async def test_11_the_server_with_the_shorter_arc_wins_the_first_election(is_right):
+async def test_lesson_11_server_whose_timer_expires_first_wins_the_next_election(is_right):
     says(11, "**Predict** from the arcs which server will start an election first")
     student = Student(11, reading=60)
     student.names["grade"] = is_right
@@ -169,7 +170,7 @@ async def test_11_the_server_with_the_shorter_arc_wins_the_first_election(is_rig
 
 @pytest.mark.parametrize("reading", [0.1, 0.37, 1.3, 6])
 @virtual
-async def test_11_only_the_server_that_was_never_killed_can_win(reading):
+async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(reading):
     says(11, "Only the server that was never killed", "The restarted server applies it again")
     student = Student(11, reading)
     student.names["grade"] = True
@@ -188,7 +189,7 @@ async def test_11_only_the_server_that_was_never_killed_can_win(reading):
 
 @pytest.mark.slow
 @virtual
-async def test_11_the_logs_show_a_vote_for_a_log_of_an_older_term():
+async def test_lesson_11_shrunk_storm_shows_a_vote_for_a_candidate_with_an_older_last_term():
     says(11, "`b` has the committed entry, yet it voted for `a`, whose last entry is from an older term")
     student = Student(11)
     student.names["grade"] = True
@@ -204,7 +205,7 @@ async def test_11_the_logs_show_a_vote_for_a_log_of_an_older_term():
 
 @quick_or_slow
 @virtual
-async def test_14_a_new_peer_receives_the_log_and_has_no_vote_until_it_gets_one(reading):
+async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_added_as_a_voter(reading):
     says(14, "It receives the log, but it has no vote yet")
     student = Student(14, reading)
     await student.run("cluster = Cluster(3")
@@ -219,7 +220,7 @@ async def test_14_a_new_peer_receives_the_log_and_has_no_vote_until_it_gets_one(
 
 @quick_or_slow
 @virtual
-async def test_14_the_dashboard_shows_the_dead_voter_and_then_its_replacement(reading):
+async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_through_joint_consensus(reading):
     says(14, "kills `b`", "`d`, has joined as an observer", "so the dashboard does not change")
     student = Student(14, reading)
     for _ in range(2):
@@ -245,7 +246,7 @@ async def test_14_the_dashboard_shows_the_dead_voter_and_then_its_replacement(re
 
 @quick_or_slow
 @virtual
-async def test_14_the_dashboard_shows_a_transfer_among_five_peers(reading):
+async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(reading):
     says(14, "transfers the leadership from `d` to `a`", "the cluster was without a leader for less than 0.1 s")
     student = Student(14, reading)
     for _ in range(2):
@@ -256,7 +257,7 @@ async def test_14_the_dashboard_shows_a_transfer_among_five_peers(reading):
 
 
 @virtual
-async def test_14_only_a_bonded_quorum_reverts_a_commit():
+async def test_lesson_14_commit_is_reverted_with_a_bonded_quorum_but_not_with_a_members_quorum():
     says(14, "no confirmed order is lost", "In standard Raft, it would wait for ever")
     student = Student(14, reading=60)
     for _ in range(2):
@@ -270,7 +271,7 @@ async def test_14_only_a_bonded_quorum_reverts_a_commit():
 
 @quick_or_slow
 @virtual
-async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(reading):
+async def test_lesson_16_two_phase_commit_takes_three_rounds_and_blocks_if_the_coordinator_crashes(reading):
     says(16, "three rounds of messages", "After an hour, no worker has decided", "had not decided anything")
     student = Student(16, reading)
     for _ in range(2):
@@ -288,7 +289,7 @@ async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(read
 
 @quick_or_slow
 @virtual
-async def test_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
+async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
     says(17, "the promises from `a` and `c` are on their way", "`c` still shows no chosen value")
     student = Student(17, reading)
     for _ in range(2):

@@ -1,4 +1,4 @@
-"""The runs of lesson 15 show what its reports and solutions say."""
+"""Tests the real outages that lesson 15 reproduces. The expected values come from its reports and solutions."""
 
 import pytest
 
@@ -11,14 +11,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 
 @virtual
-async def test_one_cut_link_unseats_the_same_leader_again_and_again():
+async def test_lesson_15_one_cut_link_repeatedly_deposes_the_same_leader():
     run = await definitions(15)["record"]("cloudflare")
     assert len(run.outages()) >= 8 and set(run.leadership()["leader"]) == {"a"}
     assert set(run.elections()["peer"]) == {"a", "b"}
 
 
 @virtual
-async def test_check_quorum_alone_has_its_outage_after_the_repair():
+async def test_lesson_15_with_check_quorum_alone_the_only_outage_starts_after_the_link_is_repaired():
     run = await definitions(15)["record"]("cloudflare", check_quorum=True)
     (start,) = run.outages()["start"]
     assert start >= run.faults().query("verb == 'cut'")["end"].max()
@@ -26,7 +26,7 @@ async def test_check_quorum_alone_has_its_outage_after_the_repair():
 
 
 @virtual
-async def test_the_slow_clock_alone_causes_no_outage():
+async def test_lesson_15_slow_clock_alone_causes_no_outage():
     says(15, "the clock of peer `c` at one fifth of normal speed", "The slow clock alone does not cause an outage")
     lesson = definitions(15)
     assert (await lesson["record"]("cloudflare")).faults().iloc[0][["verb", "peer"]].tolist() == ["drift", "c"]
@@ -38,7 +38,7 @@ async def test_the_slow_clock_alone_causes_no_outage():
 
 
 @virtual
-async def test_nobody_wins_with_slow_disks_and_a_long_timeout_lets_the_group_commit():
+async def test_lesson_15_slow_disks_prevent_elections_and_commits_unless_the_election_timeout_is_long():
     record = definitions(15)["record"]
     run, cured = await record("etcd"), await record("etcd", election_timeout=5)
     outcomes = run.elections().query("4 < end < 60")["outcome"]
@@ -49,7 +49,7 @@ async def test_nobody_wins_with_slow_disks_and_a_long_timeout_lets_the_group_com
 
 
 @virtual
-async def test_an_election_is_listed_one_disk_write_after_its_timer_expires():
+async def test_lesson_15_election_is_listed_one_disk_write_after_its_timer_expires():
     says(15, "The election timer of `b` expires at 5.14 s", "its election is listed as starting at 9.14 s")
     run = await definitions(15)["record"]("etcd")
     expired = run.timers().query("peer == 'b' and ran_out")["due"].min()
@@ -58,7 +58,7 @@ async def test_an_election_is_listed_one_disk_write_after_its_timer_expires():
 
 
 @virtual
-async def test_the_question_one_power_cut_loses_a_committed_command():
+async def test_lesson_15_one_power_cut_loses_a_committed_command_if_disk_syncs_are_delayed():
     cluster = await definitions(15)["start"](sync_delay=120)
     cluster.isolate("b")
     assert (await cluster["a"].group.execute(Counter.Increment(100))).result == 100
@@ -79,7 +79,9 @@ async def test_the_question_one_power_cut_loses_a_committed_command():
     ],
 )
 @virtual
-async def test_the_card_appears_only_after_a_right_diagnosis(case, wrong, right, monkeypatch):
+async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct_diagnosis(
+    case, wrong, right, monkeypatch
+):
     says(15, "Once your diagnosis is right, the check plots the run and shows the card", "of the longest outage")
     lesson, cards, plotted = definitions(15), [], []
     lesson["display"] = cards.append

@@ -1,8 +1,8 @@
-"""What lessons 6 to 10 say about their protocols holds under the fault model of lesson 6.
+"""Tests what lessons 6 to 10 say about their protocols, under the fault model of lesson 6.
 
-The clients are those of lesson 6: two nodes that use the same keys, and retry. A storm's own clients hardly overlap,
-and miss these mistakes. Each claim is searched with messages in any order, and meets storms. A wrong variant of the
-protocol must fail in the same way.
+The clients are those of lesson 6: two nodes that use the same request keys, and retry. A storm's own clients rarely
+overlap, so they would miss these bugs. Safety is tested with searches that reorder messages, and with storms. A wrong
+variant of the protocol must fail the same test.
 """
 
 from functools import cache
@@ -22,9 +22,10 @@ SEEDS = range(20)
 
 
 def client(servers, calls, retries=True, last=150, pause=(0.01, 0.1)):
-    """The client of lesson 6. It asks these servers in turn, and makes these calls in turn, up to the key ``last``.
+    """Returns a subclass of lesson 6's client that cycles through ``servers`` and ``calls``, up to the key ``last``.
 
-    Its pauses are short, so that the calls of two clients overlap."""
+    The default pauses are short, so that the requests of two clients overlap.
+    """
 
     class Client(lesson(6)["Client"]):
         durable = ("done", "tries")
@@ -47,17 +48,19 @@ def group(node, names, **clients):
     return {"servers": dict.fromkeys(names, node), "clients": clients}
 
 
-def like_one_server():
+def linearizability_invariants():
     return [Linearizable(lesson(8)["OneServer"])]
 
 
 def search(peers, **limits):
-    invariants = like_one_server()
+    invariants = linearizability_invariants()
     return explore(peers=peers, invariants=invariants, ordered=False, progress=False, seconds=600, **limits)
 
 
 def survives_storms(peers):
-    return all(storm(seed, peers=peers, seconds=5, invariants=like_one_server(), shrink=False) for seed in SEEDS)
+    return all(
+        storm(seed, peers=peers, seconds=5, invariants=linearizability_invariants(), shrink=False) for seed in SEEDS
+    )
 
 
 def verdict(is_right):
@@ -69,7 +72,7 @@ def verdict(is_right):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("Once", True), ("Durable", False)])
-def test_a_server_that_keeps_its_answers_counts_each_request_once(name, is_right):
+def test_lesson_06_server_is_linearizable_under_retries_only_if_it_stores_its_responses(name, is_right):
     once = client(["server"], [ADD], last=2, pause=1)
     peers = {"server": lesson(6)[name], "ann": once, "bob": once}
     assert search(peers, timers=2, crashes=1).verdict == verdict(is_right)
@@ -80,7 +83,7 @@ def test_a_server_that_keeps_its_answers_counts_each_request_once(name, is_right
 
 
 def pair(name, goes_alone):
-    """A pair of lesson 7, or a wrong variant of ``Careful``, in which only the server ``goes_alone`` does so."""
+    """Returns a pair of lesson 7, or a wrong variant of ``Careful``. Only servers in ``goes_alone`` continue alone."""
     careful = lesson(7)["Careful"]
 
     class WithoutVersions(careful):
@@ -101,8 +104,8 @@ def pair(name, goes_alone):
     return Variant
 
 
-def quiet(node):
-    """Without heartbeats and refusals. They only enlarge a search, in which a timer runs out at any moment anyway."""
+def without_heartbeats(node):
+    """Removes heartbeats and refusals. They only enlarge a search, in which a timer can expire at any time anyway."""
 
     class Quiet(node):
         def beat(self):
@@ -120,7 +123,7 @@ PAIRS = [
     ("Quick", "b", False),
     ("WithoutVersions", "b", False),
     ("WithoutAnswers", "b", False),
-    ("Careful", "a", True),  # a pair can favour one server
+    ("Careful", "a", True),  # It is safe if only one server may continue alone.
     ("Patient", "b", True),
     ("Careful", "ab", False),  # split brain
 ]
@@ -128,16 +131,16 @@ PAIRS = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", PAIRS)
-def test_which_pairs_are_safe_in_a_search(name, goes_alone, is_right):
+def test_lesson_07_search_finds_violations_in_exactly_the_unsafe_primary_backup_variants(name, goes_alone, is_right):
     adds = client("ab", [ADD], last=2, pause=1)
-    peers = group(quiet(pair(name, goes_alone)), "ab", ann=adds, bob=adds)
+    peers = group(without_heartbeats(pair(name, goes_alone)), "ab", ann=adds, bob=adds)
     assert search(peers, timers=3 if len(goes_alone) == 2 else 2, duplicates=1).verdict == verdict(is_right)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", [case for case in PAIRS if "WithoutVersions" not in case])
-def test_which_pairs_are_safe_in_storms(name, goes_alone, is_right):
-    """Only the search finds the missing versions: the last two copies before a failover must change places."""
+def test_lesson_07_storms_find_violations_in_exactly_the_unsafe_primary_backup_variants(name, goes_alone, is_right):
+    """``WithoutVersions`` is omitted: only the search swaps the last two copies before a failover."""
     adds = client("aab", [ADD])
     assert survives_storms(group(pair(name, goes_alone), "ab", ann=adds, bob=adds)) == is_right
 
@@ -145,9 +148,9 @@ def test_which_pairs_are_safe_in_storms(name, goes_alone, is_right):
 @pytest.mark.parametrize("dead", "ab")
 @pytest.mark.parametrize("name, goes_on", [("Careful", True), ("Patient", False)])
 @virtual
-async def test_which_pair_goes_on_after_a_crash_at_any_moment(name, goes_on, dead):
+async def test_lesson_07_careful_pair_continues_after_one_crash_but_patient_pair_stops(name, goes_on, dead):
     adds = client("ab", [ADD], last=3, pause=1)
-    for moment in (0.05, 0.15, 0.25, 0.35):  # the first request, its copy, the confirmation or the answer is under way
+    for moment in (0.05, 0.15, 0.25, 0.35):  # The request, copy, confirmation or response is in flight.
         async with Cluster(group(lesson(7)[name], "ab", ann=adds, bob=adds), latency=0.1) as cluster:
             cluster.at(moment, "kill", dead)
             await cluster.clock.advance(10)
@@ -157,7 +160,7 @@ async def test_which_pair_goes_on_after_a_crash_at_any_moment(name, goes_on, dea
 
 
 @virtual
-async def test_a_second_crash_loses_confirmed_writes():
+async def test_lesson_07_careful_pair_loses_a_confirmed_write_after_a_second_crash():
     cluster = Cluster(2, node=lesson(7)["Careful"])
     cluster.kill("b")
     await cluster.clock.advance(2)
@@ -173,9 +176,9 @@ async def test_a_second_crash_loses_confirmed_writes():
 
 
 @pytest.mark.parametrize("ordered", [True, False])
-def test_reads_at_the_backup_are_right_only_while_copies_keep_their_order(ordered):
+def test_lesson_08_reads_at_the_backup_are_linearizable_only_if_messages_keep_their_order(ordered):
     calls = [("a", ADD), ("a", ADD), ("b", READ)]
-    result = explore(lesson(8)["Shared"], 2, requests=calls, invariants=like_one_server(), ordered=ordered)
+    result = explore(lesson(8)["Shared"], 2, requests=calls, invariants=linearizability_invariants(), ordered=ordered)
     assert result.verdict == verdict(ordered)
 
 
@@ -183,7 +186,7 @@ def test_reads_at_the_backup_are_right_only_while_copies_keep_their_order(ordere
 
 
 def each_call_once(node):
-    """What lesson 9 assumes: a call that the network has doubled arrives only once."""
+    """Returns a subclass that ignores duplicated requests, because lesson 9 assumes that each one arrives only once."""
 
     class Once(node):
         durable = ("copy", "seen")
@@ -198,7 +201,7 @@ def each_call_once(node):
 
 
 def with_bare_keys(node):
-    """A wrong variant: it takes the calls of two clients for one if they have the same key."""
+    """Returns a wrong variant that confuses the requests of two clients if they have the same key."""
 
     class BareKeys(node):
         def on_client_request(self, request, call):
@@ -218,14 +221,14 @@ QUORUMS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("bare keys", False)])
-def test_two_clients_with_the_same_key_are_kept_apart(name, is_right):
+def test_lesson_09_quorum_servers_must_distinguish_two_clients_that_use_the_same_request_key(name, is_right):
     ann, bob = client("a", [("write", 7)], last=1, pause=1), client("a", [READ], last=1, pause=1)
     assert search(group(QUORUMS[name](), "abc", ann=ann, bob=bob), timers=0).verdict == verdict(is_right)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("Quorum", False)])
-def test_no_read_goes_back_in_time(name, is_right):
+def test_lesson_09_consecutive_quorum_reads_are_linearizable_only_with_write_back(name, is_right):
     class Server(QUORUMS[name]()):
         def on_client_request(self, request, call):
             if call == READ:
@@ -248,20 +251,20 @@ def writer_and_reader(retries):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["WriteBack", "bare keys"])
-def test_quorums_read_and_write_in_storms(name):
-    """Only the search finds the mistake of ``Quorum``: two reads must fall into one write."""
+def test_lesson_09_write_back_quorum_passes_storms_unless_it_confuses_request_keys(name):
+    """``Quorum`` is omitted. Its bug needs two reads during one write, which only the search finds."""
     peers = group(each_call_once(QUORUMS[name]()), "abc", **writer_and_reader(retries=False))
     assert survives_storms(peers) == (name == "WriteBack")
 
 
 @pytest.mark.slow
-def test_a_write_that_is_retried_can_take_effect_twice():
+def test_lesson_09_write_back_quorum_is_not_linearizable_if_clients_retry_writes():
     assert not survives_storms(group(lesson(9)["WriteBack"], "abc", **writer_and_reader(retries=True)))
 
 
 @pytest.mark.parametrize("dead", "abc")
 @virtual
-async def test_quorums_answer_with_any_one_server_down(dead):
+async def test_lesson_09_quorum_reads_and_writes_succeed_with_any_one_server_down(dead):
     cluster = Cluster(3, node=lesson(9)["WriteBack"])
     cluster.kill(dead)
     writer, reader = [peer for peer in cluster if peer.alive]
@@ -270,7 +273,7 @@ async def test_quorums_answer_with_any_one_server_down(dead):
 
 
 @virtual
-async def test_a_quorum_of_one_answers_during_a_partition_with_an_old_value():
+async def test_lesson_09_quorum_of_one_returns_a_stale_value_during_a_partition():
     cluster = Cluster(3, node=type("Anyone", (lesson(9)["WriteBack"],), {"R": 1, "W": 1}))
     cluster.partition({"a", "b"}, {"c"})
     assert await cluster["a"].request(("write", 7)) == "ok"
@@ -279,14 +282,14 @@ async def test_a_quorum_of_one_answers_during_a_partition_with_an_old_value():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 3])
-def test_no_quorum_is_large_enough_to_hand_out_tickets(size):
+def test_lesson_09_concurrent_increments_are_not_linearizable_even_with_a_quorum_of_all_servers(size):
     node = type("Sized", (lesson(9)["WriteBack"],), {"R": size, "W": size})
     assert search(dict.fromkeys("abc", node), requests=[("a", ADD), ("b", ADD)]).verdict == "broken"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("has_slots", [True, False])
-def test_quorums_count_visitors_with_a_slot_for_each_server(has_slots):
+def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_server(has_slots):
     class Slots(lesson(9)["WriteBack"]):
         def __init__(self):
             self.copy, self.key = dict.fromkeys("abc", 0), None
@@ -323,7 +326,7 @@ def test_quorums_count_visitors_with_a_slot_for_each_server(has_slots):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("timers", [1, 2])
-def test_each_add_gets_its_own_number_only_until_the_second_election(timers):
+def test_lesson_10_elected_protocol_is_linearizable_only_until_the_second_election(timers):
     class Client(lesson(6)["Client"]):
         def on_start(self):  # without retries, as lesson 10 says
             self.send_request("a", ADD, key=1)

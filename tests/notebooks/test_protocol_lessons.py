@@ -1,4 +1,7 @@
-"""What the lessons and their answers say about protocols holds beyond the runs that they show."""
+"""Tests the tasks and checks of lesson 16, and two statements of the lessons about Raft.
+
+The tests use solutions and runs that the lessons do not show. The expected results come from the lessons' text.
+"""
 
 import ast
 from copy import deepcopy
@@ -14,7 +17,7 @@ from tests.notebooks.lesson_protocols import Lesson
 
 
 @pytest.mark.slow
-def test_the_coordinator_is_right_also_after_a_restart():
+def test_lesson_16_solutions_pass_the_two_phase_commit_grader():
     lesson = Lesson("16_two_phase_commit")
     for pair in (
         (lesson.solved("Coordinator", *lesson.solutions), lesson.names["Worker"]),
@@ -26,7 +29,7 @@ def test_the_coordinator_is_right_also_after_a_restart():
 
 @pytest.mark.parametrize("writes, stops", [(0, False), (1, True)])
 @virtual
-async def test_seven_cuts_stop_a_group_only_if_the_peer_with_two_links_has_an_old_log(writes, stops):
+async def test_seven_cut_links_leave_no_leader_only_if_the_peer_with_two_links_has_an_outdated_log(writes, stops):
     cluster = Cluster(5, machine=Counter, seed=1)
     await cluster.when().leader_elected()
     await cluster["d"].group.transfer_leadership("d")
@@ -43,7 +46,7 @@ async def test_seven_cuts_stop_a_group_only_if_the_peer_with_two_links_has_an_ol
 
 @pytest.mark.parametrize("new_leader", [False, True])
 @virtual
-async def test_only_a_new_leader_goes_back_entry_by_entry(new_leader):
+async def test_only_a_new_textbook_leader_backtracks_entry_by_entry_to_repair_a_follower(new_leader):
     cluster = Cluster(3, node=Raft, seed=1)
     leader = await cluster.when().leader_elected()
     late, other = [peer.id for peer in cluster if peer.id != leader]
@@ -82,7 +85,7 @@ async def verdict_of_lesson_16(lesson, source):
 
 
 @virtual
-async def test_a_restarted_coordinator_may_ask_again_unless_it_had_decided():
+async def test_lesson_16_check_lets_a_restarted_coordinator_ask_again_unless_it_had_decided():
     lesson = Lesson("16_two_phase_commit")
     assert (await verdict_of_lesson_16(lesson, ASKS_AGAIN)).startswith("Right")
     assert "after it had timed out and aborted" in await verdict_of_lesson_16(lesson, ASKS_ALWAYS)
@@ -93,7 +96,7 @@ async def test_a_restarted_coordinator_may_ask_again_unless_it_had_decided():
     [('self.decide("abort")', True), ('self.after(0.01, self.decide, "abort")', True), ("pass", False)],
 )
 @virtual
-async def test_a_coordinator_must_not_wait_for_its_timeout_after_a_no(at_no, is_right):
+async def test_lesson_16_check_requires_the_coordinator_to_abort_promptly_after_a_no_vote(at_no, is_right):
     lesson = Lesson("16_two_phase_commit")
     source = f"""
     def on_vote(self, sender, vote):
@@ -105,7 +108,7 @@ async def test_a_coordinator_must_not_wait_for_its_timeout_after_a_no(at_no, is_
 
 @pytest.mark.parametrize("timer", ["pass", "self.after(1.0, self.on_start)"])
 @virtual
-async def test_a_restarted_coordinator_that_asks_again_needs_a_timeout(timer):
+async def test_lesson_16_check_requires_a_timeout_if_a_restarted_coordinator_asks_again(timer):
     source = ASKS_AGAIN.replace('self.after(1.0, self.decide, "abort")', timer)
     verdict = await verdict_of_lesson_16(Lesson("16_two_phase_commit"), source)
     assert verdict.startswith("Not yet") and "timeout" in verdict
@@ -120,7 +123,7 @@ async def test_a_restarted_coordinator_that_asks_again_needs_a_timeout(timer):
     ],
 )
 @virtual
-async def test_a_coordinator_must_not_answer_a_request_that_it_lost_in_a_crash(condition, fails):
+async def test_lesson_16_check_detects_a_response_to_a_request_that_was_lost_in_a_crash(condition, fails):
     lesson = Lesson("16_two_phase_commit")
     source = f"""
     def decide(self, decision):
@@ -133,7 +136,7 @@ async def test_a_coordinator_must_not_answer_a_request_that_it_lost_in_a_crash(c
     assert "TypeError" in str(error) if fails else error is None
 
 
-def changed(source):
+def mutants_of_methods(source):
     """Yields the mutants of some methods, each with its change."""
     tree = ast.parse(dedent(source))
     for old, new in [change for node in ast.walk(tree) for change in replacements(node)]:
@@ -143,7 +146,9 @@ def changed(source):
 
 @pytest.mark.slow
 @virtual
-async def test_no_mutant_of_the_restarted_coordinator_passes():
+async def test_lesson_16_check_rejects_every_mutant_of_the_restarted_coordinator():
     lesson = Lesson("16_two_phase_commit")
-    verdicts = {change: await verdict_of_lesson_16(lesson, source) for change, source in changed(*lesson.solutions)}
+    verdicts = {
+        change: await verdict_of_lesson_16(lesson, source) for change, source in mutants_of_methods(*lesson.solutions)
+    }
     assert len(verdicts) >= 5 and all(verdict.startswith("Not yet") for verdict in verdicts.values()), verdicts

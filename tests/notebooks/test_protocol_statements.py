@@ -1,6 +1,7 @@
-"""What lessons 6 to 11, 14, 16 and 17 and their answers say about runs that no cell shows.
+"""Tests what lessons 6 to 11, 14, 16 and 17 and their answers say about runs that no cell shows.
 
-``test_part_two.py`` has the searches and storms of the printed protocols, and ``wrong_answers/`` the mistakes in tasks.
+The expected values come from the lessons, which ``says`` quotes. Searches and storms of the lessons' protocols are in
+``test_part_two.py``, and wrong answers to their tasks are in ``wrong_answers/``.
 """
 
 import inspect
@@ -30,7 +31,7 @@ READ, ADD = ("read",), ("add", 1)
 
 
 async def answer(peer, call, timeout=3):
-    """The answer to a request, or None if none comes."""
+    """Returns the response to a request, or None if its outcome is unknown."""
     try:
         return await peer.request(call, timeout=timeout)
     except OutcomeUnknown:
@@ -38,7 +39,7 @@ async def answer(peer, call, timeout=3):
 
 
 async def succeeds(cluster, call):
-    """Whether this future has a result within a minute."""
+    """Advances the clock by a minute, and returns whether the future ``call`` has succeeded."""
     await cluster.clock.advance(60)
     return not call.cancel() and call.exception() is None
 
@@ -52,7 +53,7 @@ def variant(node, **attributes):
 
 @pytest.mark.parametrize("silence, is_fooled", [(1.5, True), (5, False)])
 @virtual
-async def test_a_longer_timeout_makes_fewer_mistakes_and_notices_a_crash_later(silence, is_fooled):
+async def test_lesson_06_longer_timeout_avoids_a_false_alarm_but_detects_a_crash_later(silence, is_fooled):
     says(6, "A longer timeout raises fewer false alarms, but it takes longer to detect a real crash")
     cluster = Cluster(2, node=variant(lesson(6)["Detector"], silence=silence))
     cluster.freeze("b")
@@ -66,7 +67,7 @@ async def test_a_longer_timeout_makes_fewer_mistakes_and_notices_a_crash_later(s
 
 
 @virtual
-async def test_an_empty_disk_forgets_the_number():
+async def test_lesson_06_server_loses_its_value_if_its_disk_is_wiped():
     says(6, "if the disk is wiped, even `Once` forgets the number")
     cluster = Cluster(1, node=lesson(6)["Once"])
     await cluster["a"].request(("write", 7))
@@ -76,7 +77,7 @@ async def test_an_empty_disk_forgets_the_number():
 
 
 @pytest.mark.parametrize("two_clients, ordered", [(False, True), (False, False), (True, True)])
-def test_a_repeated_write_is_harmless_only_with_one_client_and_ordered_links(two_clients, ordered):
+def test_lesson_06_retried_write_is_harmless_only_with_one_client_and_ordered_links(two_clients, ordered):
     says(6, "it is harmless as long as the link keeps the order", "With two clients it is not harmless")
 
     class Client(Node):
@@ -105,7 +106,7 @@ def test_a_repeated_write_is_harmless_only_with_one_client_and_ordered_links(two
 
 @pytest.mark.parametrize("name, primaries", [("Quick", 2), ("Careful", 2), ("Patient", 1)])
 @virtual
-async def test_what_each_pair_does_when_its_link_is_cut(name, primaries):
+async def test_lesson_07_cut_link_gives_two_primaries_except_in_the_patient_pair_which_stops(name, primaries):
     says(7, "writes | two primaries |", "| continues | two primaries |", "| `Patient` | stops | stops |")
     cluster = Cluster(2, node=lesson(7)[name])
     cluster.cut("a", "b")
@@ -127,7 +128,7 @@ async def test_what_each_pair_does_when_its_link_is_cut(name, primaries):
     ],
 )
 @virtual
-async def test_a_pair_with_a_witness_needs_two_of_three_for_each_step(faults, confirming):
+async def test_lesson_07_pair_with_a_witness_needs_two_of_three_servers_to_continue_alone(faults, confirming):
     says(7, "At most one server continues alone", "unless the survivor already had permission")
 
     class Witness(Node):
@@ -155,7 +156,7 @@ async def test_a_pair_with_a_witness_needs_two_of_three_for_each_step(faults, co
 # -- lessons 8 and 9
 
 
-def test_a_write_without_an_answer_may_happen_a_minute_later():
+def test_lesson_08_write_without_a_response_may_take_effect_a_minute_later():
     says(8, 'If Ann had got "ok" after one second, the first read would have to return 7')
     reads = [Operation("bob", 60, 61, READ, 0), Operation("bob", 120, 121, READ, 7)]
     assert linearizable([Operation("ann", 0, None, ("write", 7)), *reads], lesson(8)["OneServer"])
@@ -164,7 +165,7 @@ def test_a_write_without_an_answer_may_happen_a_minute_later():
 
 @pytest.mark.parametrize("servers, r, w, crashes", [(3, 1, 3, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)])
 @virtual
-async def test_how_many_crashes_the_quorums_survive(servers, r, w, crashes):
+async def test_lesson_09_quorum_writes_tolerate_exactly_the_stated_number_of_crashes(servers, r, w, crashes):
     says(9, "a single crash stops all writes", "three servers can survive one crash, and five can survive two")
     says(9, "four servers can still survive only one")
     cluster = Cluster(servers, node=variant(lesson(9)["WriteBack"], R=r, W=w))
@@ -178,14 +179,14 @@ async def test_how_many_crashes_the_quorums_survive(servers, r, w, crashes):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_solution_votes_as_the_table_of_elections_does(seed):
+def test_lesson_10_vote_solution_agrees_with_the_elections_table_of_a_situation(seed):
     question = Situation.random(seed=seed)
     logs = {line[0]: [*map(int, line.split()[1:])] for line in str(question).splitlines()}
     for candidate, voters in question.elections().iloc[:, 0].items():
         assert [peer for peer in logs if lesson(10)["would_vote"](logs[peer], logs[candidate])] == voters.split()
 
 
-def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
+def test_lesson_10_follower_rejects_the_first_append_and_accepts_one_that_starts_earlier():
     says(10, "(`prev_index=2, prev_term=3`), but the entry that `b` has there is from term 2")
     says(10, "So `e` tries again, starting one entry earlier")
     story = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(index=2, term=2)
@@ -194,7 +195,7 @@ def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
     assert all(words in step for words, step in zip(expected, steps, strict=True))
 
 
-def test_an_entry_that_reached_a_majority_in_its_own_term_is_safe():
+def test_lesson_10_entry_that_reached_a_majority_in_its_own_term_is_safe():
     says(10, "`1 2`, `1 2`, `1 2`, `1` and `1`", "It is safe. Every majority includes at least one")
     given = Situation(["1 2", "1 2", "1 2", "1", "1"])
     assert [*given.entries()["fate"]] == ["safe", "safe"]
@@ -205,12 +206,12 @@ def test_an_entry_that_reached_a_majority_in_its_own_term_is_safe():
 
 
 def rules(terms, **attributes):
-    """The student's five rules, on a server whose log has these terms."""
+    """Returns a stub server with the solved log and commit rules of lesson 11, and a log with these terms."""
     methods = {name: getattr(lesson(11)["MyRaft"], name) for name in ("fits", "take", "can_commit", "term_at")}
     return type("Server", (), {"log": [(term, "x") for term in terms], **methods, **attributes})()
 
 
-def test_the_predictions_about_the_log_and_the_commit():
+def test_lesson_11_predictions_about_appending_and_committing_match_the_solutions():
     says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "The same three entries")
     follower = rules([1, 1, 2])
     assert [follower.fits(*message) for message in [(3, 2), (4, 2), (3, 1), (1, 1)]] == [True, False, False, True]
@@ -224,13 +225,13 @@ def test_the_predictions_about_the_log_and_the_commit():
     assert leader.can_commit(4)
 
 
-def test_the_size_of_the_finished_raft():
+def test_lesson_11_textbook_raft_has_about_200_lines():
     says(11, "of about 200 lines")
     assert 160 < len(inspect.getsource(Raft).splitlines()) < 240
 
 
 @pytest.mark.slow
-def test_the_second_row_shows_two_votes_of_c():
+def test_lesson_11_always_yes_voter_votes_twice_and_causes_two_leaders_in_one_term():
     says(11, "`c` votes for both `a` and `b`. As a result, at the red line `b` becomes a second leader")
     timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
     assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
@@ -238,7 +239,7 @@ def test_the_second_row_shows_two_votes_of_c():
 
 
 @virtual
-async def test_equal_timeouts_split_every_vote():
+async def test_lesson_11_equal_election_timeouts_split_every_vote():
     says(11, "exactly 200 ms", "each votes for itself. Nobody gets a majority")
     cluster = Cluster(5, node=variant(Raft, election_timeout=lambda self: (0.2, 0.2)))
     await cluster.clock.advance(4.1)
@@ -246,7 +247,7 @@ async def test_equal_timeouts_split_every_vote():
 
 
 @virtual
-async def test_one_lost_disk_gives_a_leader_without_a_committed_entry():
+async def test_lesson_11_one_wiped_disk_allows_a_leader_that_lacks_a_committed_entry():
     says(11, "a single disk that loses its data can cause a violation of Leader Completeness")
     cluster = Cluster(3, node=Raft, invariants=[])
     leader = await cluster.when().leader_elected()
@@ -262,12 +263,12 @@ async def test_one_lost_disk_gives_a_leader_without_a_committed_entry():
 
 
 @virtual
-async def test_a_saved_role_gives_a_leader_without_heartbeats():
+async def test_lesson_11_durable_role_restarts_a_leader_that_sends_no_heartbeats():
     says(11, "restarts as a leader that sends no heartbeats")
     cluster = Cluster(3, node=variant(Raft, durable=(*Raft.durable, "role")))
     leader = await cluster.when().leader_elected()
     cluster.kill(leader)
-    await cluster.clock.advance(0.04)  # answers to its last heartbeats are lost
+    await cluster.clock.advance(0.04)  # The replies to its last heartbeats are lost.
     cluster.restart(leader)
     restarted = cluster.clock.now
     await cluster.clock.advance(2 * Raft.heartbeat)
@@ -277,7 +278,7 @@ async def test_a_saved_role_gives_a_leader_without_heartbeats():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
-def test_only_the_committed_index_may_be_saved_too(name):
+def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attribute(name):
     says(11, "only `committed` may be saved. Saving any other attribute fails part of the check")
     grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
     assert bool(grade) == (name == "committed")
@@ -288,7 +289,7 @@ def test_only_the_committed_index_may_be_saved_too(name):
 
 @pytest.mark.parametrize("removes", [True, False])
 @virtual
-async def test_a_dead_voter_that_stays_leaves_no_room_for_another_failure(removes):
+async def test_lesson_14_group_survives_a_second_failure_only_if_the_dead_voter_was_removed(removes):
     says(14, "A majority of four voters is three, and only three are running")
     cluster, leader = await led()
     group, (dead, second) = cluster[leader].group, others(cluster, leader)
@@ -301,14 +302,14 @@ async def test_a_dead_voter_that_stays_leaves_no_room_for_another_failure(remove
 
 
 @virtual
-async def test_a_new_voter_without_the_log_would_stop_the_group_at_the_next_failure():
+async def test_lesson_14_commits_can_stall_unless_a_new_voter_catches_up_first():
     says(14, "nothing could be committed until the new peer had received the whole log")
     assert "commit nothing" in (await schedules.newcomers_catch_up.play()).harm
     assert not (await schedules.newcomers_catch_up.play(rule=True)).harm
 
 
 @virtual
-async def test_an_heir_that_is_updated_already_needs_fewer_transfers():
+async def test_lesson_14_rolling_update_needs_fewer_transfers_if_the_new_leader_is_already_updated():
     says(14, "fewer transfers are then needed")
 
     async def transfers(heirs):
@@ -324,7 +325,7 @@ async def test_an_heir_that_is_updated_already_needs_fewer_transfers():
     assert (await transfers("baaaa"), await transfers("bcdea")) == (2, 5)
 
 
-def test_three_pairs_of_majorities_have_no_peer_in_common():
+def test_lesson_14_three_pairs_of_old_and_new_majorities_are_disjoint():
     says(14, "one of three possible answers")
     pairs = product(combinations("abcde", 3), combinations("bcd", 2))
     assert sum(set(first).isdisjoint(second) for first, second in pairs) == 3
@@ -332,7 +333,7 @@ def test_three_pairs_of_majorities_have_no_peer_in_common():
 
 @pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
 @virtual
-async def test_what_each_side_has_committed_in_the_run_of_2015(rule, of_b_and_c):
+async def test_lesson_14_membership_bug_of_2015_commits_the_stated_voters_and_values_on_each_side(rule, of_b_and_c):
     says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "is not allowed to remove `a`")
     cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
     for peer in cluster:
@@ -342,7 +343,7 @@ async def test_what_each_side_has_committed_in_the_run_of_2015(rule, of_b_and_c)
 
 @pytest.mark.parametrize("d_has_it", [True, False])
 @virtual
-async def test_d_refuses_a_if_it_has_an_entry_of_term_2(d_has_it):
+async def test_lesson_14_old_leader_can_win_again_only_if_d_lacks_the_entry_of_term_2(d_has_it):
     says(14, "If `d` receives it, `d` refuses to vote for `a`", "If `d` does not receive it, `a` can still win")
     cluster = schedules.own_term_before_change.cluster(rule=True)
 
@@ -369,7 +370,7 @@ async def test_d_refuses_a_if_it_has_an_entry_of_term_2(d_has_it):
 
 
 @virtual
-async def test_two_of_five_cannot_change_the_voters_and_may_lack_a_command():
+async def test_lesson_14_two_of_five_peers_cannot_change_the_voters_and_may_lack_a_committed_command():
     says(14, "`change_voters` never succeeds", "Each removal needs a majority", "by the three dead servers alone")
     cluster, leader = await led(5)
     left = others(cluster, leader)[:2]
@@ -387,7 +388,7 @@ async def test_two_of_five_cannot_change_the_voters_and_may_lack_a_command():
 
 
 @virtual
-async def test_the_small_side_of_a_bonded_group_wins_with_a_higher_term():
+async def test_lesson_14_minority_side_of_a_bonded_group_wins_after_healing_if_its_term_is_higher():
     cluster, leader = await led(5, machine=KeyValue, quorum="bonded")
     small = others(cluster, leader)[:2]
     cluster.partition(small, others(cluster, *small))
@@ -401,7 +402,7 @@ async def test_the_small_side_of_a_bonded_group_wins_with_a_higher_term():
 
 
 @virtual
-async def test_the_largest_part_does_not_lead_without_a_majority():
+async def test_lesson_14_largest_side_of_a_partition_has_no_leader_without_a_majority():
     cluster, _ = await led(5)
     cluster.partition({"a", "b"}, {"c", "d"}, {"e"})
     await cluster.clock.advance(30)
@@ -411,10 +412,12 @@ async def test_the_largest_part_does_not_lead_without_a_majority():
 # -- lesson 16
 
 
-@pytest.mark.parametrize("moment, decision", [(0.05, "abort"), (0.25, "commit")])  # "prepare" or "decided" is under way
+@pytest.mark.parametrize("moment, decision", [(0.05, "abort"), (0.25, "commit")])  # "prepare" or "decided" is in flight
 @pytest.mark.parametrize("boss, worker", [("Coordinator", "Worker"), ("Answering", "Asking")])
 @virtual
-async def test_a_worker_that_is_down_blocks_only_itself_until_it_asks(boss, worker, moment, decision):
+async def test_lesson_16_worker_that_misses_the_commit_stays_blocked_after_a_restart_unless_it_asks(
+    boss, worker, moment, decision
+):
     says(16, 'expires, and it decides "abort"', "a worker that is down when this message arrives, and restarts")
     cluster = Cluster({"boss": lesson(16)[boss], **dict.fromkeys("abc", lesson(16)[worker])}, latency=0.1)
     cluster.at(moment, "kill", "a")
@@ -428,7 +431,7 @@ async def test_a_worker_that_is_down_blocks_only_itself_until_it_asks(boss, work
 
 @pytest.mark.parametrize("lost, decision", [(["decided"], "commit"), (["vote", "decided"], "abort")])
 @virtual
-async def test_workers_that_all_voted_yes_cannot_know_what_the_client_was_told(lost, decision):
+async def test_lesson_16_workers_that_voted_yes_cannot_tell_whether_the_coordinator_committed(lost, decision):
     says(16, "It may have timed out while waiting for a vote", "It may have received all the votes")
     cluster = Cluster({"boss": lesson(16)["Coordinator"], **dict.fromkeys("abc", lesson(16)["Worker"])})
     cluster.drop(lambda message: message.kind in lost)
@@ -444,14 +447,14 @@ def search_two_values(node, **limits):
     return explore(node, invariants=[lesson(17)["agreement"]], requests=lesson(17)["two_clients"], **limits).verdict
 
 
-def test_peers_that_keep_their_first_value_never_choose_two():
+def test_lesson_17_acceptors_that_keep_their_first_value_never_choose_two_values():
     says(17, "Then two values can never be chosen")
     assert search_two_values(lesson(17)["FirstOnly"], ordered=False) == "holds"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("saved", ["promised", "accepted"])
-def test_an_acceptor_must_save_both_and_only_a_crash_shows_it(saved):
+def test_lesson_17_acceptor_that_omits_promised_or_accepted_from_durable_fails_only_with_a_crash(saved):
     says(17, "Both `promised` and `accepted`", "is found only with `crashes=1`")
     node = variant(lesson(17)["Paxos"], durable=(saved,))
     assert (search_two_values(node), search_two_values(node, crashes=1)) == ("holds", "broken")
@@ -459,7 +462,7 @@ def test_an_acceptor_must_save_both_and_only_a_crash_shows_it(saved):
 
 @pytest.mark.parametrize("reading", [0, 60])
 @virtual
-async def test_a_proposer_that_has_missed_a_ballot_needs_a_higher_one(reading):
+async def test_lesson_17_proposer_that_missed_a_ballot_succeeds_only_with_a_higher_one(reading):
     says(17, "The second client never gets a response", "`c` uses ballot 3", "uses ballot 1", "1 + 3 = 4")
     cluster = Cluster(3, node=lesson(17)["Paxos"], seed=1)
     cluster.isolate("a")
@@ -473,7 +476,7 @@ async def test_a_proposer_that_has_missed_a_ballot_needs_a_higher_one(reading):
 
 @pytest.mark.parametrize("pause, chooses", [(0.45, False), ((0.45, 0.9), True)])
 @virtual
-async def test_two_proposers_outbid_each_other_unless_they_wait_for_a_random_time(pause, chooses):
+async def test_lesson_17_duelling_proposers_choose_no_value_unless_they_wait_for_a_random_time(pause, chooses):
     says(17, "again and again, and no value is chosen. Random waiting times help")
 
     class Retrying(lesson(17)["Paxos"]):

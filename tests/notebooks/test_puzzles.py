@@ -1,4 +1,4 @@
-"""The solutions of the lessons' puzzles work, and none is shorter than its lesson says."""
+"""Plays hand-written solutions to the stepper puzzles of lessons 11 and 17, and compares them with the text."""
 
 import json
 
@@ -33,7 +33,7 @@ def moves(steps):
 
 
 def puzzles(lesson):
-    """The text and the stepper of each. Only the cells that define something run."""
+    """Yields the text and the stepper of each puzzle in a lesson, running only those cells and the definitions."""
     cells = json.loads((tree.ROOT / "notebooks" / f"{lesson}.ipynb").read_text(encoding="utf-8"))["cells"]
     names, text = {"Stepper": Stepper, "Raft": Raft}, ""
     for cell in cells:
@@ -49,7 +49,7 @@ def puzzles(lesson):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("lesson", SOLUTIONS)
-def test_puzzles(lesson):
+def test_lesson_puzzles_are_solved_in_the_stated_minimum_number_of_moves(lesson):
     for (text, play), (number, steps) in zip(puzzles(lesson), SOLUTIONS[lesson].items(), strict=True):
         assert f"in {number} moves" in text
         play.take(*moves(steps))
@@ -57,7 +57,7 @@ def test_puzzles(lesson):
         assert solved(page_of(play)) == f"Solved in {len(steps)} moves. The fewest possible: {len(steps)}."
 
 
-def test_one_round_chooses_a_value_without_the_third_peer():
+def test_lesson_17_one_paxos_round_chooses_a_value_without_the_third_peer():
     says(17, '**Why is `"x"` chosen anyway?**', "`a` and `b` are a majority in both phases")
     names = definitions(17)
     exec(next(cell.source for cell in cells(17) if "one_round" in cell.source), names)
@@ -66,7 +66,7 @@ def test_one_round_chooses_a_value_without_the_third_peer():
 
 
 @pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])
-def test_the_same_moves_choose_one_value_with_the_highest_ballot(proposer, chosen):
+def test_lesson_17_puzzle_moves_keep_agreement_only_if_the_value_of_the_highest_ballot_is_adopted(proposer, chosen):
     says(17, 'Only `a` accepts `"x"`', '`b` adopts `"x"`', "it is safe to adopt the value with the highest")
     names, steps = definitions(17), moves(SOLUTIONS["17_paxos"]["fourteen"])
     play = Stepping(names[proposer], requests=names["clients"])

@@ -1,6 +1,7 @@
-"""What lessons 4, 5, 12 and 15 and their answers say about runs, where no output of a cell shows it.
+"""Tests the statements of lessons 4, 5, 12 and 15 and their answers that no cell's output shows.
 
-``claims/`` has the sentences about outputs, and ``test_outages.py`` more about lesson 15.
+The expected values come from the sentences that ``reader.reads`` quotes. Statements about outputs are in ``claims/``,
+and ``test_outages.py`` has more tests of lesson 15.
 """
 
 from dataclasses import replace
@@ -27,7 +28,7 @@ async def bad_day():
 
 
 @virtual
-async def test_04_an_outage_costs_an_election_timeout():
+async def test_lesson_04_outage_after_a_crash_or_partition_lasts_about_one_election_timeout():
     reader, run = await bad_day()
     reader.reads("The two together took only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
     assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
@@ -46,7 +47,7 @@ async def test_04_an_outage_costs_an_election_timeout():
 
 
 @virtual
-async def test_04_who_falls_behind_and_who_can_win():
+async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers_can_win():
     reader, run = await bad_day()
     reader.reads("about 50 writes", "it has been a follower since its restart")
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
@@ -64,7 +65,7 @@ async def test_04_who_falls_behind_and_who_can_win():
 
 
 @virtual
-async def test_04_too_little_jitter_turns_the_downtime_into_split_votes():
+async def test_lesson_04_downtime_is_mostly_split_votes_if_the_election_jitter_is_too_small():
     reader, solved = SlowReader(4), definitions(4)
     usual, small = await solved["ten_crashes"](0.4), await solved["ten_crashes"](0.02)
     share = solved["downtime_share"]
@@ -82,7 +83,7 @@ async def test_04_too_little_jitter_turns_the_downtime_into_split_votes():
 
 
 @virtual
-async def test_04_who_was_stuck():
+async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
     reader, run = await bad_day()
     reader.reads(
         "four of the customers up to about a second each, and the customer of `d` five", "not served for ten seconds"
@@ -97,7 +98,7 @@ async def test_04_who_was_stuck():
 
 
 @virtual
-async def test_04_the_table_follows_the_window():
+async def test_lesson_04_table_of_writes_follows_the_window_of_the_plot():
     reader, _ = await bad_day()
     reader.reads("from about 17 to 25 seconds", "Only at `b`, `c` and `d`")
     shown = []
@@ -114,7 +115,7 @@ async def test_04_the_table_follows_the_window():
 
 
 @virtual
-async def test_04_explain_replays_the_crash_and_the_election():
+async def test_lesson_04_explain_replays_the_crash_and_the_election():
     reader, _ = await bad_day()
     reader.reads("at about 6 seconds", "replays the crash of `d` and the election of `b`", "Most of the outage")
     await reader.run("copy = fork(")
@@ -129,7 +130,7 @@ async def test_04_explain_replays_the_crash_and_the_election():
 
 
 @virtual
-async def test_04_the_second_day():
+async def test_lesson_04_second_day_has_slow_links_at_one_peer_but_no_outage():
     reader, _ = await bad_day()
     reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
     await reader.run("def second_day")
@@ -147,7 +148,7 @@ async def test_04_the_second_day():
 
 
 @virtual
-async def test_05_the_last_timers_decide_unless_a_peer_has_missed_writes():
+async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_writes():
     reader = SlowReader(5)
     await reader.run("def story")
     run = reader["run"]
@@ -175,7 +176,7 @@ async def test_05_the_last_timers_decide_unless_a_peer_has_missed_writes():
 
 
 @virtual
-async def test_05_the_forks_that_the_text_invites():
+async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     reader = SlowReader(5)
     await reader.run("def story")
     run = reader["run"]
@@ -216,7 +217,7 @@ async def test_05_the_forks_that_the_text_invites():
 
 
 @virtual
-async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies():
+async def test_lesson_12_retry_is_logged_twice_and_an_incomplete_snapshot_makes_the_copies_differ():
     reader, lesson = SlowReader(12), definitions(12)
     reader.reads("The logs contain the order twice", "a blank entry, with no command, that the new leader appended")
     entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
@@ -231,7 +232,7 @@ async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies
 
 
 @virtual
-async def test_12_an_office_that_forgets_by_its_clock_has_different_copies():
+async def test_lesson_12_state_machine_that_reads_the_clock_differs_on_a_restarted_peer():
     SlowReader(12).reads("a peer that restarts applies its log much later", "and the copies differ")
 
     class Forgetful(definitions(12)["Once"]):
@@ -254,7 +255,7 @@ async def test_12_an_office_that_forgets_by_its_clock_has_different_copies():
 
 
 @pytest.mark.parametrize("machine, words", [("Office", "inearizable"), ("Thrifty", "snapshot")])
-def test_12_the_storms_find_the_mistakes_that_the_text_names(machine, words):
+def test_lesson_12_storms_find_the_duplicate_sale_and_the_incomplete_snapshot(machine, words):
     SlowReader(12).reads("`Office` sells a second seat for a repeated order", "snapshot of `Thrifty` is incomplete")
     lesson = definitions(12)
     options = {"machine": lesson[machine], "commands": lesson["random_order"], "peers": 3, "seconds": 10}
@@ -263,7 +264,7 @@ def test_12_the_storms_find_the_mistakes_that_the_text_names(machine, words):
 
 
 @virtual
-async def test_15_the_votes_and_the_cures_at_cloudflare():
+async def test_lesson_15_cloudflare_elections_stop_with_pre_vote_and_are_rarer_with_a_long_timeout():
     reader, record = SlowReader(15), definitions(15)["record"]
     reader.reads("its log is out of date", "ours still commits some writes between elections")
     run = await record("cloudflare")
@@ -282,7 +283,7 @@ async def test_15_the_votes_and_the_cures_at_cloudflare():
 
 
 @virtual
-async def test_15_with_slow_disks_a_crash_often_costs_a_minute():
+async def test_lesson_15_failover_with_slow_disks_often_takes_more_than_a_minute():
     reader, lesson = SlowReader(15), definitions(15)
     reader.reads("often takes more than a minute", "An election needs two slow disk writes", "causes a split vote")
     costs, splits = [], 0

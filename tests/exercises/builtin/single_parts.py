@@ -8,7 +8,7 @@ from groupkit import Node, exercises
 
 
 def only(name: str, part: str):
-    """The exercise with this part only, which is quicker."""
+    """Returns a copy of the exercise that has only this part, which is quicker to check."""
     exercise = copy(getattr(exercises, name))
     exercise._parts = [one for one in exercise._parts if one.name == part]
     exercise._advice = exercise._remarks = ()

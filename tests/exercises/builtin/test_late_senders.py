@@ -1,6 +1,8 @@
-"""A timer that sends messages a little later makes no Raft right or wrong, since a network may delay them as well.
+"""Tests the Raft graders with solutions that delay their messages with a timer.
 
-But the runs stop clocks. So such a Raft must neither be blamed for that, nor pass runs that could not judge it.
+A network may delay messages too, so the delay makes a solution neither right nor wrong, and the expected verdict is
+that of the solution without the delay. The graders' runs pause the peers' clocks, which also holds back these messages.
+This must not fail a correct solution, or let a wrong one pass.
 """
 
 import pytest
@@ -14,8 +16,8 @@ from tests.exercises.solutions import append, raft
 ANSWERS, REQUESTS = ("appended", "vote"), ("append_entries", "request_vote")
 
 
-def late(solution, seconds, kinds=None):
-    """The solution, but messages of these kinds (default: all) leave so many seconds later."""
+def with_delayed_messages(solution, seconds, kinds=None):
+    """Returns a subclass that delays messages of the given kinds (by default, all kinds) by ``seconds``."""
 
     class Late(solution):
         delayed = 0  # gives each message a timer of its own
@@ -33,7 +35,7 @@ def late(solution, seconds, kinds=None):
     return Late
 
 
-def accusations(grade):
+def failure_texts(grade):
     return [part.text for part in grade.parts if not part.passed]
 
 
@@ -41,36 +43,36 @@ def accusations(grade):
 @pytest.mark.parametrize("seconds", [0.001, 0.01])
 @pytest.mark.parametrize("kinds", [ANSWERS[:1], ANSWERS, REQUESTS, None], ids=str)
 @pytest.mark.parametrize("name", ["vote", "append", "commit", "disk", "raft"])
-def test_a_late_textbook_is_accused_of_nothing(name, kinds, seconds):
-    assert accusations(getattr(exercises, name).check(late(Raft, seconds, kinds))) == []
+def test_textbook_raft_with_delayed_messages_fails_no_part_of_the_raft_exercises(name, kinds, seconds):
+    assert failure_texts(getattr(exercises, name).check(with_delayed_messages(Raft, seconds, kinds))) == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("solution", [raft.Server, raft.Poller, raft.Stepwise])
-def test_a_late_raft_with_messages_of_its_own_is_accused_of_nothing(solution):
-    assert accusations(exercises.raft.check(late(solution, 0.002))) == []
+def test_raft_with_custom_message_kinds_fails_no_part_if_its_messages_are_delayed(solution):
+    assert failure_texts(exercises.raft.check(with_delayed_messages(solution, 0.002))) == []
 
 
 @pytest.mark.slow
-def test_answers_that_wait_for_a_long_timer_come_when_the_clocks_run_again():
-    assert accusations(only("raft", "log").check(late(raft.Server, 0.11, ["stored"]))) == []
+def test_raft_whose_acknowledgements_are_delayed_by_110_ms_passes_the_log_part():
+    assert failure_texts(only("raft", "log").check(with_delayed_messages(raft.Server, 0.11, ["stored"]))) == []
 
 
 @pytest.mark.slow
-def test_late_answers_keep_full_marks_and_the_grade_says_each_thing_once():
-    grade = exercises.append.check(late(append.Slices, 0.001, ["appended"]))
+def test_append_solution_with_delayed_replies_gets_full_marks_and_no_repeated_feedback_lines():
+    grade = exercises.append.check(with_delayed_messages(append.Slices, 0.001, ["appended"]))
     lines = str(grade).splitlines()
     assert grade.points() == 1 and len(set(lines)) == len(lines)
 
 
 @pytest.mark.slow
-def test_a_leader_that_forgets_the_command_0_still_fails():
+def test_raft_that_ignores_the_command_0_fails_even_if_its_replies_are_delayed():
     class Forgets(Raft):
         def on_client_request(self, request, command):
             if command:
                 super().on_client_request(request, command)
 
-    (text,) = accusations(only("raft", "log").check(late(Forgets, 0.001, ["appended"])))
+    (text,) = failure_texts(only("raft", "log").check(with_delayed_messages(Forgets, 0.001, ["appended"])))
     assert "did not answer a client of the command 0" in text
 
 
@@ -79,14 +81,16 @@ WRONG = [solution for name, (solution, *_), *_ in mistakes.ALL if name == "raft"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("solution", WRONG, ids=[solution.__name__ for solution in WRONG])
-def test_a_wrong_raft_does_not_pass_by_being_late(solution):
-    assert not exercises.raft.check(late(solution, 0.002))
+def test_wrong_raft_solution_fails_even_if_its_messages_are_delayed(solution):
+    assert not exercises.raft.check(with_delayed_messages(solution, 0.002))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seconds", [0.002, 0.05])
-def test_5_4_2_figure_8_is_found_if_only_the_acknowledgements_are_late(seconds):
-    (text,) = accusations(only("raft", "log").check(late(mistakes.CommitsOldTerms, seconds, ["stored"])))
+def test_5_4_2_grader_finds_the_figure_8_bug_if_only_acknowledgements_are_delayed(seconds):
+    (text,) = failure_texts(
+        only("raft", "log").check(with_delayed_messages(mistakes.CommitsOldTerms, seconds, ["stored"]))
+    )
     assert "Figure 8" in text
 
 
@@ -117,8 +121,8 @@ class RepeatsItsPolls(Raft):
 
 
 @pytest.mark.slow
-def test_9_6_a_follower_that_repeats_its_requests_is_not_blamed_for_a_flood():
-    assert accusations(exercises.raft.check(late(RepeatsItsPolls, 0.002))) == []
+def test_9_6_raft_that_repeats_its_pre_vote_requests_passes_with_delayed_messages():
+    assert failure_texts(exercises.raft.check(with_delayed_messages(RepeatsItsPolls, 0.002))) == []
 
 
 @pytest.mark.slow
@@ -127,11 +131,13 @@ def test_9_6_a_follower_that_repeats_its_requests_is_not_blamed_for_a_flood():
     "shortest, delay", [(0.04, 0.001), (0.05, 0.002), (0.05, 0.01), (0.08, 0.002), (0.15, 0.05), (0.5, 0.09)]
 )
 @pytest.mark.parametrize("name", ["vote", "commit"])
-def test_a_late_answer_is_told_from_an_election_timeout_at_any_scale(name, shortest, delay, drawn):
+def test_grader_distinguishes_a_delayed_reply_from_an_election_timeout_at_several_time_scales(
+    name, shortest, delay, drawn
+):
     class Scaled(Raft):
         heartbeat = shortest / 3
 
         def election_timeout(self):
             return self.random.uniform(shortest, 2 * shortest) if drawn else (shortest, 2 * shortest)
 
-    assert accusations(getattr(exercises, name).check(late(Scaled, delay, ANSWERS))) == []
+    assert failure_texts(getattr(exercises, name).check(with_delayed_messages(Scaled, delay, ANSWERS))) == []

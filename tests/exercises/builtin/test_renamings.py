@@ -1,4 +1,8 @@
-"""Mistakes that small values hide are found under the renamings, and right rules in any style are not blamed."""
+"""Tests that the graders' renamings of small states expose bugs that small values would hide.
+
+A renaming replaces the terms, indexes or commands of a state, for example with larger numbers. Each rule here is
+written by hand, and is either correct or has one known bug.
+"""
 
 import json
 import statistics
@@ -67,7 +71,7 @@ def acceptor(accepts=lambda self, sender, ballot: ballot >= self.promised, store
     return sequences, Mine
 
 
-# Each with words of its smallest wrong case. "" stands for a right rule.
+# Each rule is paired with text that its smallest wrong case must contain, or with "" if the rule is correct.
 RULES = {
     "index as text": (voter(lambda term, index: (term, str(index))), "With one digit"),
     "term as text": (voter(lambda term, index: (str(term), index)), "With one digit"),
@@ -95,7 +99,7 @@ RULES = {
 }  # fmt: skip
 
 
-def test_python_shares_the_numbers_that_the_graders_expect():
+def test_python_caches_exactly_the_small_integers_that_the_graders_assume():
     assert [number for number in range(5000) if int(str(number)) is int(str(number))] == list(range(SHARED + 1))
 
 
@@ -106,21 +110,21 @@ def first_wrong_case(name):
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", [name for name, (_, words) in RULES.items() if words])
-def test_a_renaming_shows_the_mistake(name, monkeypatch):
-    monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # the unchanged states take most of the time
+def test_renamed_states_expose_a_bug_that_small_values_hide(name, monkeypatch):
+    monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # Skip the slow, unchanged states.
     text, words = first_wrong_case(name)
     assert words in text
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RULES)
-def test_the_smallest_wrong_case_is_a_renamed_one_and_a_right_rule_has_none(name):
+def test_smallest_wrong_case_describes_the_bug_and_a_correct_rule_has_none(name):
     text, words = first_wrong_case(name)
     assert words in text and bool(text) == bool(words)
 
 
 @pytest.mark.slow
-def test_a_mistake_of_the_small_states_is_shown_without_a_renaming():
+def test_bug_that_shows_in_the_original_small_states_is_reported_without_a_renaming():
     _, solution = voter(lambda term, index: str(index))
     part = exercises.vote.check(solution).parts[2]
     assert "Your log is [(2, 'x')]" in part.text and "digit" not in part.text

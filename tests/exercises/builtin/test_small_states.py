@@ -1,4 +1,7 @@
-"""What the checks on all small states add to a grade, and whom they do not judge."""
+"""Tests how the graders' exhaustive checks of small states affect a grade, and when they give no verdict.
+
+Each solution is written by hand, and is either correct or has a known bug.
+"""
 
 from copy import copy
 from itertools import combinations
@@ -17,13 +20,13 @@ pytestmark = pytest.mark.further
 
 
 @pytest.mark.slow
-def test_a_mistake_that_no_run_shows_keeps_the_last_run_of_its_part():
+def test_part_that_fails_only_on_a_small_state_keeps_the_timeline_of_its_last_run():
     (part,) = only("vote", "one vote in each term").check(mistakes.IgnoresTheTerm).parts
     assert part.text.startswith("The smallest wrong case: ") and not part.passed
     assert part.timeline is not None and not part.cluster.violations
 
 
-def test_an_acceptor_that_is_wrong_without_a_crash_gets_a_reason_in_both_parts():
+def test_acceptor_bug_that_needs_no_crash_is_also_explained_in_the_part_with_crashes():
     printed = str(exercises.acceptor.check(mistakes.AcceptsOnce))
     assert "You did not accept" in printed.partition("FAILED  with crashes")[2]
 
@@ -38,7 +41,7 @@ def test_an_acceptor_that_is_wrong_without_a_crash_gets_a_reason_in_both_parts()
         ("acceptor", mistakes.SavesNoPromise, ["with crashes"]),
     ],
 )
-def test_one_mistake_costs_one_part(name, solution, failed):
+def test_solution_with_a_single_bug_fails_only_the_part_about_that_bug(name, solution, failed):
     grade = getattr(exercises, name).check(solution)
     assert [part.name for part in grade.parts if not part.passed] == failed and not grade.doubt
 
@@ -132,7 +135,7 @@ class Adds:
 
 
 def small_states_only(name, *bases):
-    """The grade of a class with these bases, without the runs."""
+    """Grades a class with these bases on the small states only, without the simulated runs."""
     exercise = copy(getattr(exercises, name))
     parts = [part._replace(runs=[run for run in part.runs if isinstance(run, Rule)]) for part in exercise._parts]
     exercise._parts, exercise._advice = [part for part in parts if part.runs], ()
@@ -142,7 +145,7 @@ def small_states_only(name, *bases):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("rule", [mistakes.IgnoresTheTerm, OnlyItsOwnLength, vote.StepByStep])
-def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
+def test_handler_that_only_delegates_to_textbook_raft_does_not_change_the_grade(rule):
     assert small_states_only("vote", Prints, rule) == small_states_only("vote", rule)
 
 
@@ -161,27 +164,27 @@ def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
         ("commit", (Adds, commit.Counted), 3, "3 of 3"),
     ],
 )
-def test_a_class_that_changes_more_of_raft_is_judged_by_what_it_does(name, bases, points, words):
+def test_solution_that_overrides_other_raft_methods_is_graded_by_its_behaviour(name, bases, points, words):
     grade = small_states_only(name, *bases)
     assert grade.points(3) == points and words in unwrapped(grade)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, rule", [("vote", GivesUpItsOwnVote), ("commit", mistakes.ThreeAreEnough)])
-def test_a_wrong_rule_in_states_that_were_not_reached_is_not_graded(name, rule):
+def test_rule_that_is_wrong_only_in_unreached_states_raises_not_graded(name, rule):
     grade = small_states_only(name, PreVote, rule)
     with pytest.raises(exercises.NotGraded, match="not all reached, since the class replaces start_election"):
         grade.points()
     assert not grade and "Not graded: " in str(grade) and "The smallest wrong case" in str(grade)
 
 
-def test_a_part_without_a_verdict_leaves_no_mark_also_beside_a_failed_one():
+def test_undecided_part_sets_the_doubt_of_a_grade_even_if_another_part_failed():
     undecided = exercises.Part("undecided", False, "Not graded: the reason.\nA case.", missed=("the reason.",))
     assert exercises.Grade("vote", (exercises.Part("failed", False, "wrong"), undecided)).doubt == "the reason."
 
 
 @pytest.mark.slow
-def test_the_whole_raft_gets_the_small_states_of_the_rules_in_it():
+def test_raft_exercise_checks_the_vote_rule_on_small_states():
     class Mine(Raft):
         grants_vote, is_complete = mistakes.IgnoresTheTerm.grants_vote, mistakes.Vote.is_complete
 
@@ -189,7 +192,7 @@ def test_the_whole_raft_gets_the_small_states_of_the_rules_in_it():
 
 
 @pytest.mark.slow
-def test_a_raft_of_ones_own_is_judged_by_the_renamings_if_it_has_the_messages_of_the_textbook():
+def test_raft_written_from_scratch_is_checked_on_renamed_states_if_it_uses_the_textbook_messages():
     methods = {name: value for name, value in vars(Raft).items() if name == "__init__" or not name.startswith("_")}
     own = type("Own", (Node,), methods)
 
@@ -212,14 +215,14 @@ def test_a_raft_of_ones_own_is_judged_by_the_renamings_if_it_has_the_messages_of
     assert small_states_only("raft", CountsFromZero)
 
 
-def test_figure_2_of_all_sets_of_attributes_only_committed_may_be_saved_too():
+def test_figure_2_committed_is_the_only_extra_attribute_that_may_be_durable():
     further = ("role", "leader", "committed", "applied", "votes", "next", "match", "requests")
     sets = [names for size in range(len(further) + 1) for names in combinations(further, size)]
     classes = {names: type("Mine", (Raft,), {"durable": (*Raft.durable, *names)}) for names in sets}
     assert [names for names, cls in classes.items() if not list(needless_attributes(cls))] == [(), ("committed",)]
 
 
-def test_full_marks_for_a_whole_protocol_are_called_no_proof():
+def test_only_a_passing_grade_for_a_whole_protocol_says_that_it_is_not_a_proof():
     whole = only("two_phase_commit", "votes")
     grade = whole.check(*two_phase_commit.PAIRS[0])
     assert "does not prove" in str(grade) and "does not prove" in grade._repr_html_()
@@ -227,7 +230,7 @@ def test_full_marks_for_a_whole_protocol_are_called_no_proof():
 
 
 @pytest.mark.parametrize("stop", [SystemExit, KeyboardInterrupt])
-def test_what_ends_a_program_is_no_wrong_case(stop):
+def test_system_exit_and_keyboard_interrupt_in_a_solution_propagate_from_check(stop):
     class Mine(acceptor.Usual):
         def on_accept(self, sender, ballot, value):
             raise stop
@@ -248,10 +251,10 @@ def durable_in_init(base, names):
 
 
 @pytest.mark.slow
-def test_an_acceptor_may_set_durable_in_init():
+def test_acceptor_that_sets_durable_in_init_passes():
     assert exercises.acceptor.check(durable_in_init(acceptor.Usual, ("promised", "accepted")))
 
 
-def test_a_needless_attribute_counts_also_if_init_names_it():
+def test_unnecessary_durable_attribute_is_reported_if_durable_is_set_in_init():
     (case,) = needless_attributes(durable_in_init(exercises.disk.Start, ("term", "vote", "log", "match")))
     assert case.text.startswith("'match' is durable")

@@ -1,4 +1,7 @@
-"""Correct solutions pass, however they are written; each usual mistake is found, and its text helps."""
+"""Tests that the built-in exercises pass correct solutions, and fail wrong ones with helpful feedback.
+
+The correct solutions are in ``solutions/``. ``mistakes.py`` lists each wrong one with the feedback that it must get.
+"""
 
 from __future__ import annotations
 
@@ -17,8 +20,8 @@ from tests.helpers import unwrapped
 pytestmark = pytest.mark.further
 
 
-def correct() -> list:
-    """Each solution in ``solutions/``, with the name of its exercise."""
+def correct_solutions() -> list:
+    """Returns a test parameter for each solution in ``solutions/``, with the name of its exercise."""
     found = []
     for name in ALL:
         module = import_module(f"tests.exercises.solutions.{name}")
@@ -30,8 +33,8 @@ def correct() -> list:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, solution", correct())
-def test_a_correct_solution_passes(name, solution):
+@pytest.mark.parametrize("name, solution", correct_solutions())
+def test_correct_solution_gets_full_marks_without_warnings(name, solution):
     grade = getattr(exercises, name).check(*solution)
     assert grade, grade
     assert grade.score == 1 and not grade.taken and not grade.warnings
@@ -41,12 +44,12 @@ def test_a_correct_solution_passes(name, solution):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["vote", "append", "commit", "disk", "raft"])
-def test_the_textbook_passes_too(name):
+def test_textbook_raft_passes_the_raft_exercises(name):
     assert getattr(exercises, name).check(Raft)
 
 
 @pytest.mark.slow
-def test_a_restarted_worker_may_ask_for_the_decision_for_ever():
+def test_two_phase_commit_passes_if_a_restarted_worker_keeps_asking_for_the_decision():
     grade = exercises.two_phase_commit.check(two_phase_commit.AnsweringCoordinator, two_phase_commit.AskingWorker)
     assert grade, grade
 
@@ -55,7 +58,7 @@ def test_a_restarted_worker_may_ask_for_the_decision_for_ever():
 @pytest.mark.parametrize(
     "name, solution, part, words", mistakes.ALL, ids=[f"{one[0]}: {one[1][-1].__name__}" for one in mistakes.ALL]
 )
-def test_a_mistake_is_found(name, solution, part, words):
+def test_wrong_solution_fails_the_expected_part_with_the_expected_feedback(name, solution, part, words):
     (failed,) = only(name, part).check(*solution).parts
     assert not failed.passed
     for word in words:
@@ -66,14 +69,14 @@ def test_a_mistake_is_found(name, solution, part, words):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, solution, words", mistakes.WARNED, ids=[one[2][0] for one in mistakes.WARNED])
-def test_a_mistake_beyond_the_task_gives_a_warning_and_costs_no_points(name, solution, words):
+def test_bug_outside_the_task_gives_a_warning_and_costs_no_points(name, solution, words):
     grade = getattr(exercises, name).check(*solution)
     (warning,) = grade.warnings
     assert grade.points() == 1 and all(word in warning for word in words) and warning in unwrapped(grade)
 
 
 @pytest.mark.slow
-def test_5_3_a_rule_that_commits_only_while_no_command_arrives_loses_marks():
+def test_5_3_commit_rule_that_stalls_under_a_steady_stream_of_commands_fails():
     (failed,) = only("commit", "commands are committed").check(mistakes.ExactMatch).parts
     assert not failed.passed and "committed none of" in failed.text
 
@@ -90,14 +93,14 @@ IDLE = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", IDLE)
-def test_every_part_asks_for_progress(name):
+def test_solution_that_makes_no_progress_fails_every_part(name):
     grade = ALL[name].check(*IDLE[name])
     assert all("\nThe run: " in part.text for part in grade.parts), str(grade)
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("factor", [0.25, 0.5, 1, 2, 4])
-def test_a_commit_up_to_the_own_length_is_found_with_any_timers(factor):
+def test_raft_follower_that_commits_up_to_its_own_log_length_fails_with_scaled_timers(factor):
     class Mine(raft.Stepwise):
         def after(self, seconds, method):
             scaled = [factor * one for one in seconds] if isinstance(seconds, tuple) else factor * seconds
@@ -111,5 +114,5 @@ def test_a_commit_up_to_the_own_length_is_found_with_any_timers(factor):
     assert "State Machine Safety" in only("raft", "log").check(Mine).parts[0].text
 
 
-def test_there_are_enough_of_both():
-    assert len(correct()) >= 10 and len(mistakes.ALL) >= 20
+def test_at_least_10_correct_and_20_wrong_solutions_are_collected():
+    assert len(correct_solutions()) >= 10 and len(mistakes.ALL) >= 20

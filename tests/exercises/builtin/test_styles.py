@@ -1,4 +1,7 @@
-"""Every usual mistake is found in every legitimate style, by the run that is about it. No style costs points."""
+"""Tests that the Raft and Paxos graders accept each valid implementation style, and find common bugs in each style.
+
+``styles.py`` implements the styles and the bugs. ``FOUND_BY`` names the run that must find each bug.
+"""
 
 import pytest
 
@@ -68,7 +71,7 @@ FOUND_BY = {
         "reopens its ballot": "only_old_answers",
     },
 }
-# Each message that a follower accepts ends with an entry of the leader's own term, so these changes break nothing.
+# In this style, each message that a follower accepts ends with an entry of the leader's term, so these are not bugs.
 HARMLESS = {"no-op": ["acknowledges its length", "figure 8", "term of the last entry"]}
 CASES = [
     pytest.param(protocol, style, id=f"{protocol.__name__} {style}", marks=[pytest.mark.long] if number else [])
@@ -79,14 +82,14 @@ CASES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol, style", CASES)
-def test_a_style_gets_full_marks_and_comes_into_every_situation(protocol, style):
+def test_each_valid_implementation_style_passes_and_reaches_every_scenario_of_the_grader(protocol, style):
     grade = (exercises.raft if protocol is Raft else exercises.paxos).check(made(protocol, style))
     assert grade and not any(part.missed for part in grade.parts), str(grade)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol, style", CASES)
-def test_every_mistake_is_found(protocol, style):
+def test_each_common_bug_is_found_by_its_designated_run_in_every_implementation_style(protocol, style):
     exercise = protocol.__name__.lower()
     runs = {run.__name__: run for run in runs_of(exercise)}
     unnoticed = [

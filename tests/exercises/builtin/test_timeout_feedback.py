@@ -1,4 +1,7 @@
-"""A timeout that fails is called too short, too long, or not random enough, and nothing that it is not."""
+"""Tests that the timeout exercise says whether a failing timeout is too short, too long or not random enough.
+
+The flaws of each range are listed by hand.
+"""
 
 import pytest
 
@@ -22,7 +25,7 @@ FLAWS = ("too short", "too long", "not random enough")
         (0, None, []),
     ],
 )
-def test_the_feedback_names_each_flaw(part, times, flaws, monkeypatch):
+def test_timeout_feedback_names_exactly_the_flaws_of_the_election_timeout(part, times, flaws, monkeypatch):
     class Mine(exercises.timeout.Start):
         def election_timeout(self):
             return times or (self.random.uniform(20, 30), 40)

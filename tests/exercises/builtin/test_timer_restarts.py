@@ -71,23 +71,23 @@ def quick_grade(solution):
     ("protocol", "has_bug"),
     [(Raft, False), (RestartsWhenItStepsDown, False), (RestartsForEachRequest, True), (RestartsForEachNewTerm, True)],
 )
-def test_only_a_follower_that_restarts_its_timer_after_a_refusal_gets_the_remark(protocol, has_bug, timeouts):
+def test_only_a_follower_that_restarts_its_timer_after_refusing_a_vote_gets_the_remark(protocol, has_bug, timeouts):
     assert (REMARK in unwrapped(quick_grade(with_timeouts(protocol, *timeouts)))) == has_bug
 
 
 @pytest.mark.parametrize("style", STYLES)
-def test_the_remark_does_not_depend_on_the_style_of_a_solution(style):
+def test_timer_restart_remark_does_not_depend_on_the_style_of_a_solution(style):
     assert REMARK not in unwrapped(quick_grade(styles.made(styles.Raft, style)))
     assert REMARK in unwrapped(quick_grade(styles.made(StyledWithRestart, style)))
 
 
 @pytest.mark.parametrize(("solution", "has_bug"), [(raft.Server, True), (raft.Poller, False), (raft.Stepwise, False)])
-def test_the_remark_does_not_depend_on_how_a_solution_implements_its_timer(solution, has_bug):
+def test_timer_restart_remark_does_not_depend_on_how_a_solution_implements_its_timer(solution, has_bug):
     """``Server.newer_term`` restarts the timer for each higher term, in any role."""
     assert (REMARK in unwrapped(quick_grade(solution))) == has_bug
 
 
-def test_the_remark_is_displayed_but_is_not_exported():
+def test_timer_restart_remark_is_displayed_but_is_not_exported():
     right, wrong = [quick_grade(with_timeouts(protocol, 0.15, 0.3)) for protocol in (Raft, RestartsForEachNewTerm)]
     assert REMARK in wrong._repr_html_()
     assert wrong.warnings == () and vars(wrong).keys() == vars(right).keys()
@@ -120,7 +120,7 @@ class Mine(Raft):
 
 
 @pytest.mark.slow
-def test_the_command_prints_the_remark_but_does_not_write_it_to_its_json_file(tmp_path, capsys):
+def test_grading_command_prints_the_timer_restart_remark_but_omits_it_from_the_json_file(tmp_path, capsys):
     solution, result = tmp_path / "vote.py", tmp_path / "grade.json"
     solution.write_text(SUBMISSION, encoding="utf-8")
     assert main(["vote", str(solution), "--json", str(result)]) == 0

@@ -1,4 +1,7 @@
-"""A table for a platform gives points only to those who have earned them."""
+"""Tests that the gradebook files for Moodle and Canvas assign points to the right students.
+
+The tests build the archives and worksheets themselves, so the owner of each file is known.
+"""
 
 import csv
 from pathlib import Path
@@ -10,20 +13,20 @@ from groupkit.exercises import __main__ as command
 from groupkit.exercises.classroom.gradebooks import Participant, for_canvas, for_moodle, read_worksheet
 from tests.exercises.classroom.submissions import DISK, found, packed, table
 
-# in the worksheet, and in the names of files
+# Each pair is (name in the worksheet, name as it appears in file names).
 PEOPLE = [("Zoë Lee", "Zoë Lee"), ("Al O'Hara", "Al OHara"), ("Ray, Bob", "Ray, Bob"), ("Jo_Kim", "Jo Kim")]
 GROUPS = [("Group A", "Group A"), ("R&D", "Ramp;D"), ("1.1", "1.1"), ("11", "11"), ("Zoë Lee", "Zoë Lee")]
 
 
 def graded(folder, names):
-    """In place of points, each submission has the name of its first file."""
+    """Pairs each submission with the name of its first file, which is used instead of points to identify it."""
     return [(one, min(one.files)) for one in found(folder, names).submissions]
 
 
 @pytest.mark.sampled(10)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(30))
-def test_with_a_worksheet_everybody_gets_the_points_of_their_own_file(seed, tmp_path):
+def test_moodle_gradebook_gives_each_worksheet_participant_the_points_of_their_own_submission(seed, tmp_path):
     random, kind, anonymous = Random(seed), ("alone", "groups", "members")[seed % 3], seed % 2
     sheet, own = [["Identifier", "Full name", "Group"]], {}
     for number in random.sample(range(12), 8):  # participants and groups share numbers
@@ -43,7 +46,7 @@ def test_with_a_worksheet_everybody_gets_the_points_of_their_own_file(seed, tmp_
     assert {row[0]: row[2] for row in rows[1:]} == own
 
 
-def test_who_is_not_clearly_in_the_worksheet_is_named(tmp_path):
+def test_submission_that_is_missing_or_ambiguous_in_the_moodle_worksheet_is_reported_and_not_exported(tmp_path):
     sheet = [Participant("1", "Al", ""), Participant("2", "Bo", "x_y"), Participant("3", "Cy", "x y")]
     names = [f"{one}_assignsubmission_file/a.py" for one in ("Owls_1", "x y_2")]
     rows, notes = for_moodle(graded(tmp_path, names), sheet)
@@ -51,7 +54,7 @@ def test_who_is_not_clearly_in_the_worksheet_is_named(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["aB3xZ", "17abc", "12345"])
-def test_anonymous_files_of_canvas_stay_together_and_get_no_table(name, tmp_path):
+def test_anonymous_canvas_files_are_grouped_by_student_but_produce_no_gradebook(name, tmp_path):
     names = [f"anon_{name}_901_05_raft.py", f"anon_{name}_902_helper.py", "LATE_anon_Zz9Zz_903_a.py"]
     marks = graded(tmp_path, [*names, "anon_zZ9zZ_text.html"])
     assert {one.student: [path.name for path in one.files.values()] for one, _ in marks} == {
@@ -61,12 +64,12 @@ def test_anonymous_files_of_canvas_stay_together_and_get_no_table(name, tmp_path
     assert not rows and "anonymous" in note
 
 
-def test_a_number_in_the_name_of_a_team_is_no_student(tmp_path):
+def test_number_in_a_canvas_team_name_is_not_taken_for_a_student_id(tmp_path):
     assert not for_canvas(graded(tmp_path, ["team_1_23_456_a.py", "owls_24_457_a.py"]), "Sheet 2").rows
 
 
 @pytest.mark.slow
-def test_the_command_asks_for_the_worksheet_of_groups(tmp_path, monkeypatch, capsys):
+def test_class_command_needs_a_valid_moodle_worksheet_to_export_group_grades(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("all.zip").write_bytes(packed({"Group A_17_assignsubmission_file/a.py": DISK}))
     call = ["class", "disk", "all.zip"]

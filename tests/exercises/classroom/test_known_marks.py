@@ -1,4 +1,8 @@
-"""Students with known marks and the habits of notebooks: each gets that mark, or none with a reason."""
+"""Tests the grading of notebooks that contain code which the grader skips, such as magics and ``await``.
+
+The correct mark of each generated submission is known. The grader must either award that mark, or award none and give
+the reason.
+"""
 
 import time
 from itertools import product
@@ -21,7 +25,7 @@ from tests.repository import tree
 pytestmark = pytest.mark.further
 
 IMPORTS = "import asyncio, groupkit\nfrom groupkit import exercises\nasync def main(): return True"
-HABITS = {  # how a statement is run. helpers.py has it, too
+HABITS = {  # Ways to run a statement in a notebook. The tests also write the statement to helpers.py.
     "run": lambda code: "%run -i helpers.py",
     "run without a sign": lambda code: "run -i helpers",
     "time": lambda code: f"x = 1\n\n%time {code}",
@@ -37,7 +41,7 @@ HABITS = {  # how a statement is run. helpers.py has it, too
     "indented": lambda code: f"  {code}",
     "prompt": lambda code: f">>> {code}",
 }
-WAYS = [  # what stands before the statement, the statement, and how the solution gets 1.5
+WAYS = [  # (setup code, statement, expression with which the solution reads the value 1.5)
     ("", "LOW = 1.5", "LOW"),
     ("LOW = 0", "LOW += 1.5", "LOW"),
     ("", "def low(): return 1.5", "low()"),
@@ -57,7 +61,7 @@ def solution(low, name="Mine"):
 
 @pytest.fixture
 def graded(load, monkeypatch):
-    """Grades cells with a quick check: the shortest timeout must be 1.5."""
+    """Returns a function that grades cells with a quick check, which passes if the shortest timeout is 1.5."""
 
     def check(exercise, classes, seed):
         try:
@@ -74,7 +78,7 @@ def graded(load, monkeypatch):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("habit", HABITS)
-def test_what_is_left_out_costs_no_points_and_excuses_no_other_mistake(habit, graded, tmp_path):
+def test_solution_that_depends_on_skipped_code_is_not_graded_but_unrelated_bugs_score_zero(habit, graded, tmp_path):
     for before, statement, low in WAYS:
         (tmp_path / "helpers.py").write_text(statement, encoding="utf-8")
         assert graded(before, statement, solution(low))["score"] == 1
@@ -88,7 +92,7 @@ def test_what_is_left_out_costs_no_points_and_excuses_no_other_mistake(habit, gr
 
 
 @pytest.mark.parametrize("name, low", list(product(["Mine", "Answer"], [None, 0])))
-def test_a_class_that_is_left_out_may_be_the_solution(name, low, graded, tmp_path):
+def test_submission_is_not_graded_if_skipped_code_may_define_the_solution(name, low, graded, tmp_path):
     (tmp_path / "answer.py").write_text(right := solution(1.5, name), encoding="utf-8")
     for cell in (
         "%run answer.py", f"if __name__ == '__main__':\n{indent(right, '  ')}",
@@ -100,14 +104,14 @@ def test_a_class_that_is_left_out_may_be_the_solution(name, low, graded, tmp_pat
 
 
 @pytest.mark.parametrize("cell", ["%run absent.py", "%pylab inline", "%store -r LOW", "LOW = %time float(1.5)"])
-def test_a_magic_may_define_a_name(cell, graded):
+def test_solution_is_not_graded_if_it_uses_a_name_that_a_skipped_magic_may_define(cell, graded):
     assert "the grader skipped" in graded(cell, solution("LOW"))["error"]
     assert graded(cell, solution(0))["score"] == 0
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", [path for path in LESSONS if path.stem in TASKS and path.suffix == ".ipynb"])
-def test_the_experiments_of_a_lesson_leave_its_templates_their_mark(path, load):
+def test_unsolved_lesson_scores_zero_although_the_grader_skips_its_experiments(path, load):
     loaded = load(path.read_bytes())
     for name in TASKS[path.stem]:
         assert grading_process.judge(getattr(exercises, name), loaded, path.name).grade["score"] == 0
@@ -123,13 +127,13 @@ def test_the_experiments_of_a_lesson_leave_its_templates_their_mark(path, load):
         (0, f"import absent\n@absent.traced\n{solution(1.5, 'Answer')}"),
     ],
 )
-def test_a_missing_module_costs_no_points_and_excuses_no_other_mistake(low, cell, graded):
+def test_solution_that_depends_on_a_missing_module_is_not_graded_but_unrelated_bugs_score_zero(low, cell, graded):
     grade = graded("LOW = 0", solution(low), cell)
     assert grade["score"] is None and "No module named 'absent'" in grade["error"]
     assert graded("import absent\nLOW = 0", solution(low), "absent.draw(Mine, LOW)")["score"] == 0
 
 
-def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
+def test_selecting_an_empty_template_class_reports_an_attempt_in_another_class(graded):
     error = graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
     assert "contains an attempt in Answer, but Mine is incomplete: specify Answer" in error
     assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1
@@ -140,7 +144,7 @@ def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("lesson, names", [("17_paxos", ["acceptor", "paxos"]), ("11_write_raft", PARTS)])
-def test_no_class_of_an_untouched_lesson_gets_points_by_its_name(lesson, names, load):
+def test_no_class_of_an_unsolved_lesson_earns_points_when_selected_by_name(lesson, names, load):
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / f"{lesson}.ipynb"), "class Mine(Paxos): pass"))
     for name, definition in product(names, loaded.defined):
         grade = grading_process.judge(getattr(exercises, name), loaded, "mine.ipynb", definition.name).grade
@@ -149,13 +153,13 @@ def test_no_class_of_an_untouched_lesson_gets_points_by_its_name(lesson, names, 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("piece", ["1\ta\t0.5\n", "\n", " ", "a ", "a[", "a", "a,\n", "= ", "%"])
-def test_a_data_file_is_read_in_linear_time(piece, tmp_path, load):
+def test_grader_reads_a_large_data_file_in_linear_time(piece, tmp_path, load):
     began = time.process_time()
     load(f"no Python\n%time\n{piece * 40_000}.", "data.txt")
-    assert read(tmp_path / "data.txt") and time.process_time() - began < 2  # quadratic time takes 10 s and more
+    assert read(tmp_path / "data.txt") and time.process_time() - began < 2  # Quadratic time is 10 s or more.
 
 
-def test_a_guessed_layout_gives_each_student_their_work(tmp_path):
+def test_detected_archive_layout_assigns_each_file_to_the_right_student(tmp_path):
     for seed in range(40):
         random, folder = Random(seed), tmp_path / str(seed)
         top, students = random.choice(["", "all/", "submitted/"]), ["ann", "bob", "cy"][: random.randint(1, 3)]
@@ -183,7 +187,7 @@ NAMES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("layout", NAMES)
-def test_a_class_gets_its_known_marks(layout, tmp_path, monkeypatch):
+def test_class_command_awards_the_known_marks_in_each_archive_layout(layout, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     random, files = Random(layout), {}
     before, statement, low = random.choice(WAYS)

@@ -1,4 +1,7 @@
-"""A whole class is graded with one command."""
+"""Tests the ``class`` command, which finds each student's files in an archive, grades them and writes CSV files.
+
+The archives are built by hand, with the file names that the supported platforms use.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from groupkit.exercises.classroom.submissions import find
 from tests.exercises.classroom.submissions import DAY, DISK, found, packed, table
 from tests.exercises.grading.submitted_files import CODE, notebook
 
-LAYOUTS = [  # for each file: the student, the id, and its own name; None if it is not graded
+LAYOUTS = [  # Each file maps to (student, id, original file name), or to None if it is not graded.
     ("moodle", {}, {
         "Zoë Lee_4711_assignsubmission_file_/vote.py": ("Zoë Lee", "4711", "vote.py"),
         "Bob Ray_4712_assignsubmission_file_vote.py": ("Bob Ray (4712)", "4712", "vote.py"),
@@ -54,7 +57,7 @@ LAYOUTS = [  # for each file: the student, the id, and its own name; None if it 
 
 
 @pytest.mark.parametrize("layout, stated, names", LAYOUTS)
-def test_each_file_gets_its_student(layout, stated, names, tmp_path):
+def test_each_submitted_file_is_assigned_to_its_student_in_each_archive_layout(layout, stated, names, tmp_path):
     course = found(tmp_path, names, **stated)
     seen = dict.fromkeys(course.others)
     for one in course.submissions:
@@ -76,7 +79,7 @@ def test_each_file_gets_its_student(layout, stated, names, tmp_path):
         (["Ann_1_assignsubmission_file_a.py", "raybob_124_4568_a.py"], "--layout"),
     ],
 )
-def test_an_unclear_layout_is_refused(names, option, tmp_path):
+def test_ambiguous_archive_layout_is_rejected_with_the_option_that_resolves_it(names, option, tmp_path):
     with pytest.raises(UnclearLayout, match=option):
         found(tmp_path, names)
 
@@ -85,7 +88,7 @@ def test_an_unclear_layout_is_refused(names, option, tmp_path):
 @pytest.mark.parametrize(
     "upload", ["1", "3f2b8c1e-7a4d-4e0b-9c55-1d2e3f4a5b6c", "3f2b8c1e-7a4d-4e0b-9c55-123456789012"]
 )
-def test_canvas_gets_its_table_and_every_file_is_accounted_for(upload, tmp_path, monkeypatch, capsys):
+def test_class_command_writes_a_canvas_gradebook_and_lists_every_submitted_file(upload, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(archives, "LARGEST", 1000)
     kept = "('term', 'vote', 'log')"
@@ -114,7 +117,7 @@ def test_canvas_gets_its_table_and_every_file_is_accounted_for(upload, tmp_path,
 
 
 @pytest.mark.slow
-def test_moodle_gets_its_table_and_an_empty_folder_gets_a_row(tmp_path, monkeypatch):
+def test_class_command_writes_a_moodle_gradebook_and_reports_an_empty_submission(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     nested = packed({"work/disk.ipynb": notebook(DISK), "__MACOSX/work/._disk.ipynb": b"\0", "work/old.py": CODE})
     Path("all.zip").write_bytes(
@@ -139,7 +142,9 @@ def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
 
 
 @pytest.mark.slow
-def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, capfd):
+def test_class_command_continues_after_submissions_that_exit_flood_stdout_or_exhaust_memory(
+    tmp_path, monkeypatch, capfd
+):
     folder = tmp_path / "class"
     folder.mkdir()
     files = {
@@ -165,7 +170,7 @@ def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, 
     assert "is a PDF" in rows["paper"]["first mistake"]
 
 
-def test_of_two_numbered_uploads_neither_gets_the_plain_name(tmp_path):
+def test_two_numbered_canvas_uploads_of_the_same_file_keep_their_numbers(tmp_path):
     (tmp_path / "in").mkdir()
     for number in (1, 2):
         (tmp_path / "in" / f"leeann_123_456{number}_helper-{number}.py").write_text(f"X = {number}\n", encoding="utf-8")

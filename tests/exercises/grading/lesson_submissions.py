@@ -23,7 +23,7 @@ TASKS |= {"16_two_phase_commit": TASKS["04"], "11_write_raft": TASKS["05"], "17_
 
 
 def definitions(path, solved=()):
-    """The imports, functions and classes of a lesson, with the answers to these exercises."""
+    """Returns the imports, functions and classes of a lesson, with the exercises in ``solved`` filled in."""
     cells = json.loads(path.read_bytes()) if path.suffix == ".json" else [cell.text for cell in read(path)]
     kinds = ast.ClassDef | ast.FunctionDef | ast.Import | ast.ImportFrom
     statements = [one for cell in cells for one in ast.parse(cell).body if isinstance(one, kinds)]

@@ -1,4 +1,7 @@
-"""What students hand in is read as it is: notebooks, exported scripts, and text in any encoding."""
+"""Tests that the grader reads notebooks, exported scripts and text in several encodings, and rejects other files.
+
+The files and the expected messages are written by hand.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ GOOD = {
 
 
 @pytest.mark.parametrize("name", GOOD)
-def test_the_class_is_found(name, load):
+def test_solution_class_is_loaded_from_each_supported_file_format_and_encoding(name, load):
     (found,) = load(GOOD[name], name).defined
     assert (found.name, found.cls.__doc__) == ("Mine", "Müller")
 
@@ -58,7 +61,7 @@ BAD = {
 
 
 @pytest.mark.parametrize("name", BAD)
-def test_what_cannot_be_graded_gets_no_points_but_a_reason(name, tmp_path):
+def test_unreadable_submission_gets_a_reason_instead_of_a_score(name, tmp_path):
     path = tmp_path / name
     path.write_bytes(BAD[name][0])
     with pytest.raises(Unreadable, match=BAD[name][1]):
@@ -69,7 +72,7 @@ def test_what_cannot_be_graded_gets_no_points_but_a_reason(name, tmp_path):
 
 
 @pytest.mark.slow
-def test_an_error_names_the_cell(tmp_path):
+def test_error_while_loading_a_submitted_notebook_reports_the_cell_and_line(tmp_path):
     path = tmp_path / "vote.ipynb"
     path.write_text(notebook("x = 1", "\nclass Mine(exercises.vote.Start):\n    pass"), encoding="utf-8")
     result = grade_file(look_up("vote"), str(path))
@@ -77,7 +80,7 @@ def test_an_error_names_the_cell(tmp_path):
     assert (result.status, result.grade["score"]) == (2, None)
 
 
-def test_helpers_and_renamed_classes_are_understood(tmp_path, load):
+def test_grader_accepts_renamed_classes_and_explains_an_ambiguous_choice_or_a_wrong_base_class(tmp_path, load):
     path = tmp_path / "mine.py"
     start = "from groupkit import Node, exercises\n"
     request = "    def on_client_request(self, request, value): self.answer(request, 'commit')\n"
@@ -99,10 +102,10 @@ def test_helpers_and_renamed_classes_are_understood(tmp_path, load):
 
 @pytest.mark.parametrize("magic", ["%%time", "%pip install groupkit", "files = !ls"])
 @pytest.mark.parametrize("operator, value", [("!=", True), ("%", 3)])
-def test_an_operator_at_the_start_of_a_line_is_no_magic(magic, operator, value, load):
+def test_operator_at_the_start_of_a_continuation_line_is_not_treated_as_a_magic(magic, operator, value, load):
     cell = f"{magic}\nfrom groupkit import Node\nclass Mine(Node):\n    value = (\n        7\n        {operator} 4\n)"
     assert [definition.cls.value for definition in load(notebook(cell)).defined] == [value]
 
 
-def test_a_magic_may_have_a_space_after_its_sign(load):
+def test_submitted_notebook_loads_if_a_magic_has_a_space_after_its_percent_sign(load):
     assert load(notebook("% matplotlib inline\nfrom groupkit import Node\nclass Mine(Node): ...")).defined

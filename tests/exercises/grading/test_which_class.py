@@ -1,4 +1,8 @@
-"""The class that the student means is graded: in every lesson and template, untouched and solved."""
+"""Tests that the grader selects the class that the student intended as the solution.
+
+The submissions include the lessons and the templates, both unsolved and solved. ``lesson_submissions.TASKS`` lists the
+expected class for each lesson.
+"""
 
 import inspect
 import re
@@ -23,10 +27,10 @@ pytestmark = pytest.mark.further
 
 
 def chosen(loaded):
-    """For each exercise that the file has a class for: its name, and whether it is written."""
+    """Maps each exercise for which the file has a class to (name of the class, whether it has been filled in)."""
     found = {}
     for name, exercise in ALL.items():
-        if name == "acceptor":  # a whole Paxos may fit it, too
+        if name == "acceptor":  # A complete Paxos class may also match this exercise.
             continue
         try:
             choice = choose(exercise, loaded)
@@ -39,7 +43,7 @@ def chosen(loaded):
 
 @pytest.mark.sampled(7)
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.name)
-def test_every_lesson_against_every_exercise(path, load):
+def test_grader_selects_the_students_class_only_for_the_exercises_that_a_lesson_contains(path, load):
     tasks = TASKS.get(path.stem, {})
     for solved in [[], *[[name] for name in tasks], [*tasks]]:
         loaded = load(notebook(*definitions(path, solved)))
@@ -47,14 +51,14 @@ def test_every_lesson_against_every_exercise(path, load):
 
 
 @pytest.mark.parametrize("solved", [[], ["paxos"]])
-def test_lesson_17_is_graded_as_an_acceptor(solved, load):
+def test_paxos_class_of_lesson_17_can_be_graded_with_the_acceptor_exercise(solved, load):
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / "17_paxos.ipynb", solved)))
     grade = judge(exercises.acceptor, loaded, "17.ipynb").grade
     assert grade["score"] == len(solved) and grade["classes"] == ["MyPaxos"]
 
 
 @pytest.mark.parametrize("name", [name for name in ALL if name != "acceptor"])
-def test_every_template_against_every_exercise(name, load):
+def test_template_matches_only_its_own_exercise_and_a_solution_takes_precedence_over_it(name, load):
     template = command.notebook(look_up(name))["cells"][1]["source"]
     first = "Coordinator" if name == "two_phase_commit" else "Mine"
     assert chosen(load(template)) == {name: (first, False)}
@@ -68,13 +72,13 @@ def test_every_template_against_every_exercise(name, load):
 
 
 @pytest.mark.parametrize("name", ["timeout", "append", "commit", "disk", "raft"])
-def test_what_is_inherited_from_another_exercise_earns_nothing(name):
+def test_methods_inherited_from_textbook_raft_earn_no_points_in_another_exercise(name):
     grade = ALL[name].check(vote.StepByStep)
     assert grade.score == 0 and "it is inherited from groupkit.textbook.Raft" in unwrapped(grade)
 
 
 @pytest.mark.slow
-def test_the_five_parts_are_no_whole_raft(load, monkeypatch):
+def test_raft_assembled_from_the_five_small_exercises_passes_but_is_not_graded_as_a_whole_raft(load, monkeypatch):
     monkeypatch.setattr(exercises.raft, "_parts", exercises.raft._parts[:1])
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / "11_write_raft.ipynb", PARTS)))
     for names in ("", "MyRaft"):
@@ -87,25 +91,25 @@ def test_the_five_parts_are_no_whole_raft(load, monkeypatch):
 
 
 @pytest.mark.parametrize("durable", [(), ("term", "vote"), ("term", "log"), ("vote", "log")])
-def test_random_faults_pass_no_wrong_disk(durable):
+def test_disk_solution_that_omits_a_durable_attribute_fails_the_random_faults_part(durable):
     grade = exercises.disk.check(type("Mine", (exercises.disk.Start,), {"durable": durable}))
     assert not grade.parts[2].passed and (durable or grade.score == 0)
 
 
-def test_an_example_is_no_solution_even_if_it_was_changed_or_inherited(load):
+def test_modified_or_subclassed_lesson_example_is_not_selected_as_the_solution(load):
     cells = definitions(Path(__file__).parent / "lessons_0_2_1" / "10.json")
     more = ["class Forgetful(Proposer): x = 1", "class Puzzle(Paxos): x = 1"]
     assert chosen(load(notebook(*cells, *more))) == {"paxos": ("MyPaxos", False)}
     assert chosen(load(notebook(*cells, "class MyPaxos(Paxos): x = 1"))) == {"paxos": ("MyPaxos", False)}
 
 
-def test_a_class_that_is_written_anew_may_have_the_name_of_an_example(load):
+def test_rewritten_class_is_selected_even_if_it_has_the_name_of_a_lesson_example(load):
     cells = definitions(Path(__file__).parent / "lessons_0_2_1" / "04.json")
     loaded = load(notebook(*cells, inspect.getsource(two_phase_commit.Coordinator)))
     assert chosen(loaded) == {"two_phase_commit": ("Coordinator", True)}
 
 
-def test_a_later_cell_can_complete_the_template(load):
+def test_template_counts_as_filled_in_if_a_later_cell_sets_its_attribute(load):
     loaded = load(notebook("from groupkit import exercises", exercises.disk.begin, "Mine.durable = ('log',)"))
     assert chosen(loaded) == {"disk": ("Mine", True)}
 
@@ -126,7 +130,7 @@ OWN = DISK.replace("Mine", "Own")
         (["import time\ntime.sleep(999)", "while True: time.sleep(1)", DISK], "Mine"),
     ],
 )
-def test_the_solution_is_found_among_other_cells(cells, name, load):
+def test_grader_selects_the_solution_among_experiments_and_other_cells(cells, name, load):
     assert choose(exercises.disk, load(notebook(*cells))).solution[0].name == name
 
 
@@ -140,13 +144,13 @@ def test_the_solution_is_found_among_other_cells(cells, name, load):
         (["import absent", DISK + "    def on_start(self): absent.f()"], "No module named 'absent'"),
     ],
 )
-def test_where_it_is_unclear_there_are_no_points(cells, words, load):
+def test_ambiguous_or_unloadable_submission_gets_a_reason_instead_of_a_score(cells, words, load):
     grade = judge(exercises.disk, load(notebook(*cells)), "mine.ipynb").grade
     assert grade["score"] is None and words in grade["error"]
 
 
 @pytest.mark.slow
-def test_cells_that_never_end_are_left_out(tmp_path):
+def test_grader_skips_cells_that_never_finish_and_lists_them_in_the_notes(tmp_path):
     path = tmp_path / "mine.ipynb"
     path.write_text(notebook("while True: pass", DISK, "import queue\nqueue.Queue().get()"), encoding="utf-8")
     grade = grade_file(look_up("disk"), str(path)).grade
@@ -160,7 +164,7 @@ def test_cells_that_never_end_are_left_out(tmp_path):
         ("Cluster(3, node=Mine)['a'].node, Mine.__annotations__", "template", 0),
     ],
 )
-def test_a_later_cell_can_add_a_method_to_the_template(cell, content, score, load):
+def test_method_that_a_later_cell_adds_to_the_template_is_graded(cell, content, score, load):
     async def asks(run):
         assert await run.start()["a"].request(1, timeout=1) == 1
 

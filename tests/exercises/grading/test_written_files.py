@@ -1,4 +1,4 @@
-"""The file of ``%%writefile`` and the notebook each have their own names, as in IPython."""
+"""Tests that the grader gives a ``%%writefile`` file and its notebook separate namespaces, as IPython does."""
 
 import pytest
 
@@ -27,6 +27,6 @@ SOLUTION = f"%%writefile solution.py\nVALUE = 'file'\n{MINE}"
         ([SOLUTION, "VALUE = 'cell'"], "file"),
     ],
 )
-def test_a_solution_sees_the_value_that_the_student_saw(cells, expected, load):
+def test_writefile_cell_shares_its_globals_with_the_notebook_only_after_a_run_magic(cells, expected, load):
     (definition,) = choose(exercises.vote, load(notebook(*cells))).solution
     assert definition.cls.grants_vote(None, "a", 1, 0, 0) == expected

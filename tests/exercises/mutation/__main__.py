@@ -1,9 +1,11 @@
 """Looks for holes in the graders: python -m tests.exercises.mutation [exercise ...]
 
-Each mutant of the right solutions is graded. One that keeps full marks without a warning must be equivalent to its
-solution, or have its reason in survivors/. It also goes through storms and searches: if they break it, that is a hole.
-The exit status is 1 after a hole, a mutant without a reason, or a search that does not end.
-Results are saved at once, so a second call continues.
+The command grades each mutant of the correct solutions. A mutant that keeps full marks without a warning must either be
+equivalent to its solution, or be listed with a reason in survivors/. Unless it is equivalent, it is also tested with
+storms and searches. If they find a bug, the grader has a hole.
+
+The exit status is 1 if there is a hole, a mutant without a reason, or a search that does not finish. Each result is
+saved immediately, so a second call continues where the first one stopped.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ FAILURES = ("holes", "lack a reason", "not judged")
 
 
 class Results:
-    """What was found so far, in a file with one line for each result."""
+    """A cache of results, stored in a file with one JSON line per result."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -41,7 +43,7 @@ class Results:
         self.known = {key: (version, text) for key, version, text in rows}
 
     def get(self, key: str, version: str, find: Callable[[str], str]) -> str:
-        """The result for this version of the code. ``find`` computes it, and gets that of an earlier version."""
+        """Returns the result for this version of the code. If it is not cached, calls ``find(previous result)``."""
         saved, text = self.known.get(key, ("", ""))
         if saved != version:
             text = limited(find, text)
@@ -52,7 +54,7 @@ class Results:
 
 
 def limited(find: Callable[[str], str], earlier: str) -> str:
-    """``ENDLESS`` if it takes too long. Windows has no such timer."""
+    """Returns ``find(earlier)``, or ``ENDLESS`` if it exceeds the CPU time limit. There is no limit on Windows."""
     stopped = False
 
     def stop(*_):
@@ -79,7 +81,7 @@ def digest(*texts: str) -> str:
 
 
 class Survey:
-    """The mutants of one exercise."""
+    """Grades and classifies the mutants of one exercise."""
 
     def __init__(self, exercise: str, results: Results, effort: int) -> None:
         self.exercise, self.results, self.effort = exercise, results, effort

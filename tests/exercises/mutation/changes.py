@@ -1,4 +1,4 @@
-"""Changes a right solution mechanically, at one place at a time. A changed solution is called a mutant."""
+"""Generates mutants: copies of a correct solution with one mechanical change each."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ CONFUSED = (
     ("promises", "votes"), ("next", "match"), ("next_index", "match_index"), ("committed", "applied"),
     ("vote", "leader"), ("voted_for", "leader"),
 )  # fmt: skip
-# For rules of a few lines: a student may write any expression of a group in place of another one.
+# Groups of expressions that a student may confuse with each other. They are only used for the short exercises.
 RELATED = (
     ("term", "last_term", "self.term", "last_index"), ("last_index", "len(self.log)", "self.committed"),
     ("prev_index", "prev_term", "len(self.log)", "self.committed"), ("prev_term", "self.term"),
@@ -30,7 +30,7 @@ Changes = Callable[[type, ast.ClassDef], Iterator[tuple[ast.AST, ast.AST]]]  # y
 
 
 class Mutant(NamedTuple):
-    """A solution in which the class ``original`` has another ``source``. ``change`` says what differs."""
+    """A solution in which the class ``original`` is replaced by ``source``. ``change`` describes the difference."""
 
     change: str
     original: type
@@ -49,7 +49,7 @@ class Mutant(NamedTuple):
 
 
 def mutants(cls: type, more: Iterable[Changes] = ()) -> Iterator[Mutant]:
-    """All different mutants of a class. ``more`` are further kinds of changes."""
+    """Yields the distinct mutants of a class. ``more`` contains generators of additional changes."""
     lines, first = inspect.getsourcelines(cls)
     (tree,) = ast.parse("".join(lines)).body
     seen = {ast.unparse(tree)}
@@ -64,7 +64,7 @@ def mutants(cls: type, more: Iterable[Changes] = ()) -> Iterator[Mutant]:
 
 
 def more_durable(cls: type, tree: ast.ClassDef) -> Iterator[tuple[ast.AST, ast.AST]]:
-    """One more attribute on the disk."""
+    """Yields changes that add one attribute to ``durable``."""
     constructor = ast.parse(dedent(inspect.getsource(cls.__init__)))
     attributes = {node.attr for node in ast.walk(constructor) if _is_own(node, ast.Store)}
     for member in tree.body:
@@ -74,7 +74,7 @@ def more_durable(cls: type, tree: ast.ClassDef) -> Iterator[tuple[ast.AST, ast.A
 
 
 def small_slips(cls: type, tree: ast.ClassDef) -> Iterator[tuple[ast.AST, ast.AST]]:
-    """Each other comparison, number, operator and related name. A whole protocol would have too many of these."""
+    """Yields changes to single comparisons, numbers, operators and names. They are too many for a whole protocol."""
     for method in tree.body:
         if not isinstance(method, ast.FunctionDef) or method.name == "__init__":
             continue
@@ -117,7 +117,7 @@ def _changes(cls: type, tree: ast.ClassDef) -> Iterator[tuple[ast.AST, ast.AST]]
 
 
 def replacements(node: ast.AST) -> Iterator[tuple[ast.AST, ast.AST]]:
-    """The changes that fit any Python code, each as the old node and the new one. ``tests/mutation`` uses them too."""
+    """Yields (old node, new node) for changes that apply to any Python code. ``tests/mutation`` also uses them."""
     if isinstance(node, ast.If | ast.IfExp):
         yield node.test, ast.Constant(True)
     yield from ((node, new) for new in (*_compared(node), *_dropped(node)))
@@ -130,13 +130,13 @@ def _compared(node: ast.AST) -> Iterator[ast.AST]:
         case ast.Compare(left, [ast.Is()]):
             yield ast.UnaryOp(ast.Not(), left)
         case ast.Compare(_, _, [ast.Constant(str())]):
-            pass  # texts such as "leader" have no order
+            pass  # Ordering comparisons make no sense for strings such as "leader".
         case ast.Compare(left, [operator], right):
             yield from (ast.Compare(left, [other()], right) for other in COMPARISONS.get(type(operator), ()))
 
 
 def _dropped(node: ast.AST) -> Iterator[ast.AST]:
-    """A statement, one of several assignments or conditions, a ``+ 1``, or a bound."""
+    """Yields versions of a node without a statement, an assignment, a condition, a ``+ 1`` or a min/max bound."""
     match node:
         case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
             for left, right in zip(_all_but_one(targets), _all_but_one(values)):
@@ -154,7 +154,7 @@ def _dropped(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _swapped(node: ast.AST, attributes: set[str], parameters: set[str]) -> Iterator[ast.AST]:
-    """Attributes of a similar meaning, and a field of a message with the attribute of the same name."""
+    """Yields names that are easily confused: similar attributes, or a parameter and the attribute of that name."""
     texts = []
     if _is_own(node, ast.Load):
         similar = {name for pair in CONFUSED if node.attr in pair for name in pair}

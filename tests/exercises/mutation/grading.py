@@ -1,4 +1,4 @@
-"""The right solutions that are changed, and a check that ends at its first failed run."""
+"""Lists the correct solutions to mutate, and provides a check that stops at the first failed run."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ RIGHT = {
 
 
 def mutants_of(exercise: str, right: tuple[type, ...]) -> list[Mutant]:
-    """The mutants of a solution. Equal changes in one method are numbered, so that each has a name of its own."""
+    """Returns the mutants of a solution. Identical changes within a method are numbered to make their names unique."""
     more = (more_durable, small_slips) if exercise in SMALL else (more_durable,)
     found, seen = [], Counter()
     for one in sorted([one for cls in right for one in mutants(cls, more)], key=_place):
@@ -53,7 +53,7 @@ def advice_of(exercise: str) -> list:
 
 
 def first_failure(exercise: str, solution: tuple[type, ...], runs: Sequence) -> str:
-    """The name of the first of these runs that fails, and why: "calm: ...". Empty if none does."""
+    """Returns the name of the first run that fails and the reason, as in "calm: ...", or "" if no run fails."""
     begun = ["start"]
 
     def noted(steps):

@@ -1,4 +1,4 @@
-"""Tries to break a solution for longer than a grader can: with storms, deep storms, searches, and other turns."""
+"""Searches a solution for bugs for longer than a grader can, with storms, searches and reseeded generated runs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.exercises.mutation.grading import first_failure, runs_of
 
 
 def broken(exercise: str, solution: tuple[type, ...], effort: int) -> str:
-    """How the solution can be broken; empty if no way was found. Each unit of ``effort`` takes a few seconds."""
+    """Describes a bug in the solution, or returns "" if none is found. Each unit of ``effort`` takes a few seconds."""
     if exercise in ("acceptor", "timeout"):
         return ""  # an acceptor cannot run without a proposer, and no timeout is unsafe
     attempts = {"two_phase_commit": _two_phase_commit, "paxos": _paxos}.get(exercise, _raft)
@@ -23,7 +23,7 @@ def broken(exercise: str, solution: tuple[type, ...], effort: int) -> str:
 
 
 class OneOutcome:
-    """All values that this attribute ever has, and all answers to clients, are one of the allowed values."""
+    """An invariant: apart from None, the attribute and all responses only ever have one value, which is allowed."""
 
     def __init__(self, attribute, allowed):
         self.attribute, self.allowed, self.seen = attribute, frozenset(allowed), frozenset()
@@ -35,7 +35,7 @@ class OneOutcome:
 
 
 class OneLog:
-    """One leader in each term, and one committed entry at each index."""
+    """An invariant: there is at most one leader per term, and at most one committed entry per index."""
 
     def __init__(self):
         self.leaders, self.committed = {}, []
@@ -70,7 +70,7 @@ def _turns(exercise: str, node: type, rounds: int) -> Iterator[str]:
 
 
 def _two_phase_commit(coordinator: type, worker: type, effort: int) -> Iterator[str]:
-    """Only searches: the task has one request in a run, and a storm sends many."""
+    """Uses only searches, because the task specifies one request per run, whereas a storm sends many."""
 
     class Boss(coordinator):
         """As in the grader, an exception at a vote that arrives after a restart counts as another crash."""

@@ -1,6 +1,7 @@
-"""Why a mutant may keep full marks: it is equivalent to its solution, or its reason is written down.
+"""Decides whether a mutant may keep full marks: it must be equivalent to its solution, or have a documented reason.
 
-``survivors/`` has a file for each exercise. A paragraph gives a reason, and then its mutants, indented.
+The reasons are in ``survivors/``, in one file per exercise. Each paragraph gives a reason, followed by an indented list
+of the mutants that it applies to.
 """
 
 from __future__ import annotations
@@ -27,8 +28,11 @@ def reasons(exercise: str) -> dict[str, str]:
 
 
 def is_equivalent(exercise: str, right: type, mutant: type) -> bool:
-    """Whether two rules do the same in many random states. These are larger than those of the graders, and are made
-    without their code. Whole protocols cannot be compared so."""
+    """Returns whether two rules behave identically in many random states.
+
+    The states are larger than the graders' states, and are generated without the graders' code. This works only for the
+    exercises vote, append and commit.
+    """
     outcome = {"vote": _vote, "append": _append, "commit": _commit}.get(exercise)
     if outcome is None:
         return False
@@ -45,7 +49,7 @@ def _server(**state):
 
 
 def _log(random, terms):
-    """Up to six entries, of these terms."""
+    """Returns a random log of up to six entries, whose terms are drawn from ``terms``."""
     return [(term, random.choice("xy")) for term in sorted(random.choices(terms, k=random.randrange(7)))]
 
 
