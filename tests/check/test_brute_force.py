@@ -87,7 +87,7 @@ def agree(history: list[Operation], model: Any) -> LinearizabilityResult:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [RegisterModel, KeyValueModel, CounterModel])
-def test_ready_made_models_agree_with_all_orders(model: type[Any]) -> None:
+def test_linearizable_agrees_with_brute_force_for_the_built_in_models(model: type[Any]) -> None:
     @settings(max_examples=400)
     @given(histories(model))
     def run(history: list[Operation]) -> None:
@@ -127,7 +127,9 @@ def ledgers(draw: st.DrawFn) -> list[Operation]:
 @pytest.mark.slow
 @settings(max_examples=200)
 @given(ledgers())
-def test_user_model_agrees_with_all_orders(history: list[Operation]) -> None:
+def test_linearizable_agrees_with_brute_force_for_a_custom_model_with_unhashable_states(
+    history: list[Operation],
+) -> None:
     agree(history, Ledger())
 
 
@@ -142,7 +144,7 @@ class PlainRegister(RegisterModel):
 
 @settings(max_examples=200)
 @given(histories(RegisterModel))
-def test_derived_model_agrees_with_all_orders(history: list[Operation]) -> None:
+def test_linearizable_agrees_with_brute_force_for_a_subclass_that_overrides_step(history: list[Operation]) -> None:
     agree(history, PlainRegister())
 
 
