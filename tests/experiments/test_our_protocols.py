@@ -1,4 +1,8 @@
-"""The protocols that lessons and pages call right survive storms and searches, with several requests at one peer."""
+"""Tests that the protocols which the lessons and the manual present as correct pass ``storm`` and ``explore``.
+
+The classes are loaded from the lessons and pages themselves, and are checked against the properties that each protocol
+should have. Most searches send several requests to the same peer.
+"""
 
 import ast
 import re
@@ -16,8 +20,8 @@ IN_ORDER = ("slow", "freeze", "drift")  # faults with which each message arrives
 
 
 @cache
-def defined(place):
-    """What a lesson or a page defines."""
+def definitions_in(place):
+    """Returns the names that a lesson, or a page of the manual, defines."""
     if not place.endswith(".md"):
         return Lesson(place).names
     names = {"__name__": "page"}
@@ -44,9 +48,9 @@ def number(random):
 
 @pytest.mark.parametrize("place", ["17_paxos", "protocols.md"])
 @virtual
-async def test_two_clients_of_one_paxos_peer_get_one_value(place):
+async def test_concurrent_requests_to_one_paxos_peer_return_the_same_value(place):
     for delay in range(0, 60, 5):
-        cluster = Cluster(3, node=defined(place)["Paxos"], latency=0.01)
+        cluster = Cluster(3, node=definitions_in(place)["Paxos"], latency=0.01)
         first = cluster["a"].request("x", timeout=1)
         await cluster.clock.advance(delay / 1000)
         assert await cluster["a"].request("y", timeout=1) == await first
@@ -57,17 +61,17 @@ async def test_two_clients_of_one_paxos_peer_get_one_value(place):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("place", ["17_paxos", "protocols.md"])
-def test_paxos(place):
-    task = {"node": defined(place)["Paxos"], "invariants": [OneOutcome("chosen", range(3))]}
+def test_documented_paxos_chooses_a_single_value_in_storms_and_searches(place):
+    task = {"node": definitions_in(place)["Paxos"], "invariants": [OneOutcome("chosen", range(3))]}
     for peers in (3, 5):
         storms(5, **task, peers=peers, requests=lambda random: random.randrange(3))
     holds(**task, requests=[("a", 0), ("a", 1)], crashes=1, ordered=False)
-    holds(node=task["node"], invariants=[defined(place)["agreement"]], requests=[("a", 0), ("a", 1), ("b", 2)])
+    holds(node=task["node"], invariants=[definitions_in(place)["agreement"]], requests=[("a", 0), ("a", 1), ("b", 2)])
 
 
 @pytest.mark.slow
-def test_the_acceptor_of_lesson_17_passes_four_parts_and_needs_both_attributes_on_its_disk():
-    names = defined("17_paxos")
+def test_lesson_17_acceptor_passes_four_exercise_parts_and_needs_both_durable_attributes():
+    names = definitions_in("17_paxos")
     assert [part.passed for part in exercises.paxos.check(names["Paxos"]).parts] == [False, *[True] * 4]
     names["two_clients"] = {"a": "x", "b": "y"}
     for kept in ("promised", "accepted"):
@@ -75,7 +79,7 @@ def test_the_acceptor_of_lesson_17_passes_four_parts_and_needs_both_attributes_o
 
 
 @pytest.mark.slow
-def test_the_two_phase_commit_of_lesson_16():
+def test_two_phase_commit_of_lesson_16_reaches_a_single_decision_in_storms_and_searches():
     lesson = Lesson("16_two_phase_commit")
     for boss in (lesson.names["Coordinator"], lesson.solved("Coordinator", *lesson.solutions)):
         peers = {"boss": boss, **dict.fromkeys("ab", lesson.names["Worker"])}
@@ -85,14 +89,14 @@ def test_the_two_phase_commit_of_lesson_16():
 
 
 @pytest.mark.slow
-def test_the_two_phase_commit_of_the_page():
+def test_workers_in_the_manuals_two_phase_commit_follow_the_decision_of_the_coordinator():
     def follow(nodes):
         return all(nodes[name].state in ("working", "prepared", nodes["boss"].decision) for name in "ab")
 
     def decided(nodes):
         return nodes["a"].state == nodes["b"].state == nodes["boss"].decision
 
-    names = defined("protocols.md")
+    names = definitions_in("protocols.md")
     task = {"peers": {"boss": names["Coordinator"], **dict.fromkeys("ab", names["Worker"])}, "invariants": [follow]}
     storms(5, **task, requests=number)
     limits = {"requests": [("boss", 1), ("boss", 2)], "timers": 1, "duplicates": 1, "ordered": False}
@@ -101,7 +105,7 @@ def test_the_two_phase_commit_of_the_page():
 
 
 @pytest.mark.slow
-def test_the_primary_answers_each_client_after_the_backup_has_its_value():
+def test_documented_primary_responds_to_each_client_only_after_the_backup_has_the_value():
     class Copied:
         seen = frozenset()
 
@@ -112,7 +116,7 @@ def test_the_primary_answers_each_client_after_the_backup_has_its_value():
     def answered(nodes, history):
         return all(one.ret is not None for one in history)
 
-    task = {"node": defined("protocols.md")["Replica"], "peers": 2, "invariants": [Copied()]}
+    task = {"node": definitions_in("protocols.md")["Replica"], "peers": 2, "invariants": [Copied()]}
     storms(3, **task, requests=lambda random: ("x", number(random)), faults=IN_ORDER)
     requests = [("a", ("x", 1)), ("a", ("x", 2))]
     holds(**task, requests=requests, crashes=1, losses=1)
@@ -120,41 +124,41 @@ def test_the_primary_answers_each_client_after_the_backup_has_its_value():
 
 
 @pytest.mark.slow
-def test_ordered_broadcast():
+def test_documented_ordered_broadcast_delivers_in_the_same_order_on_all_peers():
     def one_order(nodes):
         return all(len(set(texts)) == 1 for texts in zip(*[node.delivered for node in nodes]))
 
     def delivered(nodes):
         return not any(node.queue for node in nodes)
 
-    task = {"node": defined("protocols.md")["Ordered"], "invariants": [one_order], "settled": delivered}
+    task = {"node": definitions_in("protocols.md")["Ordered"], "invariants": [one_order], "settled": delivered}
     storms(5, **task, requests=number, faults=IN_ORDER)
     holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)])
 
 
 @pytest.mark.slow
-def test_the_snapshot_has_all_money():
+def test_documented_distributed_snapshot_accounts_for_all_the_money():
     def complete(nodes):
         return all(node.saved is not None and node.closed == node.others for node in nodes)
 
     def all_money(nodes):
         return not complete(nodes) or sum(one.saved + sum(one.on_the_way.values()) for one in nodes) == 100 * len(nodes)
 
-    task = {"node": defined("protocols.md")["Bank"], "invariants": [all_money]}
+    task = {"node": definitions_in("protocols.md")["Bank"], "invariants": [all_money]}
     storms(3, **task, requests=number, faults=IN_ORDER, settled=complete)
     with pytest.warns(RuntimeWarning, match=r"only samples of randint\(\)"):  # the amounts; the storms draw others
         holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
 
 
 @pytest.mark.slow
-def test_a_request_that_is_sent_again_counts_once():
+def test_documented_counter_applies_a_retried_request_only_once():
     def once(nodes):
         return nodes["server"].value == len(nodes["server"].answers)
 
     def counted(nodes):
         return nodes["server"].value == sum(node.done for node in nodes if node.id != "server") == 20 * (len(nodes) - 1)
 
-    names = defined("protocols.md")
+    names = definitions_in("protocols.md")
     peers = {"server": names["Counter"], "x": names["Client"]}
     storms(5, peers={**peers, "y": names["Client"]}, invariants=[once], settled=counted)
     holds(peers=peers, invariants=[once], settled=counted, timers=1, losses=1)
@@ -162,22 +166,22 @@ def test_a_request_that_is_sent_again_counts_once():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("place, name", [("06_what_can_fail", "Detector"), ("protocols.md", "Heartbeat")])
-def test_no_peer_stays_suspected(place, name):
-    task = {"node": defined(place)[name], "settled": lambda nodes: not any(node.suspects for node in nodes)}
+def test_documented_failure_detectors_suspect_no_peer_after_the_faults_end(place, name):
+    task = {"node": definitions_in(place)[name], "settled": lambda nodes: not any(node.suspects for node in nodes)}
     storms(3, **task)
     holds(**task, peers=2, timers=2, crashes=1)
 
 
 @pytest.mark.further
-def test_the_careful_election():
-    names = defined("explore.md")
+def test_careful_election_from_the_explore_guide_elects_at_most_one_leader():
+    names = definitions_in("explore.md")
     task = {"node": names["Careful"], "invariants": [names["one_leader"]]}
     storms(3, **task, requests=number)
     holds(**task, requests=[("a", 1), ("a", 2), ("b", 3)], crashes=1)
 
 
 @pytest.mark.slow
-def test_the_raft_of_lesson_11():
+def test_solution_of_lesson_11_keeps_a_single_raft_log_in_storms_and_searches():
     lesson = Lesson("11_write_raft")
     exec("\n".join(lesson.solutions), lesson.names)
     parts = tuple(lesson.names[base.__name__] for base in lesson.names["MyRaft"].__bases__)

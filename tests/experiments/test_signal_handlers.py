@@ -1,4 +1,9 @@
-"""What a signal handler raises ends the call. The same exception from the code of a run is a result of that run."""
+"""Tests of signals that arrive during ``sweep``, ``storm``, ``explore`` and the checking of exercises.
+
+If the program's signal handler raises an exception, the whole call must end with that exception. If the code under test
+raises the same exception, it is only the result of that run. Each ``in_*`` function calls ``act`` from a different kind
+of user code.
+"""
 
 import asyncio
 import faulthandler
@@ -29,7 +34,11 @@ def times_out():
     raise TimeoutError("too late")
 
 
-ENDS = {SystemExit: partial(sys.exit, 3), pytest.fail.Exception: partial(pytest.fail, "late"), TimeoutError: times_out}
+RAISERS = {
+    SystemExit: partial(sys.exit, 3),
+    pytest.fail.Exception: partial(pytest.fail, "late"),
+    TimeoutError: times_out,
+}
 
 
 @contextmanager
@@ -132,14 +141,14 @@ PLACES = [in_scenario, in_event_of_a_sweep, in_callback_of_a_sweep, in_rerun, in
 PLACES += [in_shrinking, in_search, in_exercise]
 
 
-@pytest.mark.parametrize("error", ENDS)
+@pytest.mark.parametrize("error", RAISERS)
 @pytest.mark.parametrize("place", PLACES)
-def test_the_exception_of_a_handler_ends_the_call_at_once(place, error):
+def test_exception_from_a_signal_handler_ends_the_experiment_immediately(place, error):
     calls = []
 
     def end():
         calls.append(None)
-        ENDS[error]()
+        RAISERS[error]()
 
     with handler(signal.SIGTERM, end), pytest.raises(error):
         place(partial(signal.raise_signal, signal.SIGTERM))
@@ -147,39 +156,39 @@ def test_the_exception_of_a_handler_ends_the_call_at_once(place, error):
 
 
 @pytest.mark.parametrize("place", [in_scenario, in_app])
-def test_nothing_is_logged_later_about_the_interrupted_tasks(place, caplog):
+def test_tasks_interrupted_by_a_signal_log_no_unretrieved_exception(place, caplog):
     gc.collect()
     caplog.clear()
-    with handler(signal.SIGTERM, ENDS[SystemExit]), pytest.raises(SystemExit):
+    with handler(signal.SIGTERM, RAISERS[SystemExit]), pytest.raises(SystemExit):
         place(partial(signal.raise_signal, signal.SIGTERM))
     gc.collect()
     assert "never retrieved" not in caplog.text
 
 
 @pytest.mark.parametrize("place", [in_scenario, in_app, in_shrinking, in_search])
-def test_so_does_the_programs_own_handler_of_ctrl_c(place):
-    with handler(signal.SIGINT, ENDS[SystemExit]), pytest.raises(SystemExit, match="3"):
+def test_exception_from_a_custom_sigint_handler_ends_the_experiment(place):
+    with handler(signal.SIGINT, RAISERS[SystemExit]), pytest.raises(SystemExit, match="3"):
         place(partial(signal.raise_signal, signal.SIGINT))
 
 
 @pytest.mark.parametrize("place", [in_scenario, in_app, in_storm_in_a_sweep, in_exercise])
-def test_it_ends_a_call_whose_runs_have_a_thread(place):
+def test_signal_handler_ends_an_experiment_that_runs_in_a_background_thread(place):
     signals = [signal.SIGTERM]
 
     def act():
-        if signals:  # after a second one the call would not wait for its thread, whose third would end the tests
+        if signals:  # After a second signal the call would stop waiting for its thread, and a third would end pytest.
             signal.raise_signal(signals.pop())
 
     async def cell():
         with pytest.raises(SystemExit):
             place(act)
 
-    with handler(signal.SIGTERM, ENDS[SystemExit]):
+    with handler(signal.SIGTERM, RAISERS[SystemExit]):
         asyncio.run(cell())
 
 
 @pytest.mark.parametrize("place", [in_scenario, in_app])
-def test_a_thread_does_not_go_on_after_a_signal_at_its_start(place, monkeypatch):
+def test_background_thread_is_stopped_if_a_signal_arrives_as_it_starts(place, monkeypatch):
     threads, start = [], BackgroundThread.start
 
     def interrupted(thread):
@@ -192,20 +201,20 @@ def test_a_thread_does_not_go_on_after_a_signal_at_its_start(place, monkeypatch)
             place(int)
 
     monkeypatch.setattr(BackgroundThread, "start", interrupted)
-    with handler(signal.SIGTERM, ENDS[SystemExit]):
+    with handler(signal.SIGTERM, RAISERS[SystemExit]):
         asyncio.run(cell())
     assert [thread.stopped for thread in threads] == [True]
 
 
-@pytest.mark.parametrize("error", ENDS)
-def test_the_same_exception_of_a_run_is_its_result(error):
-    with handler(signal.SIGTERM, ENDS[error]):
+@pytest.mark.parametrize("error", RAISERS)
+def test_exception_from_user_code_is_only_a_result_even_if_a_signal_handler_would_raise_it_too(error):
+    with handler(signal.SIGTERM, RAISERS[error]):
         with pytest.warns(SweepWarning, match="every run"):
-            assert in_scenario(ENDS[error])["error"].str.startswith(error.__name__).tolist() == [True] * 3
-        assert error.__name__ in in_app(ENDS[error]).harm
+            assert in_scenario(RAISERS[error])["error"].str.startswith(error.__name__).tolist() == [True] * 3
+        assert error.__name__ in in_app(RAISERS[error]).harm
 
 
-def test_a_run_that_catches_everything_is_the_last_one():
+def test_sweep_ends_after_a_run_that_swallows_the_exception_of_a_signal_handler():
     calls = []
 
     def act():
@@ -213,12 +222,12 @@ def test_a_run_that_catches_everything_is_the_last_one():
             calls.append(None)
             signal.raise_signal(signal.SIGTERM)
 
-    with handler(signal.SIGTERM, ENDS[SystemExit]), pytest.raises(SystemExit):
+    with handler(signal.SIGTERM, RAISERS[SystemExit]), pytest.raises(SystemExit):
         in_scenario(act)
     assert len(calls) == 1
 
 
-def test_a_handler_that_raises_nothing_ends_nothing():
+def test_sweep_continues_if_the_signal_handler_raises_nothing():
     calls = []
     with handler(signal.SIGTERM, lambda: calls.append(None)):
         assert in_scenario(partial(signal.raise_signal, signal.SIGTERM))["error"].isna().all()
@@ -245,7 +254,7 @@ def alarm_in(seconds, timer):
         ("SIGUSR1", None),
     ],
 )
-def test_a_run_may_limit_its_own_time_but_a_timer_around_the_call_ends_it(name, timer, error):
+def test_run_can_catch_its_own_alarm_but_a_timer_set_outside_the_sweep_ends_the_sweep(name, timer, error):
     number, caught = getattr(signal, name), []
 
     def limited():
@@ -254,7 +263,7 @@ def test_a_run_may_limit_its_own_time_but_a_timer_around_the_call_ends_it(name, 
         except error:
             caught.append(None)
 
-    with handler(number, ENDS[error]):
+    with handler(number, RAISERS[error]):
         assert in_scenario(limited)["error"].isna().all() and len(caught) == 3
         if timer is not None:
             with pytest.raises(error), alarm_in(1000, getattr(signal, timer)):
@@ -262,14 +271,14 @@ def test_a_run_may_limit_its_own_time_but_a_timer_around_the_call_ends_it(name, 
             assert len(caught) == 3
 
 
-def test_any_signal_may_ask_the_program_to_exit():
-    with handler(signal.SIGUSR1, ENDS[SystemExit]), pytest.raises(SystemExit):
+def test_system_exit_from_a_sigusr1_handler_ends_the_sweep():
+    with handler(signal.SIGUSR1, RAISERS[SystemExit]), pytest.raises(SystemExit):
         in_scenario(partial(signal.raise_signal, signal.SIGUSR1))
 
 
 @pytest.mark.parametrize("chain", [False, True])
 @pytest.mark.parametrize("name", ["SIGUSR1", "SIGTERM"])
-def test_faulthandler_stays_registered_during_and_after_a_call(name, chain, tmp_path):
+def test_faulthandler_stays_registered_during_and_after_an_experiment(name, chain, tmp_path):
     number, calls = getattr(signal, name), []
     with (tmp_path / "dumps").open("wb") as dumps, handler(number, lambda: calls.append(None)):
         faulthandler.register(number, dumps, all_threads=False, chain=chain)
@@ -283,7 +292,7 @@ def test_faulthandler_stays_registered_during_and_after_a_call(name, chain, tmp_
     assert len(calls) == 4 * chain
 
 
-def test_a_handler_that_a_run_installs_stays():
+def test_signal_handler_installed_by_a_scenario_remains_after_the_sweep():
     before = signal.signal(signal.SIGUSR1, lambda *_: None)
     in_scenario(partial(signal.signal, signal.SIGUSR1, print))
     assert signal.signal(signal.SIGUSR1, before) is print
@@ -296,9 +305,9 @@ async def stops_its_worker(seed):
 
 
 @pytest.mark.filterwarnings("ignore:.*use of fork.*:DeprecationWarning", "ignore::groupkit.SweepWarning")
-def test_the_handler_that_a_forked_worker_inherits_ends_only_the_run_of_that_moment():
+def test_signal_handler_inherited_by_a_forked_worker_fails_only_the_current_run():
     pool = ProcessPoolExecutor(1, multiprocessing.get_context("fork"))
-    with handler(signal.SIGTERM, ENDS[SystemExit]), pool:
+    with handler(signal.SIGTERM, RAISERS[SystemExit]), pool:
         frame = sweep(stops_its_worker, {}, 3, executor=pool, progress=False)
     assert frame["error"].fillna("").tolist() == ["its worker failed: SystemExit: 3", "", ""]
 
@@ -329,22 +338,22 @@ def time_out_often(name, times=100):
     gc.freeze()
     moments = random.Random(0)
     for _ in range(times):
-        # The signal must come after the call has begun. So it counts processor time, and no garbage is left to free.
+        # The signal must arrive after the call has begun, so the timer counts CPU time and garbage is collected first.
         gc.collect()
-        with handler(signal.SIGPROF, ENDS[SystemExit]), pytest.raises(SystemExit):
+        with handler(signal.SIGPROF, RAISERS[SystemExit]), pytest.raises(SystemExit):
             signal.setitimer(signal.ITIMER_PROF, moments.uniform(0.01, 0.04))
             LONG_CALLS[name]()
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", LONG_CALLS)
-def test_a_timeout_at_any_moment_ends_the_call(name):
-    """In a process of its own: what was half made, such as a coroutine, would warn during a later test."""
+def test_timeout_signal_at_a_random_time_ends_the_experiment(name):
+    """This runs in a subprocess, since an object left by the interruption, such as a coroutine, would warn later."""
     code = f"from {__name__} import time_out_often; time_out_often({name!r})"
     subprocess.run([sys.executable, "-c", code], cwd=Path(__file__).parents[2], check=True, timeout=300)
 
 
-def test_no_deadline_is_left_behind_by_an_interrupt_as_a_search_begins(monkeypatch):
+def test_interrupt_at_the_start_of_explore_cancels_its_deadline_timer(monkeypatch):
     timers = []
 
     def start(timer):
@@ -358,12 +367,12 @@ def test_no_deadline_is_left_behind_by_an_interrupt_as_a_search_begins(monkeypat
 
 
 @pytest.mark.slow
-def test_the_grading_of_a_class_does_not_wait_for_an_endless_loop(tmp_path):
+def test_sigterm_ends_grading_without_waiting_for_a_submission_that_hangs(tmp_path):
     (folder := tmp_path / "class" / "ann").mkdir(parents=True)
     body = f"os.kill({os.getpid()}, {signal.SIGTERM:d}); time.sleep(90)"
     code = f"import os, time\nfrom groupkit import Node\nclass Mine(Node):\n    {body}\n"
     (folder / "solution.py").write_text(code, encoding="utf-8")
     began = time.monotonic()
-    with handler(signal.SIGTERM, ENDS[SystemExit]), pytest.raises(SystemExit, match="3"), chdir(tmp_path):
+    with handler(signal.SIGTERM, RAISERS[SystemExit]), pytest.raises(SystemExit, match="3"), chdir(tmp_path):
         main(["exercises", "class", "paxos", "class"])
     assert time.monotonic() - began < 80

@@ -1,10 +1,10 @@
-"""Protocols that courses teach, each with its known mistake."""
+"""Protocols that are commonly taught in courses, with variants that have well-known bugs, and their invariants."""
 
 from groupkit import Node
 
 
 class BenOr(Node):
-    """Three peers, one may fail; two rounds."""
+    """Two rounds of Ben-Or's randomised consensus, for three peers of which one may fail."""
 
     rounds, needed = 2, 2
 
@@ -37,7 +37,7 @@ class BenOr(Node):
 
 
 class BenOrEager(BenOr):
-    """Decides on one proposal, where f + 1 are needed."""
+    """Decides after one proposal, although f + 1 are needed."""
 
     needed = 1
 
@@ -107,7 +107,7 @@ def nobody_waits(nodes):
 
 
 class Duel(Node):
-    """Paxos, where a refused proposer tries again at once. Values are left out."""
+    """Paxos without values, in which a rejected proposer retries immediately."""
 
     def __init__(self):
         self.promised, self.ballot, self.phase, self.chosen = 0, 0, 0, False
@@ -141,7 +141,7 @@ def chosen(nodes):
 
 
 class TwoPhase(Node):
-    """a coordinates, and repeats its decision after a restart."""
+    """Two-phase commit. Peer a is the coordinator, and repeats its decision after a restart."""
 
     durable = ("state",)
 
@@ -177,7 +177,7 @@ class TwoPhase(Node):
 
 
 class TwoPhaseAsking(TwoPhase):
-    """A prepared worker asks the coordinator until it knows."""
+    """A prepared worker keeps asking the coordinator until it learns the decision."""
 
     def on_start(self):
         super().on_start()
@@ -282,7 +282,7 @@ class ABDLazy(ABD):
 
 
 class Lease(Node):
-    """a grants for 2 s; the holder counts 1 s from its request. With timers."""
+    """Peer a grants a lease for 2 s, and the holder gives it up 1 s after its request. Both use timers."""
 
     def __init__(self):
         self.given, self.holds, self.asking, self.number = False, False, False, 0
@@ -324,7 +324,7 @@ def one_holder(nodes):
 
 
 class Bit(Node):
-    """Alternating bit: a sends 0, 1, 2 to b."""
+    """The alternating bit protocol: a sends 0, 1 and 2 to b."""
 
     acks_again = True
 
@@ -370,7 +370,7 @@ def all_arrived(nodes):
 
 
 class Ring(Node):
-    """Chang and Roberts."""
+    """The ring election of Chang and Roberts."""
 
     def __init__(self):
         self.takes_part = self.leads = False
@@ -391,7 +391,7 @@ class Ring(Node):
 
 
 class RingSwallows(Ring):
-    """Drops a smaller name, and does not stand itself."""
+    """Drops a smaller name without becoming a candidate itself."""
 
     def on_elect(self, sender, name):
         if name >= self.id:
@@ -399,7 +399,7 @@ class RingSwallows(Ring):
 
 
 class RingForever(Ring):
-    """Does not know its own name."""
+    """Does not recognise its own name, so the message circulates forever."""
 
     def on_elect(self, sender, name):
         self.hand_on(max(name, self.id))
@@ -414,7 +414,7 @@ def a_leader(nodes):
 
 
 class Polite(Node):
-    """Two peers; each gives way if the other wants, too, and tries again. A livelock that can always end."""
+    """Each of two peers backs off and retries if the other is a candidate too. This livelock can always end."""
 
     def __init__(self):
         self.wants = self.leads = False

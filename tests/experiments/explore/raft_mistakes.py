@@ -1,4 +1,4 @@
-"""The textbook's Raft with one mistake each."""
+"""Variants of ``textbook.Raft``. Each has one bug, except for ``EmptyHeartbeats``."""
 
 from groupkit.textbook import Raft
 
@@ -50,11 +50,15 @@ class AcknowledgesAll(Raft):
         super().send(to, kind, **fields)
 
     def on_appended(self, sender, term, ok, index):
-        super().on_appended(sender, term, ok, min(index, len(self.log)))  # so that no IndexError shows the mistake
+        super().on_appended(sender, term, ok, min(index, len(self.log)))  # otherwise an IndexError would reveal the bug
 
 
 class EmptyHeartbeats(Raft):
-    """No mistake. The textbook sends all that a follower lacks, so its followers cannot commit unmatched entries."""
+    """A correct variant whose heartbeats contain no entries.
+
+    ``textbook.Raft`` always sends all entries that a follower lacks, so its followers cannot commit unmatched entries.
+    ``CommitsUnmatched`` therefore needs this base class.
+    """
 
     def send_heartbeats(self):
         if self.role == "leader":

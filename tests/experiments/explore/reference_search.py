@@ -10,8 +10,10 @@ PEERS = "abc"
 
 
 class Table(Node):
-    """A protocol out of random tables. ``log`` is on the disk, ``mood`` is not. A message causes only messages of
-    higher kinds, so each run ends."""
+    """A protocol that is defined by random tables. ``log`` is durable, and ``mood`` is not.
+
+    A message causes only messages of higher kinds, so every run ends.
+    """
 
     durable = ("log",)
 
@@ -41,7 +43,7 @@ class Table(Node):
 
 
 def random_tables(random, coins=0):
-    """``coins``: the share of events with two results."""
+    """Returns the tables of a random protocol. ``coins`` is the share of events that have two possible results."""
     moods = {peer: (0, 1) if coins and random.random() < coins else (0,) for peer in PEERS}
     tables = {"timer": random.random() < 0.5, "moods": moods}
     for lowest, event in enumerate(["request", 0, 1, 2, "tick"]):
@@ -60,14 +62,18 @@ def random_result(random, kinds):
 
 
 class Plain:
-    """A state is (log, mood and timer of each peer, messages on each link, requests left, limits left)."""
+    """The reference search, which shares no code with ``explore``.
+
+    A state consists of each peer's log, mood and timer, the messages on each link, the remaining requests and the
+    remaining limits.
+    """
 
     def __init__(self, tables, ordered):
         self.tables = tables
         self.ordered = ordered
 
     def react(self, peers, links, peer, *events):
-        """Each system after an event at ``peer``, and after the messages that it sent to itself."""
+        """Yields each possible outcome of an event at ``peer``, after the peer has handled its messages to itself."""
         if not events:
             yield peers, links
             return
@@ -118,7 +124,10 @@ class Plain:
             )
 
     def steps_into_a_trap(self, states, goal, down, further=False):
-        """The fewest steps to states that lead only to each other, after one from which the goal cannot be reached."""
+        """Yields the number of steps to each trap that follows a state from which the goal is unreachable.
+
+        A trap is a set of states that lead only to each other.
+        """
 
         def calm(state):
             peers, links, requests, _ = state
@@ -136,7 +145,7 @@ class Plain:
 
 
 def breadth_first(firsts, following):
-    """Each state, with the number of steps to it."""
+    """Yields each reachable state, and the smallest number of steps that lead to it."""
     steps = dict.fromkeys(firsts, 0)
     waiting = deque(steps)
     while waiting:
@@ -153,7 +162,7 @@ def logs(state):
 
 
 def case(random, coins, faults=0.3):
-    """The arguments of ``explore``, the plain search, and its states."""
+    """Returns the arguments of ``explore`` for a random protocol, its reference search, and that search's states."""
     tables, ordered = random_tables(random, coins), random.random() < 0.5
     requests = "".join(peer for peer in PEERS if random.random() < 2 * faults)
     limits = {name: int(random.random() < faults) for name in ("losses", "duplicates", "crashes", "timers")}

@@ -31,7 +31,7 @@ class Coin(Node):
 
 
 class NeverTwo:
-    """Remembers who was inside."""
+    """Fails once two different peers have been in the critical section, even at different times."""
 
     def __init__(self):
         self.seen = set()

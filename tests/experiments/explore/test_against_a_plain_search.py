@@ -1,4 +1,4 @@
-"""``explore`` finds the same as a plain search that copies the whole system at each step, for random protocols."""
+"""Compares ``explore`` with the plain breadth-first search in ``reference_search.py``, on random protocols."""
 
 from itertools import islice
 from random import Random
@@ -31,7 +31,7 @@ def compare_invariant(seed, coins):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("coins", "seeds"), [(0, 200), (0.25, 100)])
-def test_random_protocols(coins, seeds):
+def test_explore_finds_the_same_states_and_shortest_violations_as_a_reference_search(coins, seeds):
     """All states are found, and a violation after as few steps as possible."""
     states = [compare_invariant(seed, coins) for seed in range(seeds)]
     assert states.count(0) > 0.15 * seeds and sum(states) > 50 * seeds
@@ -50,7 +50,7 @@ def compare_goal(seed):
     result = explore(**given, settled=lambda nodes: goal([node.log for node in nodes]), down=down, progress=False)
     if not result.why.startswith("nothing can happen"):
         ways = [steps for peer in ["", *PEERS * down] for steps in plain.steps_into_a_trap(states, goal, peer)]
-        if not ways and result.verdict == "broken":  # a trap behind the limit of timers: the plain search gets more
+        if not ways and result.verdict == "broken":  # the trap is beyond the timer limit, so search further
             assert sum("runs out" in step for step in result.steps) > given["timers"], (seed, result)
             stopped = "".join(step[0] for step in result.steps if "stays down" in step)
             assert next(plain.steps_into_a_trap(states, goal, stopped, further=True), None), (seed, result)
@@ -61,6 +61,6 @@ def compare_goal(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(100), pytest.param(seeds(100, first=100), marks=pytest.mark.long)])
-def test_random_goals(seeds):
+def test_explore_gives_the_same_verdict_on_random_goals_as_a_reference_search(seeds):
     verdicts = [compare_goal(seed) for seed in seeds]
     assert min(verdicts.count("holds"), verdicts.count("broken")) > 15

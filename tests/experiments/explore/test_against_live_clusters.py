@@ -1,4 +1,8 @@
-"""Invariants see in a search exactly what they see in live clusters that repeat each path of ``Stepping.choices``."""
+"""Tests that invariants see the same states and histories in ``explore`` as in a live cluster.
+
+The expected views come from live clusters that replay every path through ``Stepping.choices``. Further tests cover
+searches that end early, and invariants that keep state or collect values.
+"""
 
 import threading
 from functools import partial
@@ -18,7 +22,7 @@ pytestmark = pytest.mark.further
 
 
 class Server(Node):
-    """Does with a request what its value says."""
+    """Handles each request in the way that its value specifies."""
 
     def __init__(self, first=None):
         self.first, self.value, self.waiting = first, None, []
@@ -53,7 +57,7 @@ class Server(Node):
 
 
 def view_of(nodes, history):
-    """All that an invariant can see, with ranks in place of times."""
+    """Returns the nodes' values and the history, with each time replaced by its rank."""
     times = sorted({time for one in history for time in (one.call, one.ret) if time is not None})
     rank = {time: place for place, time in enumerate(times)}
     calls = tuple((one.client, one.input, one.output, rank[one.call], rank.get(one.ret)) for one in history)
@@ -61,7 +65,7 @@ def view_of(nodes, history):
 
 
 def live_views(play):
-    """For each path, what a live cluster has shown at its start and after each step."""
+    """Yields, for each path, the views of a live cluster at its start and after each step."""
     seen = []
     run_live(play._board.model, play._now.actions, [lambda nodes, history: seen.append(view_of(nodes, history))])
     yield (seen[-1],)
@@ -118,7 +122,7 @@ def compare(random):
                 assert len(Stepping(**given, invariants=[check]).hint().steps) == fewest
 
 
-def test_the_goal_sees_the_order_of_calls():
+def test_explore_goal_sees_the_order_of_requests_in_the_history():
     def b_is_not_first(nodes, history):
         return len(history) == 2 and min(history, key=lambda one: one.call).output == "a"
 
@@ -129,7 +133,7 @@ def test_the_goal_sees_the_order_of_calls():
     assert explore(Late, 2, requests={"a": "wait", "b": "wait"}, timers=0, settled=b_is_not_first).verdict == "broken"
 
 
-def test_with_too_many_orders_of_calls_holds_names_its_assumption(monkeypatch):
+def test_explore_states_its_assumption_if_there_are_too_many_orders_of_requests(monkeypatch):
     def result_of(check, most):
         requests = dict.fromkeys("abcd", "wait")
         return explore(Server, 4, requests=requests, timers=0, invariants=[check], most_states=most, progress=False)
@@ -141,7 +145,7 @@ def test_with_too_many_orders_of_calls_holds_names_its_assumption(monkeypatch):
     assert result_of(lambda nodes, history: all(one.call >= 0 for one in history), 30).verdict == "gave up"
 
 
-def test_a_stop_is_taken_only_if_it_makes_the_way_shorter():
+def test_counterexample_stops_a_peer_only_if_that_makes_it_shorter():
     def steps(check):
         return explore(Server, 2, requests={"a": 1, "b": 1}, invariants=[check], settled=always, down=1).steps
 
@@ -149,7 +153,7 @@ def test_a_stop_is_taken_only_if_it_makes_the_way_shorter():
     assert steps(lambda nodes: len(nodes) == 2 and not all(n.value for n in nodes)) == ["a crashes and stays down"]
 
 
-def test_a_message_is_lost_with_the_peer_that_stays_down():
+def test_explore_drops_messages_to_a_peer_that_stays_down():
     def not_lost(nodes, messages):
         return not nodes["a"].value or len(nodes) == 2 or bool(messages)
 
@@ -157,12 +161,12 @@ def test_a_message_is_lost_with_the_peer_that_stays_down():
     assert result.steps == ["a client asks a for 'ask other'", "b crashes and stays down"]
 
 
-def test_a_forwarded_request_may_come_before_an_earlier_one_of_the_list():
+def test_explore_can_deliver_a_forwarded_request_before_one_listed_earlier():
     checks = [lambda nodes: nodes["a"].value != "forward"]
     assert explore(Server, 2, requests={"a": 1, "b": "forward"}, invariants=checks).verdict == "broken"
 
 
-def test_a_violation_names_the_steps_of_its_calls():
+def test_violation_in_explore_refers_to_requests_by_their_step_numbers():
     def one_call(nodes, history):
         assert len(history) < 2, str(history[1])
 
@@ -181,7 +185,7 @@ def walked(**more):
 
 @pytest.mark.parametrize("error", [TooLate, KeyboardInterrupt])
 @pytest.mark.parametrize("place", [(walks.Walks, "_try"), (walks.Walks, "_search_shorter"), (search.Search, "_expand")])
-def test_a_violation_is_kept_if_the_search_for_a_shorter_way_is_ended(monkeypatch, place, error):
+def test_explore_keeps_a_violation_if_the_search_for_a_shorter_path_is_interrupted(monkeypatch, place, error):
     def end(*arguments):
         raise error
 
@@ -189,7 +193,7 @@ def test_a_violation_is_kept_if_the_search_for_a_shorter_way_is_ended(monkeypatc
     assert walked().cluster.violations
 
 
-def test_the_search_for_a_shorter_way_looks_at_the_clock(monkeypatch):
+def test_search_for_a_shorter_counterexample_respects_the_time_limit(monkeypatch):
     unhurried, later = walked(), search.time.monotonic() + 100
     late_clock = SimpleNamespace(monotonic=lambda: later)
     monkeypatch.setattr(walks.Walks, "_search_shorter", lambda _: monkeypatch.setattr(search, "time", late_clock))
@@ -215,7 +219,7 @@ def a_file():
 
 @pytest.mark.parametrize("make", [int, a_file, lambda: a_file().write, threading.Lock, lambda: (n for n in "x")])
 @pytest.mark.parametrize("holder", [Notes, SimpleNamespace])
-def test_an_invariant_keeps_its_verdict_beside_what_cannot_be_copied(make, holder):
+def test_stateful_invariant_gives_the_right_verdict_if_it_holds_uncopyable_objects(make, holder):
     def verdict(node, rule):
         notes, tool = holder(), make()
         notes.seen, notes.tools = {}, {"all": [make()]}
@@ -231,7 +235,7 @@ def test_an_invariant_keeps_its_verdict_beside_what_cannot_be_copied(make, holde
     assert verdict(Server, lambda seen: seen != [None, 2]) == "broken"  # a shared memory would hide this
 
 
-def test_an_invariant_with_a_lock_still_collects():
+def test_invariant_that_uses_a_lock_can_collect_values_during_explore():
     seen, lock = [], threading.Lock()
 
     def check(nodes):

@@ -1,4 +1,8 @@
-"""What a running peer has committed never changes: one rule in a search, a walk, a stepper, a cluster and a storm."""
+"""Tests that ``committed_entries_equal`` fails if a running peer changes an entry that it has committed.
+
+The check must behave in the same way in ``explore``, ``Stepping``, clusters and storms. For random edits of a log, the
+expected violation comes from the independent function ``first_change``.
+"""
 
 import math
 from itertools import permutations
@@ -36,7 +40,7 @@ def edit(log, committed, what):
 
 
 class Editor(Node):
-    """Edits its log as clients ask. A restart brings back the first log, as a disk that has lost writes does."""
+    """Edits its log as clients request. A restart restores the initial log, like a disk that has lost writes."""
 
     def __init__(self):
         self.role, self.term, self.log, self.committed = "follower", 1, [(1, ["x"]), (1, ["y"])], 1
@@ -76,7 +80,7 @@ async def in_a_cluster(edits):
     return None
 
 
-def by_hand(edits):
+def in_stepping(edits):
     requests = [("a", what) for what in edits if what != "restart"]
     play = Stepping(Editor, 1, invariants=RAFT_SAFETY, requests=requests, crashes=len(edits))
     for number, what in enumerate(edits, 1):
@@ -86,16 +90,16 @@ def by_hand(edits):
     return None
 
 
-def test_a_cluster_and_a_stepper_report_the_first_change_of_random_edits():
+def test_cluster_and_stepping_report_the_first_change_to_a_committed_entry():
     random, found = Random(1), []
     for _ in range(30):
         edits = random.choices(EDITS, weights=[1, 3, 1, 1, 1, 1, 1, 1, 1], k=5)
         found.append(first_change(edits))
-        assert groupkit.run(lambda edits=edits: in_a_cluster(edits)) == by_hand(edits) == found[-1], edits
+        assert groupkit.run(lambda edits=edits: in_a_cluster(edits)) == in_stepping(edits) == found[-1], edits
     assert 8 < found.count(None) < 24
 
 
-def test_a_search_finds_the_shortest_order_of_random_edits_and_adds_no_state():
+def test_explore_finds_the_shortest_change_to_a_committed_entry_without_adding_states():
     random, verdicts = Random(2), []
     for _ in range(25):
         edits = random.sample(EDITS, 3)
@@ -114,27 +118,27 @@ def test_a_search_finds_the_shortest_order_of_random_edits_and_adds_no_state():
 OVERWRITTEN = "committed_entries_equal does not hold: b had committed (3, 'y') at index 2, and now has (2, 2) there"
 
 
-def exam(node=LastWord):
+def situation_with_a_leader(node=LastWord):
     return Situation({"a": "1 2", "b": "1", "c": "1"}, term=2, leader="a", node=node)
 
 
 @pytest.fixture(scope="module")
 def found():
-    return explore(exam(), timers=1, requests={"b": "y"}, progress=False)
+    return explore(situation_with_a_leader(), timers=1, requests={"b": "y"}, progress=False)
 
 
 @pytest.mark.slow
-def test_a_deposed_leader_overwrites_a_committed_entry(found):
+def test_explore_finds_a_deposed_leader_overwriting_a_committed_entry(found):
     assert found.why == OVERWRITTEN
     assert found.cluster["b"].node.log == [(1, 1), (2, 2)]
 
 
 @pytest.mark.slow
-def test_the_textbook_has_as_many_states_as_without_the_check():
-    assert explore(exam(Raft), timers=1, requests={"b": "y"}, progress=False).states == 14_722
+def test_committed_entry_check_adds_no_states_to_a_search_of_textbook_raft():
+    assert explore(situation_with_a_leader(Raft), timers=1, requests={"b": "y"}, progress=False).states == 14_722
 
 
-def test_the_counter_example_replays_in_a_stepper_and_as_a_cell(found):
+def test_counterexample_of_an_overwritten_entry_replays_in_stepping_and_as_a_cell(found):
     play = Stepping(found)
     play.redo(len(found.steps) - 1)
     assert play.hint().steps == found.steps[-1:]
@@ -144,15 +148,15 @@ def test_the_counter_example_replays_in_a_stepper_and_as_a_cell(found):
     assert [bool(why) for why, _ in play._now.verdicts] == [False, True, False]
     assert play.timeline.events()["text"].str.contains("b had committed", regex=False).sum() == 1
     exec(play.as_cell(), {})
-    play.take(play.choices[0])  # it goes on after the violation
+    play.take(play.choices[0])  # stepping can continue after the violation
     assert play.violation == OVERWRITTEN
 
 
-def test_own_invariants_replace_this_check_too():
+def test_custom_invariants_replace_the_committed_entry_check():
     assert explore(Editor, 1, invariants=[one_leader_a_term], requests=[("a", "pop"), ("a", "pop")], progress=False)
 
 
-def test_a_search_that_begins_behind_the_change_warns():
+def test_explore_warns_if_a_committed_entry_changed_within_the_steps_of_start():
     def has_entries(nodes):
         return bool(nodes["a"].log)
 
@@ -161,7 +165,7 @@ def test_a_search_that_begins_behind_the_change_warns():
         explore(start=first, invariants=RAFT_SAFETY, requests={"a": "append"}, progress=False)
 
 
-def test_a_command_that_is_unequal_to_its_copy_has_not_changed():
+def test_command_that_is_unequal_to_its_own_copy_is_not_reported_as_changed():
     class Ticket:
         pass
 
@@ -172,7 +176,7 @@ def test_a_command_that_is_unequal_to_its_copy_has_not_changed():
     assert explore(Issues, 1, timers=2, requests={"a": "x"}, progress=False)
 
 
-def test_the_violation_is_in_no_digest_so_that_earlier_runs_keep_theirs():
+def test_committed_entry_violation_does_not_affect_the_timeline_digest():
     async def run(invariants):
         cluster = Cluster(1, node=Editor, invariants=invariants, seed=1)
         await cluster["a"].request("pop")
@@ -189,7 +193,7 @@ def test_the_violation_is_in_no_digest_so_that_earlier_runs_keep_theirs():
     groupkit.run(main)
 
 
-def test_a_snapshot_or_a_second_group_of_groupkits_raft_is_no_change():
+def test_snapshot_or_second_group_does_not_count_as_changing_committed_entries():
     async def main():
         config = ConsensusConfig(snapshot_every=4)
         cluster = Cluster(1, machine=Counter, config=config, invariants=RAFT_SAFETY, seed=1, pace=math.inf)
@@ -206,16 +210,16 @@ def test_a_snapshot_or_a_second_group_of_groupkits_raft_is_no_change():
 
 
 @pytest.mark.slow
-def test_a_search_of_groupkits_raft_has_the_property():
+def test_explore_detects_a_changed_committed_entry_in_the_built_in_raft():
     rules = Rules().without("pre_vote", "check_quorum", "log_up_to_date")
     result = explore(rules=rules, timers=2, requests={"a": "x"}, invariants=[committed_entries_equal], progress=False)
     assert "b had committed (1, 'x') at index 1, and now has (2, BLANK) there" in result.why
     last = [violation.property for violation in result.cluster.violations][-2:]
-    assert last == ["State Machine Safety", "committed_entries_equal"]  # its clusters have a check of their own
+    assert last == ["State Machine Safety", "committed_entries_equal"]  # the built-in Raft also has its own check
 
 
 @pytest.mark.slow
-def test_a_storm_has_the_property():
+def test_storm_detects_a_changed_committed_entry_by_default():
     class Reverses(Raft):
         def send_heartbeats(self):
             self.log[: self.committed] = self.log[: self.committed][::-1]
@@ -226,7 +230,7 @@ def test_a_storm_has_the_property():
 
 
 @virtual
-async def test_a_command_with_nan_equals_its_copies():
+async def test_committed_command_that_contains_nan_causes_no_violation():
     cluster = Cluster(3, machine=groupkit.Register, seed=1, invariants=RAFT_SAFETY)
     await cluster["a"].group.execute(groupkit.Register.Write([math.nan]))
     await cluster.when().converged()

@@ -1,4 +1,8 @@
-"""A counterexample shows what clients asked and got, in its text and its figure. "holds" says what it has left out."""
+"""Tests that a counterexample shows the clients' requests and responses, in its text and in its figure.
+
+The step numbers are compared with the history of the live cluster that replays the counterexample. Other tests check
+that the verdict "holds" reports what the search has not covered.
+"""
 
 import re
 from random import Random
@@ -15,7 +19,7 @@ LINEARIZABLE = [check.Linearizable(check.RegisterModel(0))]
 
 
 class Lazy(Node):
-    """Answers a write before it is copied. A peer answers a read after a message from another one."""
+    """Responds to a write before it is replicated, and to a read after a round trip to another peer."""
 
     def __init__(self):
         self.value, self.reads = 0, []
@@ -45,7 +49,7 @@ def search(requests, **limits):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
-def test_the_steps_of_calls_and_answers_are_those_of_a_live_run(seed):
+def test_counterexample_shows_requests_and_responses_in_the_same_steps_as_a_live_run(seed):
     random = Random(seed)
     writer, reader = random.sample("ab", 2)
     requests = [(writer, ("write", 7)), (reader, ("read",)), (random.choice("ab"), ("write", random.randrange(1, 5)))]
@@ -68,7 +72,7 @@ def test_the_steps_of_calls_and_answers_are_those_of_a_live_run(seed):
     assert not any("answers" in step for step in result.steps)
 
 
-def test_steps_by_hand_have_the_same_reason():
+def test_stepping_reports_the_same_linearizability_violation_as_explore():
     requests = [("a", ("write", 7)), ("b", ("read",))]
     result, stepping = search(requests), Stepping(Lazy, 2, requests=requests, invariants=LINEARIZABLE, ordered=False)
     for step in result.steps:
@@ -76,7 +80,7 @@ def test_steps_by_hand_have_the_same_reason():
     assert result.why in repr(stepping)
 
 
-def test_the_figure_has_calls_answers_and_a_stub_for_the_copy():
+def test_counterexample_plot_shows_requests_responses_and_a_message_in_flight():
     ax = search([("a", ("write", 7)), ("b", ("read",))]).plot(ax=Figure().subplots())
     places = {text.get_text(): text.xy for text in ax.texts}
     assert -0.5 < places["write 7"][1] < 0 and 0.5 < places["read"][1] < 1
@@ -85,7 +89,7 @@ def test_the_figure_has_calls_answers_and_a_stub_for_the_copy():
     assert {"client request", "response", "still in flight"} <= {text.get_text() for text in ax.get_legend().texts}
 
 
-def test_holds_says_that_a_crash_loses_no_message():
+def test_explore_states_the_assumption_that_a_crash_loses_no_message():
     def assumed(crashes):
         return unwrapped(
             explore(Lazy, 2, requests={"a": ("write", 1)}, invariants=[lambda nodes: len(nodes) > 0], crashes=crashes)
@@ -94,13 +98,13 @@ def test_holds_says_that_a_crash_loses_no_message():
     assert re.search("assumed: a crash .* loses no message.* losses=", assumed(1)) and "a crash" not in assumed(0)
 
 
-def test_holds_warns_if_the_clients_only_write():
+def test_explore_warns_if_the_clients_only_write():
     with pytest.warns(ExploreWarning, match="no response reveals the state"):
         assert search({"a": ("write", 1), "b": ("write", 2)})
     assert search([("a", ("write", 1)), ("a", ("read",))])
 
 
-def test_the_note_on_timers_names_lost_messages():
+def test_explore_note_about_timers_mentions_lost_messages():
     class Impatient(Node):
         alone = False
 
@@ -119,7 +123,7 @@ def test_the_note_on_timers_names_lost_messages():
 
 
 class Tickets(Node):
-    """Takes a number at once, and answers when another peer has replied. So overlapping calls get equal numbers."""
+    """Takes a number immediately, but responds after a round trip, so overlapping requests can get equal numbers."""
 
     def __init__(self):
         self.count, self.waiting = 0, []
@@ -137,7 +141,7 @@ class Tickets(Node):
 
 
 @pytest.mark.parametrize("seed", range(16))
-def test_the_call_that_is_blamed_is_answered_in_the_step_that_breaks_the_history(seed):
+def test_violation_blames_the_request_whose_response_breaks_linearizability(seed):
     random = Random(seed)
     requests = [(peer, ("inc", random.choice((1, 1, 2)))) for peer in "abc"]
     play = Stepping(Tickets, requests=requests, invariants=[check.Linearizable(check.CounterModel())])
@@ -148,7 +152,7 @@ def test_the_call_that_is_blamed_is_answered_in_the_step_that_breaks_the_history
     assert f"(called in step {called}, answered in step {len(play.steps)})" in play.violation
 
 
-def test_a_search_blames_the_later_of_two_equal_answers():
+def test_explore_blames_the_later_of_two_equal_responses():
     class Reserved(Tickets):
         def on_ping(self, sender):  # only overlapping calls miss each other
             self.count += 1

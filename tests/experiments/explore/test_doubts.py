@@ -1,4 +1,8 @@
-"""A verdict that rests on something that was not tried says so."""
+"""Tests that ``explore`` warns if its verdict depends on something that it has not tried.
+
+Examples are sampled random numbers, peers that are down, and timers that are faster than messages. Each protocol is
+written to depend on one of these, or not to.
+"""
 
 import random
 from contextlib import nullcontext
@@ -18,8 +22,8 @@ class Asks(Node):
         self.done = True
 
 
-def test_the_module_random_is_not_searched():
-    def draw():  # in a handler itself, the class would be refused
+def test_explore_warns_if_a_handler_uses_the_random_module():
+    def draw():  # a class that called this directly in a handler would be rejected
         return random.random()
 
     class Draws(Asks):
@@ -31,12 +35,12 @@ def test_the_module_random_is_not_searched():
     assert any("the module random was used" in str(one.message) for one in caught)
 
 
-def test_a_goal_that_names_a_peer_that_is_down():
+def test_explore_warns_if_the_goal_looks_up_a_peer_that_is_down():
     with pytest.warns(RuntimeWarning, match="counted as reached"):
         explore(Asks, peers=2, down=1, settled=lambda nodes: all([nodes["a"].done, nodes["b"].done]))
 
 
-def test_a_goal_that_samples_do_not_reach():
+def test_stepping_mentions_sampling_if_sampled_random_numbers_miss_the_goal():
     class Rare(Asks):
         def on_ask(self, sender):
             self.done = 0.4 < self.random.random() < 0.4001
@@ -105,7 +109,7 @@ class DrawsBesides(Waits):
         (DrawsBesides, {}, True),
     ],
 )
-def test_a_sampled_draw_warns_if_it_decides_more_than_a_timeout(node, more, warns):
+def test_explore_warns_if_a_sampled_number_decides_more_than_a_timeout(node, more, warns):
     with pytest.warns(RuntimeWarning, match="only samples.*at most 12 possible results") if warns else nullcontext():
         assert explore(node, 2, timers=1, **more)
 
@@ -139,7 +143,7 @@ def in_stages(values, stages):
 
 
 @pytest.mark.slow
-def test_invariants_remember_the_steps_of_start():
+def test_stateful_invariants_remember_the_steps_of_start_in_a_staged_search():
     for seed in range(30):
         draw = random.Random(seed)
         values = (*draw.sample(range(9), 4), *draw.choices(range(9), k=2))
@@ -151,7 +155,7 @@ def test_invariants_remember_the_steps_of_start():
 
 
 @pytest.mark.parametrize("seconds", [0.005, 0.02, 0.05])
-def test_a_goal_holds_without_a_warning_only_if_a_live_cluster_reaches_it(seconds):
+def test_explore_warns_about_a_reachable_goal_if_a_live_cluster_does_not_reach_it(seconds):
     class Impatient(Node):
         number, done = 0, False
 

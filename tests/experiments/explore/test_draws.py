@@ -1,4 +1,8 @@
-"""``explore`` tries the results of ``self.random``, and names what it assumes."""
+"""Tests that ``explore`` tries the possible results of ``self.random``, and reports its assumptions.
+
+The expected number of states follows from the number of results of each call. The count for Ben-Or's protocol comes
+from the TLC model checker.
+"""
 
 import pytest
 
@@ -52,7 +56,7 @@ def until_another(node):
         (lambda node: node.random.randrange(100), 2, True),
     ],
 )
-def test_the_results_of_a_draw(draw, results, sampled, recwarn):
+def test_explore_tries_every_result_of_a_small_random_draw_and_samples_the_others(draw, results, sampled, recwarn):
     alone = explore(deciding(draw), 1, requests={"a": 1})
     assert alone.states == 1 + results and any("only samples" in one for one in alone.assumptions) == sampled
     assert len(recwarn) == sampled
@@ -60,12 +64,12 @@ def test_the_results_of_a_draw(draw, results, sampled, recwarn):
     assert both.verdict == "broken" and "; b draws " in both.steps[1]
 
 
-def test_steps_say_what_was_drawn():
+def test_counterexample_steps_show_the_random_values_that_were_drawn():
     result = explore(deciding(lambda node: node.random.choice(["heads", "tails"])), requests=AB, invariants=[agreed])
     assert result.steps == ["a client asks a for 1; a draws 'heads'", "a client asks b for 1; b draws 'tails'"]
 
 
-def test_a_seed_makes_a_common_coin_and_floats_of_two_peers_differ():
+def test_seeded_draws_agree_between_peers_in_explore_and_sampled_floats_differ():
     assert explore(deciding(lambda node: node.random.seed(7) or node.flip(5)), requests=AB, invariants=[agreed])
     differ = [lambda nodes: nodes[0].decided is None or nodes[0].decided != nodes[1].decided]
     with pytest.warns(RuntimeWarning, match="only samples of random"):
@@ -73,7 +77,7 @@ def test_a_seed_makes_a_common_coin_and_floats_of_two_peers_differ():
 
 
 @pytest.mark.parametrize("where", ["__init__", "on_start"])
-def test_draws_at_the_start(where):
+def test_explore_tries_the_random_draws_in_init_and_on_start(where):
     def draw(self):
         self.decided = self.random.choice((0, 1))
 
@@ -88,7 +92,7 @@ def test_draws_at_the_start(where):
 
 
 @pytest.mark.slow
-def test_ben_or():
+def test_explore_verifies_ben_or_and_finds_the_bug_in_its_eager_variants():
     result = explore(course.BenOr, invariants=[agreed], progress=False)
     assert result and result.states == 139_701  # as in TLC
     for eager in (course.BenOrEager, course.BenOrEagerMirror):
@@ -106,7 +110,7 @@ def test_ben_or():
         lambda node: setattr(node, "timeout", node.random.randint(150, 300)) or node.timeout / 1000,
     ],
 )
-def test_drawn_timeouts_do_not_multiply_the_states(timeout):
+def test_random_timeouts_add_no_states_to_a_search(timeout):
     def ticking(seconds):
         class Ticks(Node):
             def on_start(self):
@@ -123,7 +127,7 @@ def test_drawn_timeouts_do_not_multiply_the_states(timeout):
     assert ticking(timeout) == ticking(lambda node: 1)
 
 
-def test_walks_draw_too():
+def test_random_walks_in_explore_try_different_random_draws():
     class Lucky(Node):
         def on_start(self):
             self.got = ()
@@ -140,7 +144,7 @@ def test_walks_draw_too():
 # -- Assumptions
 
 
-def test_holds_names_its_assumptions_and_each_history_is_judged_once(monkeypatch):
+def test_explore_lists_its_assumptions_and_checks_each_history_only_once(monkeypatch):
     judged, linearizable = [], checker.linearizable
     monkeypatch.setattr(
         checker, "linearizable", lambda *given, **_: judged.append(repr(given[0])) or linearizable(*given)
@@ -157,7 +161,7 @@ def test_holds_names_its_assumptions_and_each_history_is_judged_once(monkeypatch
     assert len(explore(course.Ring, requests=AB, ordered=False).assumptions) == 1
 
 
-def test_holds_warns_where_the_clock_is_read():
+def test_explore_warns_if_a_node_reads_self_now():
     with pytest.warns(RuntimeWarning, match="LeaseByClock uses self.now") as caught:
         assert explore(course.LeaseByClock, invariants=[course.one_holder], requests={"b": 1, "c": 1}, timers=1)
     assert caught[0].filename == __file__
@@ -165,14 +169,14 @@ def test_holds_warns_where_the_clock_is_read():
         assert explore(deciding(lambda node: node.now), requests=AB)
 
 
-def test_a_way_says_that_a_timer_overtakes_another():
+def test_counterexample_notes_that_a_later_timer_overtakes_an_earlier_one():
     (note,) = explore(course.Lease, invariants=[course.one_holder], requests={"b": 1, "c": 1}, timers=1).notes
     assert "these steps need a later timer to overtake an earlier one" in note
     assert "the timer free of a runs out before the timer drop of b runs out" in note
 
 
 @pytest.mark.parametrize(("short", "long", "overtakes"), [(1, 2.5, True), (1, 3.5, False), ((0.5, 9), (1, 2), False)])
-def test_timers_add_up(short, long, overtakes):
+def test_note_about_overtaking_timers_accounts_for_the_sum_of_consecutive_timers(short, long, overtakes):
     class Race(Node):
         def on_start(self):
             self.count = 0

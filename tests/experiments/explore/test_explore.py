@@ -1,4 +1,8 @@
-"""``explore`` finds the shortest way to a violation, and says honestly whether it saw everything."""
+"""Tests that ``explore`` finds the shortest path to a violation, and reports whether it has tried every state.
+
+The protocols are known to be correct or to have a particular bug. Random paths through the state space are also
+replayed in a live cluster, which must end in the same state.
+"""
 
 import asyncio
 import os
@@ -36,15 +40,15 @@ def one_leader(nodes):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize(("ordered", "states"), [(True, 2_068), (False, 8_816)])
-def test_paxos_with_two_proposers_holds(ordered, states):
-    """Another search, which copies the whole system at each step, counted the same states."""
+def test_explore_verifies_paxos_with_two_proposers(ordered, states):
+    """The expected counts come from a separate search that copies the whole system at each step."""
     result = explore(Paxos, invariants=[agreement], requests=PROPOSALS, ordered=ordered, progress=False)
     print(result)
     assert (result.verdict, result.states, result.steps, result.unused) == ("holds", states, [], ())
     assert result
 
 
-def test_paxos_that_ignores_accepted_values_breaks():
+def test_explore_finds_the_bug_in_paxos_that_ignores_accepted_values():
     result = explore(Hasty, invariants=[agreement], requests=PROPOSALS, progress=False)
     assert not result
     assert (result.verdict, result.why) == ("broken", "agreement does not hold")
@@ -57,7 +61,7 @@ def test_paxos_that_ignores_accepted_values_breaks():
     assert [violation.property for violation in result.cluster.violations] == ["agreement"]
 
 
-def test_lost_messages():
+def test_explore_drops_a_message_only_if_losses_allows_it():
     class Asker(Node):
         def __init__(self):
             self.waits = False
@@ -82,7 +86,7 @@ def test_lost_messages():
     assert result.timeline.messages()["fate"].tolist() == ["dropped"]
 
 
-def test_links_may_change_the_order():
+def test_explore_reorders_messages_only_if_ordered_is_false():
     class Counter(Node):
         def __init__(self):
             self.seen = []
@@ -105,7 +109,7 @@ def test_links_may_change_the_order():
 
 
 @pytest.mark.further
-def test_a_vote_that_is_not_durable():
+def test_explore_finds_two_leaders_if_textbook_raft_does_not_persist_its_vote():
     class Forgetful(Raft):
         durable = ("term", "log")
 
@@ -118,7 +122,7 @@ def test_a_vote_that_is_not_durable():
 
 
 @pytest.mark.slow
-def test_textbook_raft_holds():
+def test_explore_verifies_textbook_raft_with_two_timers_and_one_request():
     result = explore(
         Raft, invariants=[one_leader, same_history], timers=2, requests={"a": "x"}, seconds=300, progress=False
     )
@@ -126,7 +130,7 @@ def test_textbook_raft_holds():
     assert result
 
 
-def test_a_restarted_peer_has_only_the_timers_that_it_sets():
+def test_crash_in_explore_cancels_the_timers_of_the_peer():
     class Late(Node):
         durable = ("asked",)
 
@@ -161,7 +165,7 @@ def test_a_restarted_peer_has_only_the_timers_that_it_sets():
     assert explore(Marked, **given, timers=1, crashes=1)
 
 
-def test_a_restart_leaves_the_state_before_it_as_it_was():
+def test_restart_in_explore_does_not_modify_the_preceding_state():
     class Counting(Node):
         durable = ("starts",)
 
@@ -178,7 +182,7 @@ def test_a_restart_leaves_the_state_before_it_as_it_was():
     assert [model.view(*space.locals(state).values()).starts for state in (first, second)] == [[0], [0, 1]]
 
 
-def test_a_search_of_nodes_continues_after_a_violation():
+def test_explore_continues_from_an_earlier_violation_passed_as_start():
     class Steps(Node):
         durable = ("count",)
 
@@ -209,7 +213,7 @@ def test_a_search_of_nodes_continues_after_a_violation():
     assert most.cluster["a"].node.count == 13
 
 
-def test_a_set_in_two_attributes_stays_one_set():
+def test_explore_distinguishes_a_shared_set_from_two_equal_sets():
     class Twice(Node):
         def __init__(self):
             self.one = set()
@@ -232,7 +236,7 @@ def test_a_set_in_two_attributes_stays_one_set():
     assert result.steps == ["the timer split of a runs out", "the timer add of a runs out"]
 
 
-def test_the_order_in_a_dict_counts():
+def test_explore_distinguishes_states_that_differ_in_dict_order():
     class Queue(Node):
         def __init__(self):
             self.waiting = {}
@@ -257,7 +261,7 @@ def test_the_order_in_a_dict_counts():
     assert result.steps[:2] == ["the timer put('y') of a runs out", "the timer put('x') of a runs out"]
 
 
-def test_ignored_attributes():
+def test_ignore_merges_node_states_that_differ_only_in_the_ignored_attribute():
     class Diary(Node):
         def __init__(self):
             self.journal = []
@@ -284,7 +288,7 @@ def test_ignored_attributes():
         assert len(seen) == states
 
 
-def test_an_exception_in_a_handler():
+def test_explore_reports_an_exception_in_a_handler_as_a_violation():
     class Careless(Node):
         def on_client_request(self, request, value):
             self.broadcast("value", value=value)
@@ -310,12 +314,12 @@ def test_an_exception_in_a_handler():
     assert (result.why, result.steps) == ("a has stopped: Wrong.on_start raised LookupError: no map", [])
 
 
-def test_a_long_search_runs_more_handlers_than_one_instant_allows(monkeypatch):
+def test_limit_on_handlers_per_instant_does_not_apply_to_a_whole_search(monkeypatch):
     monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 50)
     assert explore(Paxos, invariants=[agreement], requests=PROPOSALS, progress=False)
 
 
-def test_handlers_that_never_ran_are_named():
+def test_explore_lists_the_handlers_that_never_ran():
     class Lazy(Node):
         def on_client_request(self, request, value):
             self.send(self.id, "note")
@@ -336,8 +340,8 @@ def test_handlers_that_never_ran_are_named():
     assert "never ran: Lazy.on_bye" in result._repr_html_()
 
 
-def test_history_knows_which_request_came_first():
-    """A backup that answers reads may give an old value after the new one was acknowledged."""
+def test_history_in_explore_preserves_the_order_of_requests():
+    """A backup that answers reads can return an old value after the new one was acknowledged."""
 
     class Backup(Node):
         def __init__(self):
@@ -364,7 +368,7 @@ def test_history_knows_which_request_came_first():
     assert result.steps == ["a client asks a for 1", "a client asks b for None"]
 
 
-def test_nodes_as_clients_have_a_history():
+def test_history_in_explore_includes_requests_sent_by_nodes():
     class Server(Node):
         def on_client_request(self, request, value):
             self.refuse(request, "no") if value == 2 else self.answer(request, value)
@@ -392,10 +396,10 @@ def test_nodes_as_clients_have_a_history():
     assert [one, ("client", 2, None, False)] in seen
 
 
-# -- groupkit's own Raft
+# -- The built-in Raft
 
 
-def test_raft_with_two_votes_a_term_breaks_after_six_steps():
+def test_explore_finds_two_leaders_in_six_steps_without_one_vote_a_term():
     result = explore(rules=WEAK, timers=2, progress=False)
     assert (result.verdict, result.why) == (
         "broken",
@@ -417,14 +421,14 @@ def test_raft_with_two_votes_a_term_breaks_after_six_steps():
         (Rules().without("pre_vote", "check_quorum"), {"timers": 1, "losses": 1, "requests": {"a": "x", "b": "y"}}),
     ],
 )
-def test_raft_holds(rules, limits):
+def test_explore_verifies_the_built_in_raft_within_small_limits(rules, limits):
     result = explore(rules=rules, **limits, seconds=300, progress=False)
     print(result)
     assert result
 
 
 @pytest.mark.further
-def test_raft_without_durable_votes():
+def test_explore_finds_two_leaders_in_the_built_in_raft_without_votes_persisted():
     result = explore(
         rules=Rules().without("votes_persisted", "pre_vote", "check_quorum"), timers=2, crashes=1, progress=False
     )
@@ -432,8 +436,8 @@ def test_raft_without_durable_votes():
     assert {"Term and Vote Kept", "Election Safety"} == {found.property for found in result.cluster.violations}
 
 
-def test_a_violation_that_lies_deep_is_found_in_stages():
-    """Without log_up_to_date, a peer that lacks a committed entry becomes leader."""
+def test_staged_search_finds_a_leader_that_lacks_a_committed_entry():
+    """Without ``log_up_to_date``, the violation is many steps deep, so each search starts where the last one ended."""
     rules = Rules().without("log_up_to_date", "pre_vote", "check_quorum")
 
     def a_does_not_lead(nodes):
@@ -453,8 +457,8 @@ def test_a_violation_that_lies_deep_is_found_in_stages():
 
 
 @pytest.mark.slow
-def test_the_bug_of_2015_in_changes_of_the_voters():
-    """Without one more rule than diss. 4.1 has, two leaders change the voters, each without the other."""
+def test_staged_search_finds_the_membership_change_bug_of_2015():
+    """Section 4.1 of the dissertation lacks ``own_term_before_change``, so two leaders can make conflicting changes."""
     rules = Rules().without("own_term_before_change", "pre_vote", "check_quorum")
 
     def a_does_not_lead(nodes):
@@ -487,7 +491,7 @@ def test_a_new_leader_appends_an_entry_of_its_term_before_it_changes_the_voters(
     assert found.verdict == "broken" and found.cluster["a"].group.voters() == ("a", "b", "c")
 
 
-def test_a_state_is_the_number_that_the_example_in_space_py_shows():
+def test_state_encoding_matches_the_example_in_space_py():
     class Ping(Node):
         def on_start(self):
             if self.id == "a":
@@ -508,11 +512,11 @@ def test_a_state_is_the_number_that_the_example_in_space_py_shows():
     assert after & ~noise == (before & ~noise) + (1 << 30) + (1 << 102) + (1 << 78)
 
 
-# -- The steps in a live cluster
+# -- Replaying the steps in a live cluster
 
 
 def walk(model, seed, limits, steps=40):
-    """Some random events: the actions and the state after them."""
+    """Takes random steps through the state space, and returns the actions and the final state of each peer."""
     random, space = Random(seed), Space(model, True, False)
     actions, state = random.choice(list(space.beginnings(allowed(space.model, limits))))
     for _ in range(steps):
@@ -527,7 +531,7 @@ def walk(model, seed, limits, steps=40):
 @pytest.mark.sampled(3)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
-def test_a_live_raft_cluster_does_the_same(seed):
+def test_random_search_path_gives_the_same_state_in_a_live_raft_cluster(seed):
     rules = Rules() if seed % 2 else Rules().without("pre_vote", "check_quorum")
     model = RaftModel(["a", "b", "c"], rules)
     voters = {"a": Wanted("ab"), "b": Wanted("b"), "c": Wanted("abc")}
@@ -562,7 +566,7 @@ class Wild(Raft):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
-def test_a_live_cluster_of_nodes_does_the_same(seed):
+def test_random_search_path_gives_the_same_state_in_a_live_cluster_of_custom_nodes(seed):
     model = NodeModel(3, Wild, ())
     actions, state = walk(model, seed, Limits([], {"a": "x", "b": ["y"], "c": "z"}, 2, 2, 8))
     cluster = run_live(model, actions, [])
@@ -574,7 +578,7 @@ def test_a_live_cluster_of_nodes_does_the_same(seed):
 
 @pytest.mark.further
 @virtual
-async def test_the_cluster_can_be_continued():
+async def test_cluster_of_a_counterexample_can_be_resumed_but_not_replayed():
     raft = explore(rules=WEAK, timers=2, progress=False)
     paxos = explore(Hasty, invariants=[agreement], requests=PROPOSALS, progress=False)
     for result in (raft, paxos):
@@ -591,7 +595,7 @@ async def test_the_cluster_can_be_continued():
 
 
 @virtual
-async def test_a_node_that_failed_is_reported_to_the_next_cell():
+async def test_resuming_the_cluster_of_a_counterexample_raises_its_node_failure():
     class Careless(Node):
         def on_client_request(self, request, value):
             raise KeyError(value)
@@ -603,7 +607,7 @@ async def test_a_node_that_failed_is_reported_to_the_next_cell():
 
 
 @pytest.mark.slow
-def test_pictures():
+def test_counterexample_has_a_plot_and_an_html_image_but_a_passed_search_has_no_image():
     result = explore(Hasty, invariants=[agreement], requests=PROPOSALS, progress=False)
     assert "prepare(ballot=1)" in {text.get_text() for text in result.plot().texts}
     html = result._repr_html_()
@@ -612,7 +616,7 @@ def test_pictures():
     assert "<img" not in explore(Paxos, requests={"a": "x"}, progress=False)._repr_html_()
 
 
-def test_what_nodes_print_is_not_printed(capsys):
+def test_explore_records_what_nodes_print_instead_of_printing_it(capsys):
     class Loud(Node):
         def on_start(self):
             print("hello")
@@ -626,10 +630,10 @@ def test_what_nodes_print_is_not_printed(capsys):
     assert capsys.readouterr() == ("", "")
 
 
-# -- Honest verdicts
+# -- Incomplete searches, determinism and invalid arguments
 
 
-def test_nothing_can_happen():
+def test_explore_gives_up_with_advice_if_no_event_can_happen():
     result = explore(Paxos, invariants=[agreement], crashes=1, progress=False)
     assert (result.verdict, result.why) == (
         "gave up",
@@ -640,7 +644,7 @@ def test_nothing_can_happen():
 
 
 @pytest.mark.further
-def test_a_search_that_gave_up_goes_on():
+def test_search_that_gave_up_at_its_limit_can_be_continued_with_start():
     given = {"invariants": [agreement], "requests": PROPOSALS, "progress": False}
     first = explore(Paxos, **given, most_states=500)
     assert (first.verdict, first.why) == ("gave up", "not everything was tried within 500 states")
@@ -658,7 +662,7 @@ def test_a_search_that_gave_up_goes_on():
 
 
 def interrupted(calls):
-    """The search of Paxos, with an interrupt at that call of its invariant."""
+    """Explores Paxos, and sends SIGINT when the invariant is called for the ``calls``-th time."""
     count = 0
 
     def pressed(nodes):
@@ -671,7 +675,7 @@ def interrupted(calls):
 
 
 @pytest.mark.slow
-def test_the_stop_button_keeps_what_was_found():
+def test_interrupted_search_keeps_its_states_and_can_be_continued():
     async def cell():
         return interrupted(300)
 
@@ -707,7 +711,7 @@ print(result.verdict, result.states, *result.steps, result.timeline.digest(), se
 
 
 @pytest.mark.slow
-def test_the_same_steps_in_every_process():
+def test_explore_finds_the_same_steps_under_any_hash_seed():
     def printed(seed):
         env = {**os.environ, "PYTHONHASHSEED": seed, "PYTHONPATH": os.pathsep.join(sys.path)}
         return subprocess.run(
@@ -753,12 +757,12 @@ def test_the_same_steps_in_every_process():
         ),
     ],
 )
-def test_wrong_arguments_are_refused_by_name(given, error, text):
+def test_explore_rejects_invalid_arguments_with_a_specific_message(given, error, text):
     with pytest.raises(error, match=text):
         explore(**{"node": Paxos, "progress": False, **given})
 
 
-def test_a_protocol_without_requests():
+def test_explore_rejects_requests_for_a_node_without_on_client_request():
     class Quiet(Node):
         pass
 
@@ -766,7 +770,7 @@ def test_a_protocol_without_requests():
         explore(Quiet, requests={"a": 1}, progress=False)
 
 
-def test_attributes_that_cannot_be_copied():
+def test_explore_rejects_node_attributes_that_cannot_be_copied():
     class Odd(Node):
         def on_start(self):
             self.numbers = (number for number in range(3))
@@ -776,7 +780,7 @@ def test_attributes_that_cannot_be_copied():
 
 
 @pytest.mark.parametrize(("kind", "verdict"), [("heartbeat", "broken"), ("append", "holds")])
-def test_messages_of_raft_have_the_kinds_of_a_live_cluster(kind, verdict):
+def test_raft_messages_in_explore_have_the_same_kinds_as_in_a_live_cluster(kind, verdict):
     def never_sent(nodes, messages):
         return all(message.kind != kind for message in messages)
 

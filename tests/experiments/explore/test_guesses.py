@@ -1,4 +1,8 @@
-"""Whether an invariant seems able to fail changes no verdict: an idle ``assert`` in it makes no difference."""
+"""Tests of ``explore`` with invariants that keep state or collect values.
+
+``explore`` guesses from an invariant's code whether it can fail. That guess must not affect the verdict, so adding an
+``assert`` that always passes must make no difference.
+"""
 
 import pytest
 
@@ -23,12 +27,12 @@ class Last(First):
         self.value, self.count = value, self.count + 1
 
 
-# Each says that a value never changes, and fails without assert, raise or return.
+# Each body checks that a value never changes, and fails without using assert, raise or return.
 BODIES = {
     "unpacks": "if value: ever.add(value); (one,) = ever",
     "looks up": "if value: {True: 1}[first.setdefault(0, value) == value]",
     "divides": "nonlocal before; 1 / (before in (None, value)); before = value",
-    # On one memory for all ways, this one never fails: it has seen each count before.
+    # If all paths shared its state, this one would never fail, because it would have seen each count before.
     "looks once": "if nodes['a'].count not in first: first[nodes['a'].count] = value; {True: 1}[first.get(1) == value]",
     "skips": "if value not in ever: ever.add(value); {True: 1}[nodes['a'].count < 2]",
 }
@@ -60,7 +64,7 @@ def verdict(node, check):
 
 @pytest.mark.parametrize("more", ["", "assert nodes"])
 @pytest.mark.parametrize("body", BODIES)
-def test_the_verdict_is_that_of_the_protocol(body, more):
+def test_explore_verdict_is_the_same_whether_or_not_the_invariant_contains_an_assert(body, more):
     assert verdict(First, invariant(BODIES[body], more)) == "holds"
     assert verdict(Last, invariant(BODIES[body], more)) == "raised"
 
@@ -68,7 +72,7 @@ def test_the_verdict_is_that_of_the_protocol(body, more):
 EVER = set()
 
 
-def test_memory_in_a_global_is_refused_when_the_invariant_fails():
+def test_explore_rejects_a_failing_invariant_that_keeps_state_in_a_global():
     def never_changes(nodes):
         EVER.update(filter(None, [nodes["a"].value]))
         (_,) = EVER or [None]
@@ -77,7 +81,7 @@ def test_memory_in_a_global_is_refused_when_the_invariant_fails():
         verdict(First, never_changes)
 
 
-def test_a_collector_sees_each_state_once_and_may_keep_anything():
+def test_collecting_invariant_sees_each_state_once_and_may_keep_the_nodes():
     values, kept = [], []
 
     def collects(nodes):
@@ -90,7 +94,7 @@ def test_a_collector_sees_each_state_once_and_may_keep_anything():
     assert len(values) == len(set(values)) == len(kept) == 5
 
 
-def test_steps_by_hand_do_not_mix_two_ways():
+def test_undo_in_stepping_restores_the_state_of_invariants():
     kept = []
 
     def keeps(nodes):
@@ -107,7 +111,7 @@ def test_steps_by_hand_do_not_mix_two_ways():
 
 @pytest.mark.parametrize("crashes", [0, 1])
 @pytest.mark.parametrize("memory", ["set", "variable", "object"])
-def test_one_invariant_notes_what_another_one_checks(memory, crashes):
+def test_two_invariants_can_share_state_in_explore(memory, crashes):
     counts, highest = set(), 0
 
     def add(nodes):

@@ -1,4 +1,8 @@
-"""What ``explore`` does when it cannot try everything, and what it says about a result that means little."""
+"""Tests of ``explore`` when it cannot try every state, and of the notes that qualify its result.
+
+A small ``most_states`` makes the search fall back on random walks. Protocols with a known bug show whether the walks
+find it.
+"""
 
 import subprocess
 import sys
@@ -24,15 +28,15 @@ WEAK = Rules().without("pre_vote", "check_quorum")
         ({"rules": WEAK.without("log_up_to_date"), "timers": 2, "requests": {"a": "x"}}, 12),
     ],
 )
-def test_random_walks_find_what_a_search_does_not_reach(given, steps):
-    """The way that is shown is the shortest one, if a little more search finds it."""
+def test_random_walks_find_a_violation_beyond_the_state_limit(given, steps):
+    """After a walk finds the violation, a little more searching finds the shortest path to it."""
     result = explore(**given, most_states=300, progress=False)
     assert (result.verdict, len(result.steps)) == ("broken", steps)
 
 
 @pytest.mark.slow
-def test_what_a_walk_finds_is_made_shorter():
-    """A walk has up to 120 steps. The same budget gives the same steps."""
+def test_counterexample_from_a_random_walk_is_shortened_deterministically():
+    """A walk has up to 120 steps, but the reported path must have at most 20."""
 
     class IgnoresTheLog(Raft):
         def grants_vote(self, candidate, term, last_index, last_term):
@@ -46,7 +50,7 @@ def test_what_a_walk_finds_is_made_shorter():
     assert "walks of up to 120 steps found this; " in first.notes[0]
 
 
-def test_walks_that_find_nothing():
+def test_explore_reports_its_random_walks_if_they_find_nothing():
     result = explore(Paxos, invariants=[agreement], requests=PROPOSALS, most_states=300, progress=False)
     assert result.why == "not everything was tried within 300 states"
     (note,) = result.notes
@@ -57,7 +61,7 @@ def test_walks_that_find_nothing():
     assert explore(start=result, progress=False).states == 2_068
 
 
-def test_a_walk_finds_an_exception():
+def test_random_walk_finds_an_exception_in_a_handler():
     class Careless(Node):
         def __init__(self):
             self.count = 0
@@ -85,7 +89,7 @@ def on_a_thread(call):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("where", [lambda call: call(), on_a_thread])
-def test_a_handler_that_never_returns_ends_with_the_search(where):
+def test_explore_interrupts_an_endless_handler_at_its_time_limit(where):
     class Endless(Node):
         def on_client_request(self, request, value):
             while value:
@@ -97,7 +101,7 @@ def test_a_handler_that_never_returns_ends_with_the_search(where):
 
 
 @pytest.mark.slow
-def test_a_debugger_works_after_a_search():
+def test_trace_function_can_be_installed_after_a_search():
     script = "import sys, groupkit; groupkit.explore(timers=1); sys.settrace(lambda *_: None); print((lambda: 7)())"
     assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60).stdout == "7\n"
 
@@ -157,14 +161,14 @@ def forgets_return(nodes):
     ],
 )
 @pytest.mark.filterwarnings(*[f"ignore:explore says 'holds', but {text}" for text in ("Clock", "no timer", "forgets")])
-def test_a_result_says_why_it_may_mean_little(given, note):
+def test_explore_adds_a_note_for_each_reason_that_its_result_may_mean_little(given, note):
     assert [one for one in explore(**given, progress=False).notes if note in one]
 
 
 COLLECTED = []
 
 
-def test_an_invariant_that_cannot_fail_warns_unless_it_can_collect_something(tmp_path):
+def test_explore_warns_about_an_invariant_that_cannot_fail_unless_it_collects_values(tmp_path):
     seen, count = set(), 0
 
     def in_closure(nodes):
@@ -192,7 +196,7 @@ def test_an_invariant_that_cannot_fail_warns_unless_it_can_collect_something(tmp
     assert len(caught) == 1
 
 
-def test_a_search_from_a_violation_says_where_it_began():
+def test_staged_search_reports_that_it_began_after_the_steps_of_start():
     def no_leader(nodes):
         return all(node.role != "leader" for node in nodes)
 
@@ -201,7 +205,7 @@ def test_a_search_from_a_violation_says_where_it_began():
     assert f"the search began after the {len(led.steps)} steps of start, so it says nothing about" in repr(result)
 
 
-def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():
+def test_explore_detects_self_now_and_self_random_inside_a_generator_or_lambda():
     class Gambler(Node):
         def __init__(self):
             self.late = False

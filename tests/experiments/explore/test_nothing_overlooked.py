@@ -1,4 +1,7 @@
-"""A search that has left something out says so."""
+"""Tests of behaviour that ``explore`` could overlook, such as the order of a set or the state while a peer is down.
+
+For each protocol, the search must find the violation, reject the protocol, or report what it has not tried.
+"""
 
 from functools import partial
 from typing import NamedTuple
@@ -13,7 +16,7 @@ search = partial(explore, progress=False)
 
 
 class Collects(Node):
-    """a gets the values of the others, in one message or in two, and chooses one as soon as it has both."""
+    """Peer a receives two values, in one message or in two, and chooses one as soon as it has both."""
 
     def __init__(self, choose, together, clears):
         self.choose, self.together, self.clears = choose, together, clears
@@ -39,7 +42,7 @@ def last_of(votes):
 
 
 @pytest.mark.parametrize(("together", "clears"), [(False, False), (False, True), (True, False)])
-def test_a_choice_from_a_set_that_the_same_event_has_filled(together, clears):
+def test_explore_rejects_dependence_on_the_order_of_a_set_filled_in_the_same_event(together, clears):
     for forbidden in "bc":
         checks = [lambda nodes, forbidden=forbidden: nodes["a"].value != forbidden]
         for choose in (last_of, partial(max, key=len)):
@@ -48,7 +51,7 @@ def test_a_choice_from_a_set_that_the_same_event_has_filled(together, clears):
         assert bool(search(partial(Collects, min, together, clears), invariants=checks)) == (forbidden == "c")
 
 
-def test_a_draw_of_numpy_gives_a_warning():
+def test_explore_warns_if_a_handler_uses_numpy_random():
     class Draws(Node):
         def on_client_request(self, request, value):
             np.random.random()
@@ -57,7 +60,7 @@ def test_a_draw_of_numpy_gives_a_warning():
         assert search(Draws, requests={"a": "go"})
 
 
-def test_a_reused_key_gives_a_warning():
+def test_explore_warns_if_a_node_reuses_a_request_key():
     class Forgets(Node):
         def on_start(self):
             self.calls = [("read",), ("write", 1)] if self.id == "a" else []
@@ -91,7 +94,7 @@ def test_an_invariant_sees_each_set_of_messages_while_a_peer_is_down():
     assert (result.verdict, len(result.steps)) == ("broken", 2)
 
 
-def test_an_invariant_that_a_stop_alone_breaks_gets_advice_that_works():
+def test_explore_gives_working_advice_if_an_invariant_fails_only_because_a_peer_is_down():
     def all_there(nodes):
         return [node.id for node in nodes] == ["a", "b", "c"]
 
@@ -103,7 +106,7 @@ def test_an_invariant_that_a_stop_alone_breaks_gets_advice_that_works():
     assert "is missing from nodes" not in unwrapped(search(Greets, down=1, settled=all_there))
 
 
-def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory():
+def test_stepping_restores_the_state_of_an_invariant_that_raises_an_exception():
     class Setter(Node):
         value = 0
 
@@ -125,7 +128,7 @@ def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory(
 
 
 @pytest.mark.parametrize("store", [list, lambda votes: {"all": [[vote] for vote in votes]}])
-def test_a_list_in_the_order_of_a_set_is_searched_in_one_order_and_named(store):
+def test_explore_tries_one_order_of_a_list_built_from_a_set_and_says_so(store):
     assumed = "Collects stores a list in the order of a set, and only one order was tried"
     result = search(partial(Collects, store, False, False), invariants=[lambda nodes: len(nodes["a"].votes) < 3])
     assert result and f"assumed: {assumed}" in unwrapped(result)
@@ -134,12 +137,12 @@ def test_a_list_in_the_order_of_a_set_is_searched_in_one_order_and_named(store):
 
 
 @pytest.mark.parametrize("store", [tuple, "".join, lambda votes: list(votes)[:1], lambda votes: [*votes, *votes][1:]])
-def test_any_other_difference_of_the_two_orders_is_refused(store):
+def test_explore_rejects_other_values_that_depend_on_the_order_of_a_set(store):
     with pytest.raises(TypeError, match="Collects depends on the order of a set"):
         search(partial(Collects, store, False, False))
 
 
-def test_a_list_in_the_order_of_a_set_must_not_be_sent():
+def test_explore_rejects_sending_a_list_built_from_a_set():
     class Sends(Collects):
         def on_vote(self, sender, values):
             super().on_vote(sender, values)
@@ -161,7 +164,7 @@ class Ballot(NamedTuple):
 NO_BALLOT = Ballot(0, "")
 
 
-def test_a_global_named_tuple_keeps_its_identity():
+def test_global_named_tuple_keeps_its_identity_in_explore():
     class Acceptor(Node):
         def __init__(self):
             self.promised, self.was_first = NO_BALLOT, False
@@ -172,7 +175,7 @@ def test_a_global_named_tuple_keeps_its_identity():
     assert not search(Acceptor, requests={"a": 1}, invariants=[lambda nodes: not nodes["a"].was_first])
 
 
-def test_one_named_tuple_in_two_durable_attributes_is_no_set():
+def test_explore_accepts_one_named_tuple_in_two_durable_attributes():
     class Acceptor(Node):
         durable = ("promised", "accepted")
 

@@ -1,4 +1,8 @@
-"""The default invariants find each mistake of ``groupkit.schedules`` that the textbook's Raft can make."""
+"""Tests that the default invariants of ``explore`` find bugs that are planted in ``textbook.Raft``.
+
+There is one bug for each safety rule in ``groupkit.schedules`` that applies to the textbook version. Where a search
+starts from a prepared situation, the correct Raft must pass from that same situation.
+"""
 
 import pytest
 
@@ -38,21 +42,21 @@ def search(node, situation, limits):
     return explore(subject, **limits, most_states=20_000, seconds=600, progress=False)
 
 
-def test_each_schedule_is_planted_or_cannot_be():
+def test_every_rule_in_schedules_has_a_planted_bug_or_a_reason_for_having_none():
     assert sorted([*MISTAKES, *NOT_IN_THE_TEXTBOOK, *OF_MEMBERSHIP, *NOT_FOR_SAFETY]) == sorted(schedules.ALL)
 
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("rule", MISTAKES)
-def test_an_invariant_finds_the_mistake(rule):
+def test_default_invariants_of_explore_find_each_planted_raft_bug(rule):
     result = search(*MISTAKES[rule])
     assert result.verdict == "broken" and " does not hold: " in result.why
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("rule", [rule for rule, (_, situation, _) in MISTAKES.items() if situation])
-def test_the_same_situation_holds_without_the_mistake(rule):
+def test_correct_raft_passes_explore_from_the_situations_that_expose_the_bugs(rule):
     _, situation, limits = MISTAKES[rule]
     assert search(wrong.EmptyHeartbeats if rule == "commit_bounded" else Raft, situation, limits)
 
@@ -65,8 +69,8 @@ def test_a_random_walk_finds_an_overwritten_entry():
 
 
 @pytest.mark.slow
-def test_a_stale_acknowledgement_is_found_in_stages():
-    """The schedule of ``stale_ignored``: the answer of c from term 3 arrives when a leads again, with another log."""
+def test_staged_search_finds_a_leader_that_counts_a_stale_acknowledgement():
+    """As in the schedule ``stale_ignored``, c's reply from term 3 arrives when a leads again with a different log."""
 
     def keeps_its_log(nodes, messages):
         under_way = any(message.src == "c" and message.kind == "appended" for message in messages)
@@ -79,6 +83,6 @@ def test_a_stale_acknowledgement_is_found_in_stages():
 
 
 @pytest.mark.slow
-def test_a_deposed_leader_that_sends_once_more_is_found_from_empty_logs():
+def test_explore_finds_a_deposed_leader_that_sends_once_more_starting_from_empty_logs():
     result = explore(wrong.LastWord, timers=2, requests=TWO_CLIENTS, seconds=600, progress=False)
     assert result.why.endswith("b had committed (2, 'y') at index 1, and now has (1, 'x') there")

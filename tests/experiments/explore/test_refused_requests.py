@@ -1,4 +1,4 @@
-"""A search leaves the same refused requests out of its history as a live cluster."""
+"""Tests that ``explore`` omits the same refused requests from its history as a live cluster does."""
 
 from random import Random
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.further
 
 
 class Server(Node):
-    """A request says what each server does with it, at once and at each later timer."""
+    """Each request lists what each server does with it: first on arrival, and then each time that a timer expires."""
 
     def on_client_request(self, request, value):
         self.work(request, value[self.id])
@@ -40,7 +40,7 @@ def drawn_request(random, most_steps):
 
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(25))
-def test_after_each_step_the_history_is_that_of_a_live_cluster(seed):
+def test_history_in_explore_matches_a_live_cluster_with_refused_and_forwarded_requests(seed):
     random = Random(seed)
     asked = {key: drawn_request(random, 3) for key in range(2)}
     tries = [(random.choice("ab"), random.randrange(2)) for _ in range(4)]
@@ -71,7 +71,7 @@ def test_after_each_step_the_history_is_that_of_a_live_cluster(seed):
         assert searched == live
 
 
-def test_a_request_that_one_server_refuses_and_another_takes_may_have_its_effect():
+def test_request_refused_by_one_server_and_accepted_by_another_is_linearizable():
     class Seller(Node):
         sold = 0
 

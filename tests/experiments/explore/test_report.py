@@ -16,7 +16,7 @@ class Unreplicated(Node):
         self.answer(request, self.value)
 
 
-def test_a_wrong_response_is_marked_and_equal_states_are_merged():
+def test_explore_report_marks_the_wrong_response_and_merges_equal_states():
     result = explore(Unreplicated, requests=REQUESTS, invariants=[LINEARIZABLE])
     assert str(result).splitlines()[:-1] == [
         "broken: Linearizable does not hold",
@@ -37,7 +37,7 @@ def test_a_wrong_response_is_marked_and_equal_states_are_merged():
     assert f"broken: {result.why}" in unwrapped(result)
 
 
-def test_the_headline_names_the_same_invariant_as_why_if_two_fail_in_one_step():
+def test_explore_headline_names_the_same_invariant_as_why_if_two_fail_in_one_step():
     def unanswered(nodes, history):
         return not history
 
@@ -46,7 +46,7 @@ def test_the_headline_names_the_same_invariant_as_why_if_two_fail_in_one_step():
     assert str(result).startswith(f"broken: {result.why.partition(':')[0]}\n")
 
 
-def test_a_wrong_initial_value_of_the_model_is_pointed_out():
+def test_explore_report_points_out_a_wrong_initial_value_of_the_model():
     result = explore(Unreplicated, requests=REQUESTS, invariants=[check.Linearizable(check.RegisterModel(0))])
     assert "check with RegisterModel(None)" in unwrapped(result)
 
@@ -69,6 +69,6 @@ def test_a_search_that_reaches_its_limit_suggests_next_steps():
     assert "next:" not in str(explore(Unreplicated))  # nothing can happen, so a longer search would not help
 
 
-def test_the_limits_say_if_messages_may_be_reordered():
+def test_explore_report_lists_ordered_false_among_its_limits():
     result = explore(Unreplicated, requests=REQUESTS, invariants=[LINEARIZABLE], ordered=False)
     assert "timers=0, ordered=False" in unwrapped(result)

@@ -1,4 +1,8 @@
-"""The sequence diagram says what a live cluster does in the same steps, and none of its labels collide."""
+"""Tests of the sequence diagram that ``explore`` and ``Stepping`` draw.
+
+Its rows and arrows are compared with the nodes and messages of a run with the same steps. Other tests check that the
+labels fit and do not overlap.
+"""
 
 import re
 from base64 import b64decode
@@ -91,7 +95,7 @@ def two_leaders():
 
 
 def walk(seed, peers=3, steps=14):
-    """Returns random steps by hand, and the attributes of the nodes before and after each."""
+    """Returns a ``Stepping`` after random steps, and its nodes at the start and after each step."""
     random = Random(seed)
     first = peers[0] if isinstance(peers, list) else "a"
     limits = {"losses": 2, "duplicates": 2, "crashes": 2, "timers": 2, "ordered": bool(seed % 2)}
@@ -104,14 +108,14 @@ def walk(seed, peers=3, steps=14):
 
 
 def image_of(shown):
-    """Returns the text alternative and the texts of the picture in a cell's output."""
+    """Returns the alt text of the image in a cell's output, and the texts in that image."""
     alt, data = re.search(r'<img alt="(.*?)".* src=".*?base64,(.*?)"', shown._repr_html_(), re.DOTALL).groups()
     image = ElementTree.fromstring(b64decode(data))
     return unescape(alt), [text.text for text in image.iter("{http://www.w3.org/2000/svg}text")]
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_each_row_has_what_has_changed_and_a_crash_what_it_erased(seed):
+def test_sequence_diagram_rows_show_changed_attributes_and_what_a_crash_erased(seed):
     play, seen = walk(seed)
     diagram, _ = play._diagram()
     assert [row.number for row in diagram.rows[1:]] == list(range(1, len(play.steps) + 1))
@@ -130,7 +134,7 @@ def test_each_row_has_what_has_changed_and_a_crash_what_it_erased(seed):
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_each_message_of_the_live_run_has_an_arrow_that_tells_its_fate_and_age(seed):
+def test_sequence_diagram_has_an_arrow_with_the_fate_and_age_of_each_message(seed):
     play, _ = walk(seed)
     sent_in = {}
     for _, time, _, src, dst, message in play.timeline.recorder.messages:
@@ -166,7 +170,7 @@ def test_each_message_of_the_live_run_has_an_arrow_that_tells_its_fate_and_age(s
 
 
 @pytest.mark.parametrize("peers", [2, 5, 6, 25, [f"server-in-frankfurt-{number}" for number in range(9)]], ids=str)
-def test_labels_stay_inside_and_never_collide(peers):
+def test_sequence_diagram_labels_stay_inside_the_figure_and_do_not_overlap(peers):
     play, _ = walk(3, peers, steps=12)
     layout = Layout(play._diagram()[0], text_width)
     boxes = []
@@ -183,13 +187,13 @@ def test_labels_stay_inside_and_never_collide(peers):
         assert abs(y - other_y) >= 14 or right <= other_left or other_right <= left, (text, other)
 
 
-def test_the_names_return_in_a_long_diagram():
+def test_long_sequence_diagram_repeats_the_peer_names():
     layout = Layout(walk(1, steps=30)[0]._diagram()[0], text_width)
     heights = [shape.y for shape in layout.shapes if isinstance(shape, Label) and shape.text == "b"]
     assert layout.height > 1000 and max(b - a for a, b in zip([0, *heights], [*heights, layout.height])) < 600
 
 
-def test_a_cell_shows_the_diagram_and_has_the_steps_as_its_alternative():
+def test_cell_output_shows_the_sequence_diagram_with_the_steps_as_alt_text():
     result = two_leaders()
     alt, texts = image_of(result)
     assert all(f"{number}. {step}" in alt for number, step in enumerate(result.steps, 1))
@@ -205,13 +209,13 @@ def test_a_cell_shows_the_diagram_and_has_the_steps_as_its_alternative():
     assert "one_leader does not hold" not in image_of(play)[1]
 
 
-def test_steps_after_a_violation_say_when_it_was():
+def test_sequence_diagram_says_after_which_step_an_earlier_violation_occurred():
     play = Stepping(Election, requests={"a": 1}, invariants=[lambda nodes: not nodes["a"].asked])
     play.take("a client", "a -> b")
     assert f"after step 1: {play.violation}" in image_of(play)[1]
 
 
-def test_a_peer_that_stays_down_gets_no_messages():
+def test_sequence_diagram_shows_that_messages_never_reach_a_peer_that_stays_down():
     def a_leader(nodes):
         return any(node.leads for node in nodes)
 
@@ -222,7 +226,7 @@ def test_a_peer_that_stays_down_gets_no_messages():
     assert any(text.startswith("a_leader can no longer be reached") for text in texts)
 
 
-def test_replies_printed_lines_and_exceptions_stand_at_their_peer():
+def test_sequence_diagram_shows_responses_prints_and_exceptions_at_their_peer():
     class Desk(Node):
         def on_client_request(self, request, value):
             if value == "now":
@@ -253,7 +257,7 @@ def test_replies_printed_lines_and_exceptions_stand_at_their_peer():
     ]
 
 
-def test_draws_at_the_start_and_a_start_that_fails():
+def test_sequence_diagram_shows_random_draws_and_exceptions_in_on_start():
     class Lucky(Node):
         def on_start(self):
             self.coin = self.random.choice((0, 1))
@@ -264,7 +268,7 @@ def test_draws_at_the_start_and_a_start_that_fails():
     assert {"starts", "draws 1"} <= set(texts) and any(text.startswith("raises ZeroDivision") for text in texts)
 
 
-def test_an_ignored_attribute_is_left_out_and_a_long_value_keeps_its_change():
+def test_sequence_diagram_omits_ignored_attributes_and_keeps_the_change_in_a_long_value():
     class Diary(Node):
         def __init__(self):
             self.pages, self.journal = [0] * 200, []
@@ -279,7 +283,7 @@ def test_an_ignored_attribute_is_left_out_and_a_long_value_keeps_its_change():
     assert changed.startswith("pages=[…") and "4711" in changed and len(changed) < 140
 
 
-def test_raft_has_kinds_votes_and_answers():
+def test_sequence_diagram_of_raft_shows_message_kinds_votes_and_responses():
     play = Stepping(rules=Rules().without("pre_vote", "check_quorum"), timers=1, requests=[("a", "x"), ("c", "y")])
     play.take("the election timeout runs out at a", "a -> b", "b -> a", "a client asks a", "a client asks c")
     play.take("a -> b", "a -> b", "b -> a", "b -> a")
@@ -289,7 +293,7 @@ def test_raft_has_kinds_votes_and_answers():
 
 
 @pytest.mark.slow
-def test_plot_returns_axes_that_programs_can_change_and_save():
+def test_counterexample_plot_returns_axes_that_can_be_changed_and_saved():
     ax = two_leaders().plot()
     figure = ax.figure
     assert ax is plt.gca() and figure.get_figwidth() * figure.dpi == 750
@@ -305,7 +309,7 @@ def test_plot_returns_axes_that_programs_can_change_and_save():
 
 
 @pytest.mark.slow
-def test_users_text_stays_text_in_a_dark_figure():
+def test_sequence_diagram_shows_user_text_literally_and_supports_a_dark_style():
     def never(nodes):
         assert not nodes["a"].asked, "$x^$ <b>"
 
@@ -320,11 +324,11 @@ def test_users_text_stays_text_in_a_dark_figure():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{"ax": None}, {"start": 0.0, "end": 0.05}, {"around": 0.02}, {"messages": 9}])
-def test_with_options_plot_draws_the_space_time_diagram(options):
+def test_counterexample_plot_with_options_draws_the_space_time_diagram(options):
     assert two_leaders().plot(**options).get_xlabel() == "step"
 
 
-def test_a_result_that_holds_has_no_plot():
+def test_plot_raises_if_the_search_found_no_counterexample():
     with pytest.raises(LookupError, match="there is no counter-example: the verdict is 'holds'"):
         explore(Election, invariants=[one_leader], requests={"a": 1}, progress=False).plot()
 
@@ -357,7 +361,7 @@ def nested(random, leaves, depth=3):
 
 
 @pytest.mark.parametrize("seed", [*range(25), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(25, 150))])
-def test_each_change_of_any_value_stands_in_its_step_and_at_the_foot(seed):
+def test_sequence_diagram_shows_each_nested_change_in_its_step_and_in_the_final_state(seed):
     random, leaves = Random(seed), []
     before = deepcopy(after := nested(random, leaves))
     planted = [7001, "page at 0x20", 7002][: min(len(leaves), random.randint(1, 3))]
@@ -380,7 +384,7 @@ def test_each_change_of_any_value_stands_in_its_step_and_at_the_foot(seed):
         assert step.count(repr(value).replace(" ", "")) == foot.count(repr(value).replace(" ", "")) == 1
 
 
-def test_defaults_of_the_class_cycles_and_many_changed_keys():
+def test_sequence_diagram_handles_class_defaults_cycles_and_many_changed_keys():
     class Bank(Node):
         decided = None
 
@@ -399,14 +403,14 @@ def test_defaults_of_the_class_cycles_and_many_changed_keys():
     assert re.search(r" a: .* b: .* c, d, e, f, g: .*decided=None", text)  # a and b differ in a key that is not listed
 
 
-def test_the_last_step_shows_a_change_that_the_class_does_not_show():
+def test_last_step_of_a_sequence_diagram_shows_a_changed_attribute_that_is_not_in_shows():
     play = Stepping(Election, requests={"a": 1})
     play.take("a client")
     assert "asked=True" in " ".join(image_of(play)[1])
 
 
 @pytest.mark.parametrize("counts", [(1, 1), (2, 0)])
-def test_an_equal_message_is_no_copy(counts):
+def test_sequence_diagram_distinguishes_an_equal_message_from_a_duplicate(counts):
     class Twice(Node):
         def on_client_request(self, request, value):
             for _ in range(counts[value]):
@@ -423,7 +427,7 @@ def test_an_equal_message_is_no_copy(counts):
     assert labels[-2:] == ["add() – a copy of step 3", f"add() – sent in step {1 + counts[1]}"]
 
 
-def test_a_property_that_raises_is_drawn_and_areas_need_no_transparency():
+def test_sequence_diagram_shows_a_property_that_raises_and_uses_light_fills():
     class Last(Election):
         shows = ("lowest",)
         lowest = property(lambda self: min(self.votes))
@@ -437,7 +441,7 @@ def test_a_property_that_raises_is_drawn_and_areas_need_no_transparency():
     assert all(min(patch.get_facecolor()) > 0.7 for patch in ax.patches if patch.get_path().get_extents().width > 20)
 
 
-def test_a_message_that_is_overtaken_stands_also_in_the_step_that_sends_it():
+def test_sequence_diagram_also_shows_an_overtaken_message_in_the_step_that_sends_it():
     class Relay(Node):
         def on_client_request(self, request, value):
             self.send("b", "put", value=value)

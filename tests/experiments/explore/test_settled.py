@@ -1,4 +1,8 @@
-"""``explore(settled=...)``: the goal can be reached from every state, once the faults have ended."""
+"""Tests of ``explore(settled=...)``, which checks that a goal stays reachable once the faults have ended.
+
+Most expected verdicts are the well-known properties of the protocols in ``course.py``. For example, two-phase commit
+blocks if its coordinator stays down.
+"""
 
 from itertools import count
 
@@ -17,7 +21,7 @@ A, AB = {"a": 1}, {"a": 1, "b": 1}
 
 
 class Token(Node):
-    """The network is never quiet, and only a timer leads to the goal."""
+    """Always has a message in flight, and reaches the goal only through a timer."""
 
     leads = False
 
@@ -61,7 +65,7 @@ def led(nodes):
         (None, led, {"timers": 1, "down": 2}, "c"),
     ],
 )
-def test_protocols_of_courses(node, goal, limits, waiting):
+def test_explore_finds_which_classic_protocols_can_block_and_which_peers_wait(node, goal, limits, waiting):
     result = explore(node, settled=goal, **limits)
     assert (result.verdict, result.waiting) == ("broken" if waiting else "holds", tuple(waiting)), result
     assert f"{goal.__name__} can {'no longer' if waiting else 'always'} be reached" in result.why
@@ -72,7 +76,7 @@ def blocked():
     return explore(course.TwoPhaseAsking, requests=A, settled=nobody_blocked, down=1)
 
 
-def test_the_result_shows_the_way_in_and_who_waits():
+def test_unreachable_goal_is_reported_with_its_steps_and_the_waiting_peers():
     result = blocked()
     assert sorted(result.steps) == [
         "a -> b: prepare()", "a -> c: prepare()", "a client asks a for 1", "a crashes and stays down",
@@ -83,7 +87,7 @@ def test_the_result_shows_the_way_in_and_who_waits():
 
 
 @pytest.mark.slow
-def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
+def test_staged_search_checks_a_goal_and_keeps_a_stopped_peer_down():
     prepared = explore(course.TwoPhase, requests=A, invariants=[nobody_blocked])
     assert explore(start=prepared, settled=nobody_blocked, timers=0)
     assert explore(start=prepared, settled=nobody_blocked, losses=1).steps[:2] == prepared.steps
@@ -91,21 +95,21 @@ def test_a_search_goes_on_from_a_violation_and_a_peer_stays_down():
     assert explore(start=blocked(), settled=nobody_blocked).waiting == ("b", "c")
 
 
-def test_an_incomplete_search_finds_a_trap_and_never_holds():
+def test_incomplete_search_can_find_an_unreachable_goal_but_never_reports_holds():
     assert explore(course.RicartDeadlock, requests=AB, settled=nobody_waits, most_states=12).verdict == "broken"
     part = explore(course.Ricart, requests=AB, settled=nobody_waits, most_states=12, timers=0)
     assert part.verdict == "gave up" and "can always be reached" in explore(start=part).why
 
 
 @pytest.mark.slow
-def test_a_goal_that_is_too_far_away_is_no_verdict():
+def test_explore_gives_up_on_a_distant_goal_and_can_be_continued():
     result = explore(Counts, 1, timers=0, settled=far, most_states=10)
     assert (result.verdict, result.why) == ("gave up", "far was not reached in the 1,000 states tried after the start")
     assert explore(start=result)
 
 
 @pytest.mark.slow
-def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
+def test_goal_search_can_be_continued_after_a_timeout_or_an_interrupt(monkeypatch):
     def press(*arguments, **named):
         raise KeyboardInterrupt
 
@@ -118,7 +122,7 @@ def test_the_seconds_and_the_stop_button_end_it_and_it_can_go_on(monkeypatch):
     assert explore(start=late) and explore(start=stopped)
 
 
-def test_an_exception_behind_the_limits_is_a_violation():
+def test_exception_beyond_the_limits_of_a_goal_search_is_a_violation():
     class Fails(Counts):
         def tick(self):
             super().tick()
@@ -128,7 +132,7 @@ def test_an_exception_behind_the_limits_is_a_violation():
     assert result.why.startswith("a has stopped: Fails.tick raised") and len(result.steps) == 3
 
 
-def test_a_trap_must_hold_a_live_cluster_too():
+def test_explore_gives_up_if_a_live_cluster_reaches_a_goal_that_seemed_unreachable():
     class Polls(Counts):
         def tick(self):
             self.count = 2_000 * (self.now > 10)
@@ -138,7 +142,7 @@ def test_a_trap_must_hold_a_live_cluster_too():
     assert result.verdict == "gave up" and "by the clock" in result.why
 
 
-def test_a_goal_may_assert_and_take_messages_or_the_history():
+def test_explore_goal_may_use_assert_and_take_messages_or_history():
     def answered(nodes, history):
         assert all(one.ret is not None for one in history)
 
@@ -149,7 +153,7 @@ def test_a_goal_may_assert_and_take_messages_or_the_history():
     assert explore(course.RingForever, requests=A, settled=lambda nodes, messages: not messages).verdict == "broken"
 
 
-def test_a_goal_about_a_peer_that_is_down_is_named():
+def test_explore_reports_that_a_goal_counts_as_reached_if_it_looks_up_a_stopped_peer():
     with pytest.warns(RuntimeWarning, match="counted as reached"):
         result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
     assert "assumed: the goal counts as reached whenever it looks up a peer that is down" in repr(result)
@@ -170,12 +174,12 @@ def test_a_goal_about_a_peer_that_is_down_is_named():
         ({"settled": a_leader, "down": "a"}, "down"),
     ],
 )
-def test_wrong_arguments(given, text):
+def test_explore_rejects_invalid_settled_and_down_arguments(given, text):
     with pytest.raises((TypeError, ValueError), match=text):
         explore(course.Ring, requests=A, **given)
 
 
-def test_endless_steps_after_a_stop_leave_time_for_the_goal():
+def test_explore_checks_the_goal_even_if_the_steps_after_a_stop_never_end():
     class Rally(Node):
         count = 0
 

@@ -1,4 +1,8 @@
-"""A state of the search has all that a node keeps and all that invariants remember. What is outside must not change."""
+"""Tests of what belongs to a state in ``explore``.
+
+A state includes whatever the nodes and the invariants keep, so that one branch of the search cannot affect another.
+Code that changes shared data, or depends on the order of a set, must be rejected.
+"""
 
 from copy import copy
 from dataclasses import dataclass
@@ -26,7 +30,7 @@ class Counts(Node):
 
 
 class WithObject(Counts):
-    """An object that belongs to a timer."""
+    """Keeps its count in an object that is the argument of a timer."""
 
     def on_start(self):
         self.after(1, self.go, Box())
@@ -39,7 +43,7 @@ class WithObject(Counts):
 
 
 class WithFunction(Counts):
-    """A function that changes a variable around it, and the node."""
+    """Keeps its count in a closure, which also changes the node."""
 
     def on_start(self):
         calls = 0
@@ -78,7 +82,7 @@ class WithPartial(WithFunction):
 
 
 class WithMethod(WithPartial):
-    """A method of another object."""
+    """Counts through a bound method of another object."""
 
     def on_start(self):
         super().on_start()
@@ -94,15 +98,15 @@ class Steps:
 
 
 @pytest.mark.parametrize("node", [WithObject, WithFunction, WithDefault, WithPartial, WithMethod])
-def test_what_a_node_keeps_belongs_to_its_state(node):
-    """After three steps the count is three, and never more, whatever other branches have done."""
+def test_objects_in_timers_closures_and_partials_belong_to_the_explored_state(node):
+    """The count must be exactly 3 after three steps, whatever other branches of the search have done."""
     below, most = (lambda nodes: nodes["a"].count < 3), (lambda nodes: nodes["a"].count <= 3)
     result = explore(node, 1, invariants=[below], timers=3, progress=False)
     assert (result.verdict, len(result.steps), result.cluster["a"].node.count) == ("broken", 3, 3)
     assert explore(node, 1, invariants=[most], timers=3, progress=False)
 
 
-def test_a_method_and_the_one_that_it_replaces_are_two_timers():
+def test_explore_treats_a_method_and_the_one_it_overrides_as_separate_timers():
     class Base(Node):
         def __init__(self):
             self.ticks = []
@@ -126,11 +130,11 @@ def test_a_method_and_the_one_that_it_replaces_are_two_timers():
 
 
 class Missing:
-    """Its one object says that there is no value."""
+    """A sentinel that means "no value"."""
 
 
 @pytest.mark.parametrize("nothing", [object(), Missing(), Missing])
-def test_a_value_that_is_compared_with_is_stays_the_same(nothing):
+def test_sentinel_value_keeps_its_identity_in_explore(nothing):
     class Slot(Node):
         def __init__(self):
             self.value = nothing
@@ -172,7 +176,7 @@ class Forgetful(Raft):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("make", [OneLeaderATerm, in_a_closure, lambda: OneLeaderATerm().__call__])
-def test_an_invariant_remembers_only_its_own_way(make):
+def test_stateful_invariant_remembers_only_its_own_path_of_the_search(make):
     check = make()
     for _ in range(2):  # it can be used again
         assert explore(Raft, invariants=[check], timers=1, progress=False)
@@ -187,12 +191,12 @@ def one_leader_a_term(nodes):
     return all(LEADERS.setdefault(node.term, node.id) == node.id for node in nodes if node.role == "leader")
 
 
-def test_an_invariant_with_a_global_memory_is_refused():
+def test_explore_rejects_an_invariant_that_keeps_state_in_a_global():
     with pytest.raises(TypeError, match=r"an invariant changes LEADERS, which all branches of the search share\. Keep"):
         explore(Raft, invariants=[one_leader_a_term], timers=1, progress=False)
 
 
-def test_an_invariant_that_changes_a_node_is_refused():
+def test_explore_rejects_an_invariant_that_modifies_a_node():
     def last_is_largest(nodes):
         return not nodes["a"].seen or nodes["a"].seen.pop() == "y"
 
@@ -207,7 +211,7 @@ def test_an_invariant_that_changes_a_node_is_refused():
         explore(Keeps, 1, invariants=[last_is_largest], requests={"a": "y"}, progress=False)
 
 
-def test_what_a_client_has_asked_for_belongs_to_the_state():
+def test_mutable_request_value_belongs_to_the_explored_state():
     class Takes(Node):
         def __init__(self):
             self.request, self.left = None, 9
@@ -282,7 +286,7 @@ def of_factory():
         (of_factory(), "seen"),
     ],
 )
-def test_what_all_nodes_share_must_not_change(node, name):
+def test_explore_rejects_a_handler_that_changes_data_shared_by_all_nodes(node, name):
     with pytest.raises(TypeError, match=f"a handler of Of.* changes {name}, which all nodes and all branches"):
         explore(node, 2, invariants=[lambda nodes: True], requests={"a": 1, "b": 2}, progress=False)
 
@@ -342,14 +346,14 @@ class TakesAll(Waiting):
 
 
 @pytest.mark.parametrize("node", [Pops, Others, Lists, Remaining])
-def test_the_order_of_a_set_must_not_count(node):
+def test_explore_rejects_a_handler_that_depends_on_the_order_of_a_set(node):
     requests = [("a", "x"), ("a", "y"), ("a", "z")]
     with pytest.raises(TypeError, match=f"{node.__name__} depends on the order of a set, .* a client asks a for "):
         explore(node, 1, invariants=[lambda nodes: nodes["a"].first != "y"], requests=requests, progress=False)
 
 
 @pytest.mark.parametrize("node", [Sorts, TakesAll])
-def test_sets_without_an_order_are_fine(node):
+def test_explore_accepts_uses_of_sets_whose_order_does_not_matter(node):
     requests = [("a", "a"), ("a", "b"), ("a", "c")]
     assert explore(node, invariants=[lambda nodes: nodes["a"].first != "b"], requests=requests, progress=False)
 
@@ -357,7 +361,7 @@ def test_sets_without_an_order_are_fine(node):
 # -- Counter-examples are played again
 
 
-def test_a_violation_that_does_not_happen_in_a_live_cluster_is_none(tmp_path):
+def test_explore_gives_up_if_a_live_cluster_does_not_reproduce_the_violation(tmp_path):
     path = tmp_path / "numbers"
     path.write_text("xy", encoding="utf-8")
 
@@ -368,7 +372,7 @@ def test_a_violation_that_does_not_happen_in_a_live_cluster_is_none(tmp_path):
                 self.text = ""
 
             def on_client_request(self, request, value):
-                self.text = file.read(1)  # nobody can see that a file has changed
+                self.text = file.read(1)  # explore cannot see that the file position has changed
 
         def no_y(nodes):
             return nodes["b"].text != "y"
@@ -378,10 +382,10 @@ def test_a_violation_that_does_not_happen_in_a_live_cluster_is_none(tmp_path):
     assert result.why.startswith("a way to a violation was found, but a live cluster does something else (no_y does")
 
 
-# -- More that may happen
+# -- Duplicates, several requests and class details
 
 
-def test_a_message_that_arrives_twice():
+def test_explore_delivers_a_message_twice_only_if_duplicates_allows_it():
     class Votes(Node):
         def __init__(self):
             self.votes = 0
@@ -408,7 +412,7 @@ def test_a_message_that_arrives_twice():
     assert explore(peers=2, timers=1, duplicates=1, progress=False)
 
 
-def test_two_requests_to_one_peer():
+def test_explore_reorders_two_requests_to_the_same_peer():
     class Adds(Node):
         def __init__(self):
             self.total = 0
@@ -423,8 +427,8 @@ def test_two_requests_to_one_peer():
     assert result.steps == ["a client asks a for 3", "a client asks a for 1"]
 
 
-def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
-    """From Python 3.14 on they are a function, which can raise, and which holds the dict of the class."""
+def test_explore_treats_class_annotations_as_neither_state_nor_a_check():
+    """From Python 3.14 on, annotations are a function, which can raise and which refers to the dict of the class."""
 
     @dataclass
     class Entry:
@@ -446,7 +450,7 @@ def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
         assert explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False)
 
 
-def test_a_frozen_constant_keeps_its_identity():
+def test_frozen_dataclass_constant_keeps_its_identity_in_explore():
     @dataclass(frozen=True)
     class Nothing:
         pass

@@ -1,4 +1,8 @@
-"""``Stepping``: a protocol by hand."""
+"""Tests of ``Stepping``, which lets the user choose each step of a protocol.
+
+Its hints and violations are compared with ``explore`` and with the reference search. The cells that it generates are
+run.
+"""
 
 from inspect import signature
 from random import Random
@@ -13,12 +17,12 @@ from tests.experiments.explore.small_protocols import BLOCKS, BROKEN, TWICE, Coi
 pytestmark = pytest.mark.further
 
 
-def test_it_takes_the_arguments_of_explore():
+def test_stepping_has_the_same_parameters_as_explore():
     assert list(signature(Stepping).parameters) == list(signature(explore).parameters)
 
 
 @pytest.mark.parametrize("given", BROKEN)
-def test_hints_lead_to_a_violation_and_the_cell_repeats_it(given):
+def test_stepping_hints_lead_to_a_violation_that_the_generated_cell_reproduces(given):
     play = Stepping(**given)
     for left in range(len(play.hint().steps), 0, -1):
         assert not play.violation and f"is {left} step" in play.hint().text
@@ -30,7 +34,7 @@ def test_hints_lead_to_a_violation_and_the_cell_repeats_it(given):
 
 @pytest.mark.sampled(5)
 @pytest.mark.parametrize("given", BROKEN)
-def test_redo_follows_a_result(given):
+def test_stepping_redo_follows_the_steps_of_an_explore_result(given):
     result = explore(**given)
     play = Stepping(result)
     assert play.steps == []
@@ -40,7 +44,7 @@ def test_redo_follows_a_result(given):
     exec(play.as_cell(), {})
 
 
-def test_a_search_in_stages():
+def test_stepping_replays_a_staged_search_and_accepts_start():
     first = explore(course.TwoPhase, requests={"a": 1}, invariants=[course.nobody_blocked])
     second = explore(start=first, losses=1, settled=course.nobody_blocked)
     play = Stepping(second)
@@ -51,7 +55,7 @@ def test_a_search_in_stages():
     assert play.steps == first.steps and "b crashes and restarts" in play.choices
 
 
-def test_undo_and_another_way():
+def test_stepping_undo_restores_the_state_and_a_new_step_discards_the_redo_history():
     play = Stepping(**TWICE, losses=1)
     play.take("the election timeout runs out at a", "a -> b", "b -> a")
     assert play.nodes["a"].role == "leader" and len(play.timeline.leadership()) == 1
@@ -63,16 +67,16 @@ def test_undo_and_another_way():
     assert len(play.steps) == 2 and play.hint().steps is None and "Undo a step" in play.hint().text
 
 
-def test_a_search_that_gives_up_does_not_say_safe():
+def test_stepping_hint_admits_a_possible_violation_if_its_search_gives_up():
     assert "there may be one" in Stepping(course.Ring, requests={"a": 1}, most_states=2).hint().text
 
 
-def test_a_goal_that_is_too_far_away_does_not_pass_silently():
+def test_stepping_warns_if_the_goal_is_too_far_away_to_check():
     with pytest.warns(RuntimeWarning, match="not reached in 1,000 states"):
         assert not Stepping(Counts, 1, settled=far).violation
 
 
-def test_nodes_are_copies():
+def test_stepping_nodes_returns_copies():
     play = Stepping(Coin)
     play.nodes["a"].seen.append(1)
     assert play.nodes["a"].seen == []
@@ -86,7 +90,7 @@ def test_nodes_are_copies():
         (0, "each step must be a string from choices"),
     ],
 )
-def test_a_wrong_step_changes_nothing(step, text):
+def test_stepping_take_applies_no_step_if_one_of_them_is_invalid(step, text):
     play = Stepping(**BLOCKS)
     with pytest.raises((TypeError, ValueError), match=text):
         play.take("a client", step)
@@ -94,7 +98,7 @@ def test_a_wrong_step_changes_nothing(step, text):
 
 
 @pytest.mark.slow
-def test_wrong_arguments():
+def test_stepping_rejects_new_limits_for_a_result_and_times_out_on_an_endless_handler():
     class Endless(Node):
         def on_client_request(self, request, value):
             while value:
@@ -107,7 +111,7 @@ def test_wrong_arguments():
 
 
 @pytest.mark.slow
-def test_hints_agree_with_the_plain_search():
+def test_stepping_hints_are_as_short_as_those_of_the_reference_search():
     found = 0
     for seed in range(40):
         given, _, states = case(Random(seed), 0.15, 0.2)
@@ -119,7 +123,7 @@ def test_hints_agree_with_the_plain_search():
 
 
 @pytest.mark.parametrize("most_states", [0, 100])
-def test_a_hint_does_not_check_the_present_state_again(most_states):
+def test_stepping_hint_does_not_check_the_current_state_again(most_states):
     class Ticks(Node):
         def on_start(self):
             self.after(1, self.on_start)

@@ -1,4 +1,8 @@
-"""What a step by hand says that it did."""
+"""Tests of ``Stepping.effects``, which describes what the last step did, and of cells from earlier versions.
+
+Each request tells the handler of ``Obeys`` what to do, so its effects are known. For Raft, the effects are compared
+with the final logs.
+"""
 
 import re
 from random import Random
@@ -47,7 +51,7 @@ class Obeys(Node):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_step_names_what_the_handler_did_and_nothing_else(seed):
+def test_stepping_effects_list_exactly_what_the_handler_did(seed):
     random = Random(seed)
     orders = random.sample(["print", "send", "timer", random.choice(["answer", "refuse"])], random.randint(1, 4))
     play = Stepping(Obeys, requests={"a": tuple(orders)})
@@ -56,7 +60,7 @@ def test_a_step_names_what_the_handler_did_and_nothing_else(seed):
     assert len(play.effects) == len(orders)
 
 
-def test_an_exception_comes_with_its_line_after_what_was_printed():
+def test_stepping_effects_show_an_exception_and_its_line_after_the_printed_output():
     play = Stepping(Obeys, requests={"a": ("print", "raise")})
     play.take("a client")
     printed, raised = play.effects
@@ -64,7 +68,7 @@ def test_an_exception_comes_with_its_line_after_what_was_printed():
 
 
 @pytest.mark.parametrize(("order", "verb"), [("timer", "restarts"), ("cancel", "cancels")])
-def test_a_timer_that_runs(order, verb):
+def test_stepping_effects_say_when_a_running_timer_is_restarted_or_cancelled(order, verb):
     play = Stepping(Obeys, requests=[("a", ("timer",)), ("a", (order,))])
     for _ in range(2):
         play.take(play.choices[0])
@@ -73,7 +77,7 @@ def test_a_timer_that_runs(order, verb):
 
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(40))
-def test_no_request_to_raft_ends_without_a_word(seed):
+def test_stepping_effects_report_each_committed_or_lost_raft_request(seed):
     random, requests, said = Random(seed), {"a": "x", "b": "y"}, []
     play = Stepping(rules=SHORT, timers=1 + seed % 2, requests=requests)
     play.take(*A_LEADS)
@@ -90,17 +94,17 @@ def test_no_request_to_raft_ends_without_a_word(seed):
     assert len(gone) - len(removed) <= sum("is lost" in text for text in said) <= len(requests) - len(answered)
 
 
-def test_a_cell_names_the_rules_that_are_off():
+def test_stepping_cell_names_the_rules_that_are_switched_off():
     assert 'Rules().without("one_vote_a_term")' in Stepping(rules=Rules(one_vote_a_term=False)).as_cell()
 
 
-def test_a_cell_of_version_0_3_still_runs():
+def test_stepping_accepts_the_step_texts_of_version_0_3():
     play = Stepping(rules=SHORT, timers=1, requests={"a": "x"})
     play.take(*A_LEADS, "a client", "a -> b", "a -> b: 1 entries after index 0 (term 0), committed 0, term 1")
     assert len(play.nodes["b"].log) == 1
 
 
-def test_a_vote_without_the_rule_does_not_call_a_log_up_to_date():
+def test_vote_effect_says_that_logs_were_not_compared_without_log_up_to_date():
     play = Stepping(rules=SHORT.without("log_up_to_date"), timers=1)
     play.take("the election timeout runs out at a", "a -> b")
     assert "b sends to a: vote granted, term 1: the logs were not compared" in play.effects

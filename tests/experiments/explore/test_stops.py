@@ -1,4 +1,7 @@
-"""An invariant that needs all nodes does not end a search with ``down=``, and its gap is named."""
+"""Tests of ``explore(down=...)`` with invariants that raise an exception if a node is missing.
+
+The search must continue, and must list the unchecked invariant among its assumptions.
+"""
 
 from groupkit import Node, explore
 
@@ -17,13 +20,13 @@ def at_most_six(nodes):
     return a.greeted + b.greeted + c.greeted <= 6
 
 
-def test_an_invariant_that_unpacks_all_nodes_is_named_among_the_assumptions():
+def test_explore_with_down_lists_an_invariant_that_unpacks_all_nodes_as_an_assumption():
     result = explore(Greeter, 3, invariants=[at_most_six], down=1, settled=lambda nodes: nodes[0].greeted > 0)
     assert result.verdict == "holds"
     assert any(text.startswith("at_most_six holds while a peer is down") for text in result.assumptions)
 
 
-def test_other_ways_to_need_all_nodes_are_named_too():
+def test_explore_with_down_lists_invariants_that_fail_on_a_missing_node_as_unchecked():
     def by_name(nodes):
         return {node.id: node for node in nodes}.get("a").greeted <= 1
 
@@ -38,7 +41,7 @@ def test_other_ways_to_need_all_nodes_are_named_too():
     assert sum("this was not checked" in text for text in result.assumptions) == 3
 
 
-def test_an_invariant_that_asks_for_a_stopped_node_is_named_among_the_assumptions():
+def test_explore_with_down_lists_an_invariant_that_looks_up_a_stopped_node_as_an_assumption():
     def at_most_two(nodes):
         return nodes["a"].greeted <= 2
 

@@ -1,4 +1,8 @@
-"""A goal that needs timers: ``explore`` agrees with live clusters, in which timers take their time."""
+"""Tests of ``explore(settled=...)`` with goals that depend on timers.
+
+In a live cluster, a heartbeat can postpone a timeout forever, and the search must take that into account. For random
+protocols, its verdict is compared with live clusters.
+"""
 
 from collections import Counter
 from random import Random
@@ -18,7 +22,7 @@ SECONDS = {"beat": 0.1, "timeout": 0.55, "late": 3.33}
 
 
 class Beats(Node):
-    """Heartbeats and timeouts out of a random table. It gives for each event the new mood, and the timers to set."""
+    """Heartbeats and timeouts defined by a random table, which maps each event to a new mood and the timers to set."""
 
     def __init__(self, table):
         self.table, self.mood = table, 0
@@ -55,7 +59,7 @@ def random_table(random):
 
 
 def comes_back(node, goal, seed):
-    """Whether a live cluster still reaches the goal after it has run for a while."""
+    """Returns whether a live cluster still reaches the goal after it has run for 8 seconds."""
 
     async def main():
         cluster = Cluster(3, node=node)
@@ -83,7 +87,7 @@ def compare(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(seeds(30, first=15), marks=pytest.mark.long)])
-def test_random_protocols_beside_live_runs(seeds):
+def test_explore_agrees_with_live_clusters_on_goals_of_random_timed_protocols(seeds):
     found = {seed: compare(seed) for seed in seeds}
     assert not {seed: one for seed, one in found.items() if one in [("holds", False), ("broken", True)]}
     counts = Counter(found.values())
@@ -112,14 +116,14 @@ ONE_LOSS = {"settled": equal_logs, "requests": {"a": "x"}, "timers": 1, "losses"
 
 
 @pytest.mark.slow
-def test_a_timeout_that_each_heartbeat_puts_off_does_not_reach_the_goal():
+def test_goal_is_unreachable_if_each_heartbeat_postpones_the_timeout_that_it_needs():
     assert explore(textbook.Raft, **ONE_LOSS)
     result = explore(NeverAgain, **ONE_LOSS)
     assert result.verdict == "broken" and sum("which is lost" in step for step in result.steps) == 1
     assert "put off each time: the timer start_election of b runs out" in result.why
 
 
-def test_goals_of_the_own_raft_are_confirmed_in_a_live_cluster():
+def test_explore_confirms_goals_of_the_built_in_raft_in_a_live_cluster():
     assert explore(peers=2, **ONE_LOSS)
     result = explore(peers=2, timers=1, settled=lambda nodes: nodes["a"].term > 1, progress=False)
     assert result.verdict == "gave up" and "while timers take their time" in result.why
@@ -147,7 +151,7 @@ class Watches(Node):
 
 
 class Ticks(Watches):
-    """b counts ticks, as etcd does, so no timer is ever set again before it runs out."""
+    """Peer b counts ticks, as etcd does, so no timer is ever reset before it expires."""
 
     def on_beat(self, sender):
         self.count = 0
@@ -172,7 +176,7 @@ class Ticks(Watches):
         (Ticks, {}, "broken"),
     ],
 )
-def test_heartbeats_and_timeouts(base, changes, verdict):
+def test_goal_verdict_depends_on_whether_heartbeats_postpone_the_timeout(base, changes, verdict):
     result = explore(type("Changed", (base,), changes), 2, settled=course.a_leader, timers=1, most_states=1_000)
     assert result.verdict == verdict, result
 
@@ -192,12 +196,12 @@ def by_a_timer(base):
 
 
 @pytest.mark.parametrize("limits", [{}, {"timers": 0}, {"timers": 1}])
-def test_a_deadlock_behind_the_limit_of_timers(limits):
+def test_explore_finds_a_deadlock_beyond_the_timer_limit(limits):
     result = explore(by_a_timer(course.RicartDeadlock), settled=course.nobody_waits, **limits)
     assert result.why == "nobody_waits can no longer be reached: a, b and c wait, and nothing more can happen"
 
 
-def test_holds_warns_if_timers_were_left_out():
+def test_explore_warns_that_no_timer_expired_unless_timers_is_zero():
     for checks in ({"settled": course.nobody_waits}, {"invariants": [course.exclusive], "requests": {"a": 1}}):
         with pytest.warns(RuntimeWarning, match="no timer expired.*timers=1 to allow one"):
             assert explore(by_a_timer(course.Ricart), **checks)
@@ -205,13 +209,13 @@ def test_holds_warns_if_timers_were_left_out():
 
 
 @pytest.mark.slow
-def test_steps_by_hand_know_of_a_timeout_that_is_put_off():
+def test_stepping_detects_a_timeout_that_is_postponed_forever():
     assert "put off each time" in Stepping(Watches, 2, settled=course.a_leader, timers=1).violation
     assert not Stepping(type("Slow", (Watches,), {"period": 0.3}), 2, settled=course.a_leader, timers=1).violation
 
 
 class Gambler(groupkit.Node):
-    """It wins by sixteen heads in a row. That is rare, but always possible."""
+    """Wins after sixteen heads in a row, which is rare but always possible."""
 
     def __init__(self):
         self.heads = 0
@@ -225,6 +229,6 @@ class Gambler(groupkit.Node):
             self.after(0.1, self.toss)
 
 
-def test_a_goal_that_needs_a_lucky_draw_is_not_out_of_reach():
+def test_goal_that_needs_a_lucky_random_draw_is_not_reported_as_unreachable():
     result = explore(Gambler, peers=1, settled=lambda nodes: nodes["a"].heads == 16, timers=0, progress=False)
     assert result.verdict != "broken", str(result)

@@ -26,7 +26,7 @@ class Store(textbook.Raft):
 
 
 class Server(Node):
-    """Counts on its own."""
+    """Counts its own requests, without replication."""
 
     durable = ("total",)
 
@@ -59,7 +59,7 @@ def deep(seed, **arguments):
 
 
 def course(cluster):
-    """The faults, changes and calls of a run, and its messages."""
+    """Returns the recorded faults, changes, requests and messages of a run, with rounded times, for comparing runs."""
     recorder = cluster.recorder
     rows = [re.sub(r"\d\.\d{8,}", lambda digits: str(round(float(digits[0]), 7)), str(row)) for row in recorder.rows]
     return rows, [(number, round(sent, 7), src, dst) for number, sent, _, src, dst, _ in recorder.sent]

@@ -1,4 +1,4 @@
-"""Apps with a mistake each. ``sound=True`` gives the twin without it."""
+"""Setups for storms, each of which starts an app with a bug. Pass ``sound=True`` for the correct version."""
 
 import asyncio
 from contextlib import suppress

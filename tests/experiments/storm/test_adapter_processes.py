@@ -1,4 +1,8 @@
-"""Adapters and new processes: a report starts none, a patch in the right place reaches them, and no folder stays."""
+"""Tests of adapters in storms and sweeps that can start new processes.
+
+A report must not start a process for an adapter, a patch must take effect where the manual says that it does, and
+temporary folders must be removed.
+"""
 
 import os
 import subprocess
@@ -66,7 +70,7 @@ def processes_of_report(result, monkeypatch):
     "arguments",
     [{"node": Wrapped, "shrink": True}, {"node": make_wrapped}, {"peers": {"a": Plain, "b": Wrapped, "c": Plain}}],
 )
-def test_the_report_of_an_adapter_starts_no_process_and_keeps_a_known_hash_seed(arguments, own, monkeypatch):
+def test_storm_report_of_an_adapter_starts_no_process_and_shows_a_known_hash_seed(arguments, own, monkeypatch):
     monkeypatch.setattr(hash_seeds, "own_hash_seed", lambda: own)
     monkeypatch.setattr(sys.modules["groupkit.experiments.storm.play"], "own_hash_seed", lambda: own)
     result = failed_storm(**arguments)
@@ -76,18 +80,18 @@ def test_the_report_of_an_adapter_starts_no_process_and_keeps_a_known_hash_seed(
     assert "hash_seed=" not in unwrapped(result)  # That call would run in a new process.
 
 
-def test_the_report_of_a_plain_node_tries_other_hash_seeds(monkeypatch):
+def test_storm_report_of_a_plain_node_tries_another_hash_seed(monkeypatch):
     assert processes_of_report(failed_storm(node=Plain), monkeypatch) == [0]
 
 
 @pytest.mark.slow
-def test_a_given_hash_seed_starts_no_further_process(monkeypatch):
+def test_storm_report_starts_no_further_process_if_hash_seed_was_passed(monkeypatch):
     result = failed_storm(node=make_wrapped, hash_seed=77)
     assert processes_of_report(result, monkeypatch) == []
     assert "hash_seed=77)" in unwrapped(result)
 
 
-# -- where a patch must stand
+# -- Where a library must be patched
 
 LIBRARY = """
 def transmit(node):  # The file stands for a socket.
@@ -145,7 +149,9 @@ SWEEP = "print(sweep(scenario, {}, 1, executor='processes'))"
     ],
     ids=["print", "pytest", "command", "imported module", "init", "script"],
 )
-def test_the_real_transport_runs_only_where_the_manual_says_so(place, last_line, command, says, is_patched, tmp_path):
+def test_patch_of_a_transport_takes_effect_in_the_places_that_the_manual_lists(
+    place, last_line, command, says, is_patched, tmp_path
+):
     (tmp_path / "library.py").write_text(LIBRARY, encoding="utf-8")
     (tmp_path / "program.py").write_text(PROGRAM.replace(f"# {place}", "patch()") + last_line, encoding="utf-8")
     variables = {**os.environ, "PYTHONHASHSEED": "random", "PYTHONUTF8": "1"}
@@ -156,7 +162,7 @@ def test_the_real_transport_runs_only_where_the_manual_says_so(place, last_line,
     assert says in unwrapped(done.stdout), done.stderr
 
 
-# -- folders
+# -- Temporary folders
 
 WITH_FILE = """
 from groupkit import Adapter
@@ -180,7 +186,7 @@ def temporary(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_the_command_leaves_no_folder(tmp_path, temporary):
+def test_storm_command_removes_the_temporary_folders_of_adapters(tmp_path, temporary):
     file = tmp_path / "server_with_file.py"
     file.write_text(WITH_FILE, encoding="utf-8")
     assert main([str(file), "--seeds", "4", "--peers", "1", "--faults", "drift"]) == 0

@@ -1,4 +1,8 @@
-"""Storms over adapters, and what came with them for any nodes: idle nodes, real clocks, ``faults="tcp"``, floods."""
+"""Tests of storms over adapters, and of related checks for all nodes.
+
+These cover idle nodes, unsimulated random numbers, ``faults="tcp"`` and message floods. Each protocol is written to
+have or lack one behaviour, which determines the expected warning.
+"""
 
 import enum
 import random
@@ -41,7 +45,7 @@ def protocol(base, sends=True, answers=True, leads=True, start=0.01, roles=("fol
 
 
 @pytest.mark.parametrize(("entries", "count"), list(product([0, 1], repeat=2)))
-def test_an_adapter_that_answers_but_shows_no_committed_entry_is_warned_of(entries, count):
+def test_storm_warns_if_an_adapter_answers_requests_but_exposes_no_committed_entry(entries, count):
     class Server(protocol(Adapter)):
         log, committed = property(lambda self: [(1, "x")] * entries), property(lambda self: count)
 
@@ -60,7 +64,7 @@ def warnings_of(**arguments):
 
 @pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
 @pytest.mark.sampled(2)
-def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answers, leads, caplog):
+def test_storm_warns_about_an_idle_adapter_but_only_logs_a_note_for_an_idle_node(sends, answers, leads, caplog):
     texts = {"no message was sent": sends, "no request was answered": answers, "no peer became the leader": leads}
     expected = [text for text, happens in texts.items() if not happens]
     assert warnings_of(node=protocol(Adapter, sends, answers, leads))[0] == expected
@@ -78,7 +82,7 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
 @pytest.mark.parametrize(
     "arguments",
     [
-        {"node": protocol(Adapter, start=8)},  # the storm is over before that, but not the run without faults
+        {"node": protocol(Adapter, start=8)},  # starts after the storm ends, but within the run without faults
         {"node": protocol(Adapter, roles=list(Role))},
         {"node": protocol(Adapter, leads=False), "invariants": [lambda nodes: len(nodes) < 9]},
         {"node": protocol(Adapter, answers=False), "requests": None},
@@ -86,12 +90,12 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
     ],
 )
 @pytest.mark.sampled(1)
-def test_an_adapter_that_does_what_is_asked_of_it_gets_no_warning(arguments):
+def test_storm_does_not_warn_about_an_adapter_that_does_all_that_the_checks_require(arguments):
     assert warnings_of(**arguments)[0] == []
 
 
 @pytest.mark.parametrize("requests", [None, lambda random: 1])
-def test_an_adapter_with_long_timeouts_is_told_of_seconds_and_that_helps(requests):
+def test_storm_suggests_more_seconds_for_an_adapter_with_long_timeouts_and_that_suffices(requests):
     slow = protocol(Adapter, start=40)
     _, result = warnings_of(node=slow, requests=requests)
     assert result.doubt.count("such as seconds=120") == 1
@@ -100,7 +104,7 @@ def test_an_adapter_with_long_timeouts_is_told_of_seconds_and_that_helps(request
 
 @pytest.mark.parametrize(("kept", "command"), [(True, "x"), (False, "x"), (True, object())])
 @pytest.mark.sampled(1)
-def test_entries_that_were_checked_before_a_restart_count(kept, command):
+def test_storm_counts_entries_as_checked_even_if_a_restart_has_erased_them(kept, command):
     class Forgets(Adapter):
         durable = ("entries",) if kept else ()
         role, term = "leader", 1
@@ -125,7 +129,7 @@ def draw():
 
 @pytest.mark.parametrize("holds", [True, False])
 @pytest.mark.sampled(1)
-def test_each_result_names_the_helper_that_draws(holds, caplog):
+def test_every_storm_report_names_a_helper_that_uses_unsimulated_random_numbers(holds, caplog):
     class Draws(protocol(Node)):
         def on_hello(self, sender):
             self.drawn = draw()
@@ -157,14 +161,14 @@ class Diverges(Adapter):
         self.after(0.5, setattr, self, "committed", 41)
 
 
-def test_a_report_shows_properties_paths_and_the_entries_that_differ():
+def test_storm_report_shows_properties_dotted_durable_paths_and_differing_log_entries():
     result = storm(0, node=Diverges, invariants=RAFT_SAFETY, **QUICK)
     assert {"  core.term = 3", "  log[40:] = [(2, 'a')]", "  log[40:] = [(2, 'b')]"} <= set(result.states)
     assert any(line.startswith("  log = [(1, 'same") for line in result.states)
 
 
 @pytest.mark.slow
-def test_the_script_and_another_process_repeat_a_failure(tmp_path, capsys):
+def test_adapter_failure_is_reproduced_by_its_script_and_in_another_process(tmp_path, capsys):
     result = storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2)
     assert storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2, hash_seed=77).harm == result.harm
     (tmp_path / "script.py").write_text(result.script, encoding="utf-8")
@@ -193,7 +197,7 @@ class NeedsOrder(Node):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("deep", [False, True])
-def test_tcp_keeps_the_order_and_has_all_other_usual_faults(deep):
+def test_tcp_faults_preserve_message_order_and_include_partitions_freezes_drift_and_restarts(deep):
     options = {"node": NeedsOrder, "invariants": [], "shrink": False, "deep": deep, "seconds": None if deep else 3}
     tcp = [storm(seed, faults="tcp", **options) for seed in range(6 if deep else 15)]
     assert all(tcp)
@@ -201,7 +205,7 @@ def test_tcp_keeps_the_order_and_has_all_other_usual_faults(deep):
     assert {kind for result in tcp for kind in result.plan.kinds} >= {"partition", "freeze", "drift", "restarts"}
 
 
-def test_tcp_goes_with_other_kinds_and_stays_in_the_line_that_repeats_it():
+def test_tcp_faults_combine_with_other_kinds_and_appear_in_the_replay_line():
     result = storm(1, node=textbook.Raft, seconds=1, invariants=[], faults=iter(["slow disk", "tcp"]))
     assert "faults=['tcp', 'slow disk']" in result.replay_line
     assert result.note == ""
@@ -214,7 +218,7 @@ def test_tcp_goes_with_other_kinds_and_stays_in_the_line_that_repeats_it():
 
 @pytest.mark.parametrize("deep", [False, True])
 @pytest.mark.sampled(1)
-def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
+def test_message_flood_is_logged_and_then_ends_the_storm_without_a_verdict(deep, monkeypatch, caplog):
     class Echo(Node):
         def on_start(self):
             self.broadcast("echo")
@@ -234,7 +238,7 @@ def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
     assert "a flood has ended the storm: 3,000 messages are on their way, mostly 'echo'" in unwrapped(result)
 
 
-def test_timers_are_no_flood(monkeypatch, caplog):
+def test_many_pending_timers_do_not_count_as_a_message_flood(monkeypatch, caplog):
     class Waits(protocol(Node)):
         def on_hello(self, sender):
             for _ in range(300):

@@ -1,4 +1,8 @@
-"""The cell of a storm runs alone, builds the same cluster, does the same, and ends with the same failure."""
+"""Tests of the notebook cell and the script that a failed storm generates.
+
+A cell must run without any predefined names, build the same cluster, perform the same actions and end with the same
+failure. The tests run the generated code, and compare the outcome with the storm or its plan.
+"""
 
 import ast
 import random
@@ -42,7 +46,7 @@ def plan_of(actions, **changes):
 
 
 def shown_by(cell):
-    """What stands below the cell, and its cluster. The cell gets no names."""
+    """Runs a cell in an empty namespace, and returns its output and its cluster."""
     names = {}
     return run(run_cell, cell, "cell", names), names["c"]
 
@@ -53,7 +57,7 @@ def faults_of(cluster):
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_a_cell_builds_the_cluster_of_its_plan(seed):
+def test_storm_cell_builds_a_cluster_with_the_settings_of_its_plan(seed):
     draw, usual = Random(seed), ConsensusConfig()
     factor = [1, 1, 0.75, 1.25][seed // 2]
     config = ConsensusConfig(**{name: getattr(usual, name) * factor for name in TIMINGS})
@@ -66,13 +70,13 @@ def test_a_cell_builds_the_cluster_of_its_plan(seed):
     assert all(getattr(cluster["a"].group.config(), name) == getattr(config, name) for name in TIMINGS)
     assert cluster.link("a", "b").latency == pytest.approx(latency) and cluster.quorum.value == quorum
     assert ("Rules" in code.cell) == (rules != Rules()) and ("config" in code.cell) == ("config=" in code.cell)
-    # Only a cell about apps leaves out what is the default.
+    # Default values are omitted only from the cell of a storm with apps.
     for text, is_default in {"config=": factor == 1, "latency=": factor == 1, "quorum=": quorum == "members"}.items():
         assert (text not in code.cell) == (is_default and plan.setup is not None)
 
 
 class Sums(StateMachine):
-    """Cannot add or compare with a text."""
+    """Raises ``TypeError`` if a command or a query is a string."""
 
     def __init__(self):
         self.total = 0
@@ -120,7 +124,7 @@ def make_sums():
         (partial(SlottedSums), 7, "'total': 7"),
     ],
 )
-def test_a_cell_does_each_action_at_its_time_and_shows_the_state_of_each_peer(machine, last, state):
+def test_storm_cell_performs_each_action_on_time_and_shows_the_state_of_each_peer(machine, last, state):
     actions = [(0.5, "kill", "a"), (0.5, "freeze", "b"), (1.25, "restart", "a")]
     cell = raft_code(plan_of(actions, machine=machine, last=last)).cell
     shown, cluster = shown_by(cell)
@@ -131,7 +135,7 @@ def test_a_cell_does_each_action_at_its_time_and_shows_the_state_of_each_peer(ma
 
 
 @pytest.mark.parametrize("wrong", range(3))
-def test_a_cell_ends_with_the_query_that_has_failed(wrong):
+def test_storm_cell_ends_with_the_failed_query(wrong):
     queries = [(1 + place / 10, "query", "a", "text" if place == wrong else place, "weak") for place in range(3)]
     found = play(plan_of(queries, machine=Sums, last=1))
     assert found.cell.count("answer = ") == 1
@@ -141,7 +145,7 @@ def test_a_cell_ends_with_the_query_that_has_failed(wrong):
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
 @pytest.mark.parametrize("shrunk", [False, True])
-def test_a_cell_ends_with_the_error_of_a_machine(setup, shrunk):
+def test_storm_cell_raises_the_error_of_the_state_machine(setup, shrunk):
     def wrong(random):
         return "text"
 
@@ -154,7 +158,7 @@ def test_a_cell_ends_with_the_error_of_a_machine(setup, shrunk):
 
 
 @pytest.mark.parametrize(("kinds", "own"), [((), {"machine": Sums, "last": 1}), (("members",), {})])
-def test_a_cell_isolates_the_peers_that_the_storm_has_isolated(kinds, own):
+def test_storm_cell_isolates_the_same_peers_as_the_storm(kinds, own):
     plan = plan_of([], kinds=kinds, **own)
     _, cluster = shown_by(cell := raft_code(plan, isolate=True).cell)
     assert ("KeyValue.Get" in cell) == (not own)  # the storm has read each key before
@@ -183,7 +187,7 @@ def with_a_failing_app(cluster):
 
 @pytest.mark.parametrize("protocol", [{}, {"node": Node}], ids=["raft", "nodes"])
 @pytest.mark.parametrize(("setup", "error"), [(with_a_failing_check, AssertionError), (with_a_failing_app, AppFailed)])
-def test_a_cell_ends_with_the_app_or_the_check_that_has_failed(protocol, setup, error):
+def test_storm_cell_raises_the_error_of_the_failed_app_or_check(protocol, setup, error):
     found = storm(0, **protocol, peers=1, seconds=1, faults=[], setup=setup, shrink=False)
     with pytest.raises(error, match="too late"):
         shown_by(found.cell)
@@ -208,27 +212,27 @@ def never(nodes):
     return False
 
 
-def test_a_cell_goes_on_until_nodes_fail_after_the_last_fault():
+def test_storm_cell_runs_until_a_violation_that_occurs_after_the_last_fault():
     found = storm(0, node=Late, peers=1, seconds=1, faults=[], invariants=[is_early], shrink=False)
     shown, _ = shown_by(found.cell)
     assert "is_early" in shown
 
 
-def test_a_cell_waits_for_nodes_that_do_not_settle():
+def test_storm_cell_times_out_if_the_nodes_do_not_settle():
     found = storm(0, node=Late, peers=1, seconds=1, faults=[], settled=never, shrink=False)
     with pytest.raises(TimeoutError, match="never"):
         shown_by(found.cell)
 
 
 @pytest.mark.parametrize("seed", [None, 0, 7])
-def test_a_script_names_each_hash_seed_that_it_may_need(seed):
+def test_storm_script_mentions_the_hash_seed_if_it_is_known(seed):
     script = Code(["Cluster"], [Late], ["c = Late"]).script(HashSeed(seed=seed))
     assert MISSING_SETUP_COMMENT in script and "subprocess" not in script
     assert re.findall(r"PYTHONHASHSEED=(\w+)", script) == ([] if seed is None else [str(seed)])
     assert MISSING_SETUP_COMMENT not in Code(["Cluster"], [], ["pass"]).script(HashSeed(seed=seed))
 
 
-def test_a_script_whose_failure_depends_on_the_hash_seed_starts_itself_with_it():
+def test_storm_script_restarts_itself_with_the_hash_seed_that_the_failure_needs():
     script = Code(["Cluster"], [Late], ["c = Late"]).script(HashSeed(seed=7, decides=True))
     assert "os.environ['PYTHONHASHSEED'] = '7'" in script and "subprocess.call" in script
 
@@ -238,7 +242,7 @@ def main():
 
 
 @pytest.mark.parametrize(("values", "result", "printed"), [([], "", ""), ([main], "main()", "the user's\n")])
-def test_a_script_prints_only_its_result_and_leaves_the_users_names_alone(values, result, printed, capsys):
+def test_storm_script_prints_only_its_result_and_does_not_shadow_the_users_main(values, result, printed, capsys):
     code = Code(["Cluster"], values, ["pass"], result)
     script = code.script(HashSeed())
     exec(script, {})
@@ -252,7 +256,7 @@ class Add:
 
 
 def codes():
-    """The code for each way in which a storm can end, with and without apps and a machine of the user."""
+    """Yields the code for each way in which a storm can end, with and without apps and a custom state machine."""
     for machine, last in [(KeyValue, KeyValue.Put("x", 7)), (Sums, Add(7))]:
         for apps in [{}, {"setup": with_an_app}, {"setup": with_an_app, "only_apps": True}]:
             for ending in [{}, {"isolate": True}, {"stopped": "a"}]:
@@ -262,7 +266,7 @@ def codes():
         yield node_code(replace(nodes, settled=never), unsettled)
 
 
-def test_a_cell_imports_exactly_the_names_that_it_uses_and_has_no_empty_argument():
+def test_storm_cell_imports_exactly_the_names_it_uses_and_has_no_empty_arguments():
     for code in codes():
         parts = list(ast.walk(ast.parse(code.cell)))
         imported = {part.name for part in parts if isinstance(part, ast.alias)}
@@ -273,7 +277,7 @@ def test_a_cell_imports_exactly_the_names_that_it_uses_and_has_no_empty_argument
 
 
 @pytest.mark.parametrize("until", [0.5 - 1e-9, 0.5, 0.75, 1.23456])
-def test_a_cell_about_the_error_of_a_machine_goes_just_beyond_its_time_and_does_no_later_action(until):
+def test_storm_cell_for_a_machine_error_stops_just_after_the_error_and_skips_later_actions(until):
     actions = [(0.5, "freeze", "b"), (1.0, "kill", "c"), (1.5, "thaw", "b")]
     code = raft_code(plan_of(actions), stopped="a", until=until)
     _, cluster = shown_by(code._replace(lines=code.lines[:-1]).cell)
@@ -281,7 +285,7 @@ def test_a_cell_about_the_error_of_a_machine_goes_just_beyond_its_time_and_does_
     assert [verb for _, _, verb, *_ in faults_of(cluster)] == ["freeze", "kill"][: 1 + (until > 1)]
 
 
-def test_a_cell_ends_the_faults_at_once_if_its_last_action_comes_after_their_time():
+def test_storm_cell_ends_the_faults_immediately_if_its_last_action_is_after_their_end():
     plan = plan_of([(0.5, "freeze", "b"), (2.5, "kill", "c")], peers=3, setup=with_an_app, only_apps=True)
     _, cluster = shown_by(raft_code(plan).cell)
     assert faults_of(cluster) == faults_of(play(plan).cluster)
@@ -293,12 +297,12 @@ def with_an_app_that_writes_a_text(cluster):
         group.feed("text")
 
 
-def test_a_cell_ends_with_the_error_of_a_machine_that_only_an_app_writes_to():
+def test_storm_cell_ends_with_the_failing_command_even_if_only_an_app_sent_it():
     found = play(plan_of([], peers=1, machine=Sums, setup=with_an_app_that_writes_a_text, only_apps=True))
     assert found.stopped and "execute('text'" in found.cell.splitlines()[-1]
 
 
-def test_a_cell_with_apps_ends_with_the_query_that_has_failed():
+def test_storm_cell_with_apps_ends_with_the_failed_query():
     found = play(plan_of([(1, "query", "a", "text", "weak")], peers=1, machine=Sums, last=1, setup=with_an_app))
     assert "check_end" not in found.cell and "one.stop()" in found.cell
     with pytest.raises(QueryError, match="TypeError"):
@@ -323,7 +327,7 @@ def with_draws(cluster):
     ("app_time", "seeded"),
     [(None, [False, True, False]), (VirtualTime(), [False, True, True]), (VirtualTime(time=0), [True, True, True])],
 )
-def test_the_same_parts_of_setup_see_the_simulated_modules_in_a_storm_and_in_its_cell(app_time, seeded):
+def test_setup_app_and_check_see_the_same_simulated_random_in_a_storm_and_its_cell(app_time, seeded):
     found = play(plan_of([], peers=1, setup=with_draws, only_apps=True, app_time=app_time))
     with pytest.raises(ValueError) as raised:
         shown_by(found.cell)

@@ -1,4 +1,8 @@
-"""Deep storms choose their actions during the run. Afterwards they are storms like any other."""
+"""Tests of ``storm(deep=True)`` for protocols, which chooses its actions while it runs.
+
+The resulting plan must behave like that of any other storm, so the tests play it again and compare the recordings. The
+counts in a report are compared with the timeline and the history.
+"""
 
 import pickle
 import re
@@ -33,7 +37,7 @@ class AnyLogStore(Store):
     grants_vote = raft_mistakes.AnyLog.grants_vote
 
     def commit(self, index):
-        super().commit(min(index, len(self.log)))  # so that no IndexError shows the mistake
+        super().commit(min(index, len(self.log)))  # otherwise an IndexError would reveal the bug
 
 
 def first_failure(**arguments):
@@ -49,7 +53,7 @@ def violation_of(cell):
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("seed", range(3))
-def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
+def test_correct_protocol_passes_a_deep_storm_and_its_plan_reproduces_the_run(subject, seed):
     result = deep(seed, seconds=8, **SUBJECTS[subject])
     assert result, result.harm
     assert 7 < result.plan.length < 12 and result.plan.actions and "no write" not in result.note
@@ -58,7 +62,7 @@ def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(30))
-def test_it_has_only_the_faults_that_are_named(seed):
+def test_deep_storm_uses_only_the_requested_faults(seed):
     kinds = Random(seed).sample(sorted(VERBS_OF_KINDS), seed % 4)
     plan = deep(seed, faults=kinds, seconds=10).plan
     verbs = {action.verb for action in plan.actions} - {"request"}
@@ -67,7 +71,7 @@ def test_it_has_only_the_faults_that_are_named(seed):
     assert all(action.arguments[2] in kinds for action in plan.actions if action.verb == "link")
 
 
-def test_the_cell_the_call_a_replay_and_a_pickle_repeat_a_failure():
+def test_deep_storm_failure_is_reproduced_by_its_cell_a_replay_and_a_pickle():
     result = first_failure(node=AnyLogStore, seconds=10)
     assert violation_of(result.cell) == result.harm
     assert result.replay_line.endswith(", deep=True)") and result.replay_line.count("seconds=") == 1
@@ -77,14 +81,14 @@ def test_the_cell_the_call_a_replay_and_a_pickle_repeat_a_failure():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
-def test_the_cell_of_any_deep_storm_repeats_its_run(seed):
+def test_cell_of_a_deep_storm_reproduces_its_recording(seed):
     result, names = deep(seed, seconds=15), {}
     run(run_cell, node_code(result.plan).cell.replace("advance(60)", "advance(5)"), "cell", names)
     assert course(names["c"]) == course(result.cluster)
 
 
 @pytest.mark.slow
-def test_a_failure_shrinks_to_few_actions():
+def test_deep_storm_failure_shrinks_to_a_few_actions():
     seed = first_failure(node=AnyLogStore).plan.seed
     result = deep(seed, node=AnyLogStore, shrink=True)
     assert len(result.smallest.actions) <= 15 < len(result.plan.actions)
@@ -93,7 +97,7 @@ def test_a_failure_shrinks_to_few_actions():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("factor", [4, 0.5, 12])
-def test_it_learns_the_time_scale(factor):
+def test_deep_storm_adapts_to_the_timeouts_of_the_protocol(factor):
     class Scaled(Store):
         heartbeat = 0.1 * factor
 
@@ -104,14 +108,14 @@ def test_it_learns_the_time_scale(factor):
     assert int(re.search(r"Leader changes: +(\d+)", str(result))[1]) >= 6
 
 
-def test_without_a_model_the_requests_are_sent_as_they_come():
+def test_deep_storm_without_a_model_sends_requests_in_the_order_they_were_generated():
     numbers = count()
     plan = deep(0, node=Server, requests=lambda random: next(numbers), invariants=[], seconds=1).plan
     sent = [value for action in plan.requests for value in action.sent_values]
     assert len(sent) > 10 and sent == list(range(sent[0], sent[0] + len(sent)))
 
 
-def test_a_request_holds_the_time_at_which_it_is_sent():
+def test_requests_in_a_deep_storm_see_the_simulated_time_at_which_they_are_sent():
     plan = deep(
         0, requests=lambda random: random.choice([("put", "x", time.monotonic()), ("get", "x")]), seconds=4
     ).plan
@@ -128,7 +132,7 @@ class Queue:
         return result == items[:1], items[1:] if call[0] == "take" else items
 
 
-def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
+def test_deep_storm_limits_the_unanswered_writes_of_a_custom_model_and_adds_further_runs():
     clusters = set()
 
     class Mute(Node):
@@ -157,7 +161,7 @@ def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
     assert before > 3  # the first run, the short storm and the run without faults are three
 
 
-def test_a_pass_counts_all_its_runs():
+def test_report_of_a_passed_deep_storm_counts_the_requests_of_its_further_runs():
     answered = Counter()
 
     class Tired(Node):
@@ -174,19 +178,19 @@ def test_a_pass_counts_all_its_runs():
     assert len(counts) > 2 and f"Requests answered: {sum(counts)} of" in unwrapped(result)
 
 
-def test_requests_do_not_pile_up_if_no_round_needs_a_failover():
+def test_deep_storm_limits_its_requests_if_no_round_needs_a_failover():
     result = deep(2, node=Server, invariants=[], seconds=2)
     assert result and result.plan.length >= 2 and 20 < len(result.plan.requests) < 400
 
 
-def test_it_needs_nodes():
+def test_deep_must_be_a_boolean_and_requires_a_custom_protocol_or_machine():
     with pytest.raises(TypeError, match="deep=True requires your own protocol or state machine: pass node="):
         storm(0, deep=True)
     with pytest.raises(TypeError, match="deep"):
         storm(0, node=Store, deep="yes")
 
 
-def test_a_pass_says_what_it_has_reached():
+def test_report_of_a_passed_deep_storm_counts_requests_faults_leader_changes_and_messages():
     result = deep(2, faults=["crash"], seconds=8)
     timeline = result.cluster.timeline
     answered = sum(operation.ret is not None for operation in result.cluster.history())
@@ -205,7 +209,7 @@ def test_a_pass_says_what_it_has_reached():
 
 
 @pytest.mark.slow
-def test_the_command_has_deep_storms(tmp_path, capsys):
+def test_storm_command_suggests_and_accepts_the_deep_option(tmp_path, capsys):
     path = tmp_path / "deep_store.py"
     path.write_text(
         f"from {__name__} import AnyLogStore, Store, requests, LINEARIZABLE as invariants\n", encoding="utf-8"

@@ -1,4 +1,7 @@
-"""Each kind of fault that a storm names has its documented effect, for each size of the group."""
+"""Tests that each kind of fault in ``storm(faults=...)`` has its effect in groups of 2 to 9 peers.
+
+The tables at the top list what each kind must leave in the recording, and where it cannot be used.
+"""
 
 from itertools import combinations
 from random import Random
@@ -26,8 +29,8 @@ LEFT_OUT = {
     "machine": ("late messages", "old entries"),
     "node": ("early election", "late messages", "old entries", "full disk", "members"),
 }
-FEWEST = {"bridge": 3, "old entries": 3, "ring": 4}
-EFFECTS = {  # words in the rows of the faults
+MIN_PEERS = {"bridge": 3, "old entries": 3, "ring": 4}
+EFFECTS = {  # the words that each kind leaves in the recorded faults
     **dict.fromkeys(["crash", "restarts"], "kill restart"),
     **dict.fromkeys(["freeze", "frozen leader"], "freeze thaw"),
     **dict.fromkeys(["drift", "all drift"], "drift"),
@@ -42,7 +45,7 @@ EFFECTS = {  # words in the rows of the faults
     "slow disk": "slow_disk",
     "unsynced disk": "unsynced_disk kill restart",
 }
-# A seed may not draw these, or draw them for a moment without a leader.
+# A given seed might not draw these faults, or might draw them for a time at which there is no leader.
 BY_CHANCE = ("full disk", "members", "isolated leader", "frozen leader")
 
 
@@ -56,7 +59,7 @@ def check_effect(kind, subject, peers):
         faults = repr([row for row in rows if row[1] == "fault"])
         return all(repr(word) in faults for word in EFFECTS[kind].split()), kind in result.plan.kinds
 
-    if kind in LEFT_OUT[subject] or peers < FEWEST.get(kind, 2):
+    if kind in LEFT_OUT[subject] or peers < MIN_PEERS.get(kind, 2):
         with pytest.warns(StormWarning, match=f"this storm had no faults: '{kind}' cannot be used with"):
             assert effect_and_name(0) == (False, False)
     elif kind in BY_CHANCE:
@@ -68,18 +71,18 @@ def check_effect(kind, subject, peers):
 @pytest.mark.slow
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("kind", ALL_KINDS)
-def test_a_named_kind_shows_in_the_timeline(kind, subject):
+def test_each_requested_kind_of_fault_appears_in_the_timeline_or_causes_a_warning(kind, subject):
     for peers in range(2, 10):
         check_effect(kind, subject, peers)
 
 
 @pytest.mark.parametrize("kind", ["ring", "bridge"])
-def test_a_kind_that_cuts_nothing_is_not_named(kind):
+def test_storm_omits_ring_and_bridge_faults_if_there_are_too_few_peers(kind):
     for peers in range(2, 6):
         check_effect(kind, "node", peers)
 
 
-def test_a_storm_over_a_machine_warns_if_no_kind_is_left():
+def test_storm_over_a_machine_reports_the_kinds_of_fault_that_it_cannot_use():
     check_effect("old entries", "machine", 3)
     result = storm(0, peers=2, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
     assert "some faults were left out: 'old entries' cannot be used with commands of your own" in unwrapped(result)
@@ -93,13 +96,13 @@ def neighbours(kind, count):
 
 
 @pytest.mark.parametrize(("count", "reached"), [(4, 3), (5, 3), (6, 5), (7, 5), (8, 5), (9, 7), (13, 9)])
-def test_in_a_ring_each_peer_reaches_another_majority(count, reached):
+def test_ring_fault_lets_each_peer_reach_a_different_majority(count, reached):
     assert all(
         len(one) == len(two) == reached and one != two for one, two in combinations(neighbours("ring", count), 2)
     )
 
 
 @pytest.mark.parametrize("count", range(3, 10))
-def test_only_the_bridge_reaches_both_halves(count):
+def test_bridge_fault_leaves_one_peer_that_reaches_both_halves(count):
     left, right, everybody = sorted(set(neighbours("bridge", count)), key=len)
     assert len(left & right) == 1 and left | right == everybody and len(right) - len(left) <= 1

@@ -33,19 +33,19 @@ def report_of_relay(*actions):
     return report(play(plan))
 
 
-def test_a_run_of_sixty_events_is_shown_whole():
+def test_storm_report_lists_every_event_of_a_run_with_sixty_events():
     text = report_of_relay((0.1, "request", "a", 57))
     assert re.findall(r"ping\(left=(\d+)\)", text)[-58:] == [str(left) for left in range(57, -1, -1)]
     assert "omitted" not in text and "sent at" not in text
 
 
 @pytest.mark.parametrize(("pings", "max_lines"), [(120, 110), (400, 45)])
-def test_a_longer_run_is_shortened(pings, max_lines):
+def test_storm_report_omits_events_from_a_long_run(pings, max_lines):
     text = report_of_relay((0.1, "request", "a", pings)).partition("as a script")[0]
     assert "omitted" in text and max_lines / 2 < len(text.splitlines()) < max_lines
 
 
-def test_a_delayed_message_says_when_it_was_sent():
+def test_storm_report_shows_when_a_delayed_message_was_sent():
     text = unwrapped(report_of_relay((0.05, "set_latency", 0.5), (0.1, "request", "a", 0)))
     assert "0.600 a -> b (sent at 0.100) ping(left=0)" in text
 
@@ -58,7 +58,7 @@ def test_the_shrunk_run_has_the_same_evidence_as_a_new_run_of_its_plan(name):
     assert (shown.events, shown.states, shown.details.tables) == (again.events, again.states, again.details.tables)
 
 
-def test_tables_are_built_only_for_the_first_run_and_the_shrunk_run(monkeypatch):
+def test_storm_builds_event_tables_only_for_the_first_run_and_the_shrunk_run(monkeypatch):
     tables, event_table = [], evidence.event_table
     monkeypatch.setattr(
         evidence, "event_table", lambda *given, **named: tables.append(1) or event_table(*given, **named)
@@ -76,7 +76,7 @@ class Picky(Node):
             self.refuse(request, "busy")
 
 
-def test_a_pass_counts_refused_requests_and_those_to_a_dead_peer_separately():
+def test_storm_report_counts_refused_requests_and_those_to_a_dead_peer_separately():
     requests = [(0.1 + n / 100, "request", "a", value) for n, value in enumerate([1, 1, 2, 2, 2, 3])]
     actions = as_actions([*requests, (0.5, "kill", "b"), (0.6, "request", "b", 1)])
     result = play(NodePlan(0, 2, Picky, (0.01, 0.01), (), actions, 1.0, (), settled=None))
@@ -109,7 +109,7 @@ class UncheckedWriteOnce(WriteOnce):
 
 
 @pytest.mark.parametrize(("model", "needs_reads"), [(WriteOnce, False), (UncheckedWriteOnce, True)])
-def test_reads_are_not_requested_if_the_response_to_a_write_depends_on_the_state(model, needs_reads):
+def test_storm_does_not_suggest_reads_if_the_response_to_a_write_depends_on_the_state(model, needs_reads):
     def requests(random):
         return ("propose", random.randrange(60), random.randrange(999))
 

@@ -1,4 +1,7 @@
-"""What the reports of storms say about a state machine: the place of a difference, its cause, and the way out."""
+"""Tests of what a storm reports about state machines that differ: where they differ, why, and how to fix it.
+
+Each state machine has a known difference, from which the expected text follows.
+"""
 
 import json
 import pickle
@@ -38,7 +41,7 @@ class Ticket:
 
 
 class Unequal(Names):
-    """Each machine gets another number."""
+    """Each instance stores a different number, so the replicas differ."""
 
     made = 0
 
@@ -76,7 +79,7 @@ def violation_after_a_change(machine, value):
     return run(main)
 
 
-def test_a_violation_shows_what_is_inside_of_objects_and_its_row_stays():
+def test_machines_equal_violation_shows_object_attributes_without_changing_the_recorded_row():
     live, recorded = violation_after_a_change(Names, Ticket)
     assert "[Ticket(owner='bob')] on" in live.text and "[Ticket(owner='ann')] on" in live.text
     assert "[Ticket(owner='bob')] on" in pickle.loads(pickle.dumps(live)).text
@@ -85,18 +88,18 @@ def test_a_violation_shows_what_is_inside_of_objects_and_its_row_stays():
     assert [one.name for one in fields(live)] == ["property", "peers", "index", "term", "time", "reason", "recorder"]
 
 
-def test_a_violation_shows_long_texts_where_they_differ():
+def test_machines_equal_violation_shows_the_part_where_long_strings_differ():
     live, _ = violation_after_a_change(Names, lambda owner: PADDING + owner)
     assert f"Holder.names[0][380:] is '{'x' * 20}bob' on" in live.text
 
 
-def test_a_storm_that_knows_the_cause_lists_no_other():
+def test_storm_report_omits_guesses_if_it_knows_why_the_machines_differ():
     result = storm(2, machine=Unequal, peers=2, **SMALL)
     assert "Machines Equal" in result.harm and "differ even without a restart" in result.harm
     assert GUESS not in unwrapped(result)
 
 
-def test_a_cache_in_the_snapshot_gets_advice():
+def test_storm_gives_advice_if_a_query_changes_the_snapshot():
     class Cached(Names):
         def query(self, name):
             self.last_query = name
@@ -107,7 +110,7 @@ def test_a_cache_in_the_snapshot_gets_advice():
 
 
 @pytest.mark.parametrize("is_plain_data", [False, True])
-def test_the_search_for_the_cause_writes_to_no_service(is_plain_data):
+def test_storm_skips_the_search_for_a_cause_if_the_machine_holds_an_external_service(is_plain_data):
     class Service:
         def append(self, name):
             sent.append(name)
@@ -126,7 +129,7 @@ def test_the_search_for_the_cause_writes_to_no_service(is_plain_data):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("deep", [False, True])
-def test_long_results_are_shown_where_they_differ(deep):
+def test_storm_report_shows_the_first_difference_between_long_results(deep):
     class Forgetful(Names):
         def apply(self, name, ctx):
             self.names.append(name)
@@ -143,7 +146,7 @@ def test_long_results_are_shown_where_they_differ(deep):
 
 
 @pytest.mark.slow
-def test_twins_whose_snapshots_alone_differ_get_the_place_and_advice():
+def test_deep_storm_shows_the_position_and_advice_if_only_the_snapshots_of_twins_differ():
     class Counting(Names):
         restores = 0
 
@@ -161,18 +164,18 @@ def test_twins_whose_snapshots_alone_differ_get_the_place_and_advice():
 @pytest.mark.parametrize(
     "wrap", [list, "".join, lambda order: {"queue": list(order)}, lambda order: [(1, Ticket(tuple(order)))]]
 )
-def test_another_order_is_noticed_at_any_depth(wrap):
+def test_equal_answers_in_order_detects_a_different_order_at_any_depth(wrap):
     assert equal_answers(wrap("ab"), wrap("ba"))
     assert equal_answers(wrap("ab"), wrap("ab"), in_order=True)
     assert not equal_answers(wrap("ab"), wrap("ba"), in_order=True)
 
 
-def test_a_rounding_error_is_no_other_order():
+def test_equal_answers_in_order_ignores_rounding_errors_and_the_order_of_sets():
     assert equal_answers([0.1 + 0.2, {1.0, 2.0}], [0.3, {2.0, 1.0}], in_order=True)
 
 
 @pytest.mark.slow
-def test_a_pass_admits_that_the_order_inside_a_dict_has_differed():
+def test_passed_deep_storm_reports_that_the_order_inside_a_dict_differed():
     class Sorting(Names):
         def query(self, name):
             return {"queue": self.names[:]}
@@ -188,7 +191,7 @@ def test_a_pass_admits_that_the_order_inside_a_dict_has_differed():
 
 
 @pytest.mark.parametrize("reads_the_date", [False, True])
-def test_only_a_stopwatch_is_called_harmless(reads_the_date):
+def test_warning_about_clocks_in_apply_calls_only_a_stopwatch_harmless(reads_the_date):
     class Timed(Names):
         def apply(self, name, ctx):
             time.perf_counter()
@@ -200,7 +203,7 @@ def test_only_a_stopwatch_is_called_harmless(reads_the_date):
     assert ("A metric is harmless" in str(warned[0].message)) != reads_the_date
 
 
-def test_a_class_that_cannot_be_sent_to_a_process_gets_the_way_out():
+def test_error_for_an_unpicklable_machine_class_suggests_moving_it_to_a_file():
     class Locked(Names):
         lock = threading.RLock()
 

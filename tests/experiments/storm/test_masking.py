@@ -128,7 +128,7 @@ def positional_login(random):
     return ("login", PASSWORD)
 
 
-def test_a_password_is_masked_if_only_a_local_variable_names_it():
+def test_storm_report_masks_a_password_that_only_a_local_variable_names():
     assert "hunt" not in displayed(storm(0, node=Login, requests=positional_login, invariants=[], **CALM))
 
 
@@ -146,7 +146,7 @@ class Unreplicated(Node):
         pass
 
 
-def test_a_search_masks_its_steps_and_its_diagram_but_keeps_the_steps_that_can_be_taken():
+def test_explore_masks_passwords_in_its_report_and_diagram_but_not_in_the_steps_attribute():
     requests = {"a": ("put", "db password", PASSWORD), "b": ("get", "db password")}
     result = explore(Unreplicated, 2, requests=requests, invariants=[check.Linearizable(check.KeyValueModel)])
     html = result._repr_html_()

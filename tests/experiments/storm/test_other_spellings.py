@@ -1,4 +1,8 @@
-"""A storm has the same checks and faults however its nodes are given, or it says what it has left out."""
+"""Tests that a storm applies the same checks and faults however its nodes are specified, or reports what it skips.
+
+The variants include factories, groups of peers, different names for the leader's role, and state machines that only
+apps use.
+"""
 
 from enum import Enum
 from functools import partial
@@ -29,7 +33,7 @@ def layouts(make):
     return [{"node": make}, {"peers": {"servers": servers, "clients": {"x": Idle}}}]
 
 
-def test_the_textbook_has_its_default_invariants_however_it_is_made():
+def test_storm_applies_the_default_invariants_to_textbook_raft_from_any_factory_or_layout():
     for make in (VotesForAll, partial(VotesForAll), lambda: VotesForAll()):
         for nodes in layouts(make):
             assert quick(0, **nodes, faults=[], seconds=0.1).plan.invariants == RAFT_SAFETY
@@ -38,12 +42,12 @@ def test_the_textbook_has_its_default_invariants_however_it_is_made():
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(("roles", "layout"), list(product(ROLES, [1, 0])))
-def test_the_leader_is_isolated_in_each_spelling(roles, layout):
+def test_isolated_leader_fault_finds_the_leader_however_its_role_is_spelled(roles, layout):
     result = quick(1, **layouts(spelled(roles))[layout], invariants=RAFT_SAFETY, faults=["isolated leader"])
     assert result and "isolate" in set(result.cluster.timeline.faults()["verb"])
 
 
-def test_a_client_node_adds_only_the_faults_of_the_leader():
+def test_adding_isolated_leader_changes_no_other_action_in_a_storm_with_a_client_node():
     plans = []
     for seed, faults in product(range(3), [["crash", "slow"], ["crash", "slow", "isolated leader"]]):
         plans.append(quick(seed, **layouts(textbook.Raft)[1], faults=faults, seconds=0.1).plan)
@@ -53,7 +57,7 @@ def test_a_client_node_adds_only_the_faults_of_the_leader():
 
 
 @pytest.mark.parametrize("nodes", [{"node": textbook.Raft}, {"peers": 3}])
-def test_a_fault_that_needs_more_peers_is_named(nodes):
+def test_storm_reports_a_fault_that_needs_more_peers(nodes):
     with pytest.warns(StormWarning, match="had no faults: 'ring' cannot be used with fewer than 4 peers"):
         assert quick(0, **nodes, faults=["ring"])
     assert "left out: 'ring' cannot be used with fewer than 4" in str(quick(0, **nodes, faults=["ring", "crash"]))
@@ -66,7 +70,7 @@ class Boss(Node):
         self.log, self.committed = [], 0
 
 
-def test_a_role_that_is_not_known_as_a_leaders_gives_a_warning():
+def test_storm_warns_if_it_does_not_recognise_the_role_of_the_leader():
     with pytest.warns(StormWarning, match="had no faults: 'isolated leader' found no peer with the role 'leader'"):
         assert quick(0, node=Boss, invariants=[], faults=["isolated leader"])
     with pytest.warns(StormWarning, match="saw no leader, though a is its own leader: .* LEADER = 'boss'"):
@@ -74,7 +78,7 @@ def test_a_role_that_is_not_known_as_a_leaders_gives_a_warning():
     assert quick(0, node=type("Named", (Boss,), {"LEADER": "boss"}), invariants=RAFT_SAFETY, faults=["isolated leader"])
 
 
-def test_peers_that_all_lead_in_an_unknown_role_give_a_warning():
+def test_storm_warns_if_all_peers_lead_under_an_unrecognised_role():
     role = Enum("Role", "LEADING").LEADING
 
     class Leading(Boss):
@@ -109,7 +113,7 @@ def test_a_storm_with_only_apps_compares_the_machines_at_its_end(quorum, takes):
     assert bool(result) == (len({len(peer.node.machine.jobs) for peer in result.cluster}) == 1) == (not takes)
 
 
-def test_machines_that_answer_differently_are_unequal_although_the_next_command_overwrites_them():
+def test_storm_detects_unequal_machines_even_if_the_next_command_would_overwrite_the_difference():
     class Replaced(Jobs):
         def apply(self, command, ctx):
             self.jobs = list(command)
@@ -134,7 +138,7 @@ class Memo(Jobs):
         return self.total
 
 
-def test_a_memo_that_a_query_fills_and_a_command_clears_is_no_difference():
+def test_cache_that_a_query_fills_and_a_command_clears_does_not_make_machines_unequal():
     async def work(group):
         await group.execute("job")
         await group.query("total")

@@ -1,4 +1,7 @@
-"""The report of a failure says if its cause may lie outside the run."""
+"""Tests that a storm's report points out failures that may be caused by state outside the run.
+
+The nodes and invariants keep their state in known places, such as a global variable or a class attribute.
+"""
 
 from itertools import count
 
@@ -17,7 +20,7 @@ def digit(random):
 
 
 @pytest.mark.parametrize("failing_runs", [1, 2, 10**6])
-def test_a_failure_that_does_not_come_again_is_named(failing_runs):
+def test_storm_warns_if_a_failure_does_not_recur(failing_runs):
     failures = count(1)
 
     class Flaky(Node):
@@ -61,7 +64,7 @@ class InTheObject:
         (declared, ""),
     ],
 )
-def test_a_violated_invariant_with_a_memory_outside_is_named(check, hint):
+def test_storm_report_names_global_or_class_state_that_a_violated_invariant_uses(check, hint):
     FIRST_LEADERS.clear()
     InTheClass.leaders.clear()
     checks = [check, lambda nodes: len(FIRST_LEADERS) < 100]

@@ -1,4 +1,8 @@
-"""Storms over protocols and state machines of one's own: sound ones hold, and planted mistakes are found."""
+"""Tests of storms over custom protocols and state machines.
+
+Correct implementations, including those in the manual, must pass. Variants with a deliberate bug must fail, and in
+several tests the generated cell or script must reproduce the failure.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ class SameCommits:
 
 
 def settled(nodes: Any) -> bool:
-    """All follow one leader, and have its log."""
+    """All nodes follow the same leader, and contain its log."""
     leader = nodes[0].leader
     return leader is not None and all(
         node.leader == leader and node.log[: len(nodes[leader].log)] == nodes[leader].log for node in nodes
@@ -50,7 +54,7 @@ def settled(nodes: Any) -> bool:
 
 
 class Register(Raft):
-    """One value, replicated."""
+    """A single replicated value."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -75,20 +79,20 @@ def raft_storm(seed: int, node: Any, **options: Any) -> Any:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(10, 60, 10))])
-def test_the_raft_of_the_textbook_holds(first: int) -> None:
+def test_textbook_raft_passes_storms_with_linearizable_histories(first: int) -> None:
     answered = 0
     for seed in range(first, first + 10):
         found = raft_storm(seed, Register)
         assert found, str(found)
         history = found.cluster.history()
         verdict = linearizable(history, RegisterModel())
-        assert verdict.linearizable, f"{found}\n{verdict}"  # a single storm may get no answer: they are counted
+        assert verdict.linearizable, f"{found}\n{verdict}"  # one storm may get no response, so we count them
         answered += sum(operation.ret is not None for operation in history)
     assert answered > 20
 
 
 @pytest.mark.slow
-def test_a_vote_that_is_not_on_the_disk_is_found_and_shrunk() -> None:
+def test_storm_finds_and_shrinks_a_vote_that_is_not_durable() -> None:
     class Forgetful(Raft):
         durable = ("term", "log")
 
@@ -131,7 +135,7 @@ async def figure_8(node: Any) -> Any:
         return cluster.violations
 
 
-def test_entries_of_old_terms_must_not_be_committed_by_counting() -> None:
+def test_committing_entries_of_old_terms_by_counting_replicas_violates_safety() -> None:
     class Counting(Raft):
         def can_commit(self, index: int) -> bool:
             return 2 * sum(self.match[server] >= index for server in self.peers) > len(self.peers)
@@ -156,7 +160,7 @@ def word(random: Random) -> str:
 
 
 @pytest.mark.slow
-def test_paxos_of_the_documentation_agrees(documented: dict[str, Any]) -> None:
+def test_paxos_from_the_manual_keeps_agreement_in_storms(documented: dict[str, Any]) -> None:
     Paxos, agreement = documented["Paxos"], documented["agreement"]
     chosen = 0
     for seed in range(40):
@@ -172,7 +176,7 @@ def atomic(nodes: Any) -> bool:
 
 
 @pytest.mark.slow
-def test_two_phase_commit_of_the_documentation_is_atomic_but_may_block(documented: dict[str, Any]) -> None:
+def test_two_phase_commit_from_the_manual_is_atomic_but_can_block(documented: dict[str, Any]) -> None:
     peers = {"boss": documented["Coordinator"], "a": documented["Worker"], "b": documented["Worker"]}
     for seed in range(40):
         found = storm(seed, peers=peers, invariants=[atomic], requests=word)
@@ -202,7 +206,7 @@ class Echo(Node):
 
 
 @pytest.mark.slow
-def test_an_exception_in_a_handler_is_a_finding(capsys: pytest.CaptureFixture[str]) -> None:
+def test_exception_in_a_handler_fails_the_storm_and_its_script(capsys: pytest.CaptureFixture[str]) -> None:
     found = storm(1, node=Echo, requests=lambda random: random.randrange(10), faults=["crash"])
     assert "raised ZeroDivisionError: planted" in found.harm and found.smallest is not None
     assert [action[3] for action in found.smallest.actions] == [7]
@@ -222,7 +226,7 @@ def test_the_same_seed_gives_the_same_storm_over_a_protocol() -> None:
 
 
 @pytest.mark.slow
-def test_faults_are_drawn_from_the_kinds_that_are_given() -> None:
+def test_storm_draws_only_the_requested_kinds_of_fault() -> None:
     for options in ({"node": Raft, "invariants": []}, {}, {"machine": Bank, "commands": transfers}):
         assert set(storm(4, faults=("crash", "loss"), **options).plan.kinds) <= {"crash", "loss"}
         calm = storm(4, faults=(), **options)
@@ -260,14 +264,14 @@ def nothing_is_lost(nodes: Any) -> bool:
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 30), marks=pytest.mark.long)])
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_a_bank_keeps_its_money(quorum: str, seeds: range) -> None:
+def test_correct_bank_machine_keeps_its_total_balance_in_storms(quorum: str, seeds: range) -> None:
     for seed in seeds:
         found = storm(seed, machine=Bank, commands=transfers, invariants=[nothing_is_lost], quorum=quorum)
         assert found, str(found)
 
 
 @pytest.mark.slow
-def test_a_snapshot_that_forgets_something_is_found() -> None:
+def test_storm_finds_a_snapshot_that_omits_part_of_the_state() -> None:
     class Charging(Bank):
         """Each third transfer costs 1. Its snapshot has only the accounts."""
 
@@ -304,7 +308,7 @@ class Unlucky(Bank):
 
 
 @pytest.mark.slow
-def test_an_error_in_apply_is_a_finding_with_a_script_that_raises_it() -> None:
+def test_exception_in_apply_fails_the_storm_and_its_script() -> None:
     storms = (storm(seed, machine=Unlucky, commands=transfers, shrink=False) for seed in range(20))
     found = next(found for found in storms if not found)
     assert re.search(r"\w has stopped: its Unlucky raised ValueError\('too much'\) when it applied", found.harm)
@@ -323,7 +327,7 @@ class Overdrawn:
 
 
 @pytest.mark.slow
-def test_a_script_imports_what_it_needs_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
+def test_storm_script_imports_the_users_classes_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
     found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"])
     *_, home = [line for line in found.script.splitlines() if line.startswith("from ")]
     assert home.endswith("test_own_storms import Bank, Overdrawn, Transfer")
@@ -352,7 +356,7 @@ def puts_and_gets(random: Random) -> Any:
     return ("put", "x", random.randrange(100)) if random.random() < 0.5 else ("get", "x")
 
 
-def test_what_clients_saw_is_judged() -> None:
+def test_storm_finds_and_shrinks_a_history_that_is_not_linearizable() -> None:
     options = {"node": Store, "peers": 2, "requests": puts_and_gets, "faults": ["loss"]}
     found = storm(1, invariants=[Linearizable(KeyValueModel)], **options)
     assert re.match(r"Linearizable violated at \S+ s: .*: client: get 'x' -> \S+ \(called", found.harm)
@@ -406,22 +410,22 @@ def test_a_weak_read_of_old_data_violates_linearizability() -> None:
         ({"node": Echo, "invariants": atomic}, r"write invariants=\[atomic\]"),
     ],
 )
-def test_arguments_that_do_not_fit_are_refused(arguments: dict[str, Any], text: str) -> None:
+def test_storm_rejects_invalid_or_incompatible_arguments(arguments: dict[str, Any], text: str) -> None:
     with pytest.raises(TypeError, match=text):
         storm(1, **arguments)
 
 
-def test_an_unknown_kind_of_fault_is_refused() -> None:
+def test_storm_rejects_an_unknown_kind_of_fault() -> None:
     with pytest.raises(ValueError, match="unknown kind of fault 'rain'; choose from restarts, crash, freeze, "):
         storm(1, node=Echo, faults="rain")
 
 
-def test_a_mistake_in_the_settled_condition_is_raised() -> None:
+def test_storm_propagates_an_exception_from_the_settled_condition() -> None:
     with pytest.raises(AttributeError, match="'Echo' object has no attribute 'sttled'"):
         storm(1, node=Echo, settled=lambda nodes: nodes[0].sttled)
 
 
-def test_the_keys_of_a_store_may_have_several_types() -> None:
+def test_storm_accepts_key_value_commands_with_keys_of_mixed_types() -> None:
     def put(random: Random) -> KeyValue.Put:
         return KeyValue.Put(random.choice([1, "x"]), 1)
 

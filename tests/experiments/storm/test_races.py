@@ -113,7 +113,7 @@ def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults, m
     assert sum(map(len, in_race)) > 30
 
 
-def test_a_node_sees_a_latency_of_one_millisecond_from_its_start():
+def test_node_in_a_race_sees_a_latency_of_one_millisecond_from_its_start():
     _, _, events = run_race(Chatty, seed=1)
 
     assert [peer_events[0] for peer_events in events] == [(0, "start", (0.001, 0.001))] * 3
@@ -143,7 +143,7 @@ def test_some_races_duplicate_no_message_and_some_duplicate_many():
     assert min(shares) == 0 and max(shares) > 0.3
 
 
-def test_a_pass_reports_the_number_of_races_and_that_settled_is_not_checked():
+def test_passed_storm_reports_the_number_of_races_and_that_settled_is_not_checked():
     result = storm(1, node=Quorums, races=True, settled=lambda nodes: False, **STORE)
 
     report = unwrapped(result)
@@ -156,14 +156,14 @@ def test_a_pass_reports_the_number_of_races_and_that_settled_is_not_checked():
 @pytest.mark.further
 @pytest.mark.parametrize("node", [Quorums, Invalidation])
 @pytest.mark.parametrize("seed", seeds(2))
-def test_a_correct_protocol_passes(node, seed):
+def test_correct_protocol_passes_races(node, seed):
     assert storm(seed, node=node, races=True, **STORE)
 
 
 @pytest.mark.slow
 @pytest.mark.in_ci
 @pytest.mark.parametrize("node", [NoWriteBack, LastArrivalWins, CountsAcksTwice])
-def test_a_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
+def test_race_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
     result = first_failure(node)
     assert result.repeats and len(result.smallest.actions) < len(result.plan.actions)
 
@@ -192,7 +192,7 @@ def test_an_adapter_runs_in_races_with_its_simulated_clock():
     assert not result and result.repeats and "late" in result.harm
 
 
-def test_an_exception_in_a_handler_fails_the_storm():
+def test_exception_in_a_handler_fails_a_storm_of_races():
     class Divides(Echo):
         def on_copy(self, sender):
             return 1 / 0
@@ -202,7 +202,7 @@ def test_an_exception_in_a_handler_fails_the_storm():
     assert not result and "Divides.on_copy raised ZeroDivisionError" in result.harm and result.repeats
 
 
-def test_a_failure_that_does_not_recur_is_still_reported():
+def test_race_failure_that_does_not_recur_is_still_reported():
     calls = []
 
     class FailsOnce(Echo):
@@ -217,7 +217,7 @@ def test_a_failure_that_does_not_recur_is_still_reported():
 
 
 @pytest.mark.further
-def test_a_history_that_is_too_hard_to_check_gives_no_verdict():
+def test_race_whose_history_is_too_hard_to_check_gives_no_verdict():
     # The checker needs its budget only for a history without an obvious order, so the protocol must have a bug.
     options = {**STORE, "invariants": [check.Linearizable(check.KeyValueModel, budget=1)]}
 
@@ -227,7 +227,7 @@ def test_a_history_that_is_too_hard_to_check_gives_no_verdict():
 
 
 @pytest.mark.further
-def test_requests_and_invariants_see_the_same_simulated_time():
+def test_requests_and_invariants_in_a_race_see_the_same_simulated_time():
     class Stamps(Node):
         def on_client_request(self, request, value):
             self.sent_at, self.received = value, self.now
@@ -285,7 +285,7 @@ def test_arguments_that_races_cannot_honour_are_refused(options, error, text):
 
 
 @pytest.mark.parametrize("verdict", [True, False])
-def test_an_invariant_with_state_outside_the_run_is_refused_whatever_its_verdict(verdict):
+def test_races_refuse_an_invariant_with_state_outside_the_run_whatever_its_verdict(verdict):
     seen = []
 
     def remembers(nodes):
@@ -297,13 +297,13 @@ def test_an_invariant_with_state_outside_the_run_is_refused_whatever_its_verdict
 
 
 @pytest.mark.further
-def test_settled_alone_does_not_count_as_a_check():
+def test_races_warn_if_settled_is_the_only_check():
     with pytest.warns(StormWarning, match="no invariant was checked"):
         storm(1, node=Echo, requests=digit, settled=lambda nodes: True, races=True)
 
 
 @pytest.mark.further
-def test_a_pass_names_the_listed_faults_that_races_do_not_use():
+def test_passed_storm_names_the_requested_faults_that_races_do_not_use():
     result = storm(1, node=Echo, requests=digit, invariants=[], faults=("slow", "reorder", "partition"), races=True)
 
     assert "'partition' cannot be used in races" in result.note
@@ -311,7 +311,7 @@ def test_a_pass_names_the_listed_faults_that_races_do_not_use():
 
 @pytest.mark.further
 @pytest.mark.parametrize("deep", [False, True])
-def test_the_other_storms_of_a_protocol_suggest_races(deep):
+def test_ordinary_and_deep_storms_of_a_protocol_suggest_races(deep):
     assert "races=True" in str(storm(1, node=Echo, requests=digit, invariants=[], seconds=1, deep=deep))
 
 
@@ -325,7 +325,7 @@ invariants = [check.Linearizable(check.KeyValueModel)]
 
 
 @pytest.mark.slow
-def test_the_command_counts_the_races_and_repeats_its_option_after_a_failure(tmp_path, capsys):
+def test_storm_command_counts_the_races_and_repeats_the_races_option_after_a_failure(tmp_path, capsys):
     file = tmp_path / "racing_store.py"
     file.write_text(STORE_FILE, encoding="utf-8")
 

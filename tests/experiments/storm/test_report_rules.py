@@ -1,4 +1,7 @@
-"""What a storm's report says is compared with the frames of its run, and with what the user's code has seen."""
+"""Tests that a storm's report is accurate, and that shrinking preserves the failure that it describes.
+
+The report is compared with the DataFrames of the run's timeline, and with values that the code under test has seen.
+"""
 
 import inspect
 import os
@@ -21,7 +24,7 @@ pytestmark = pytest.mark.further
 
 
 class Gossip(Node):
-    """Keeps many messages on their way, and fails after three seconds."""
+    """Keeps many messages in flight, and fails after three seconds."""
 
     def on_start(self):
         self.received = 0
@@ -47,7 +50,7 @@ def failed(seed):
     return found
 
 
-def test_a_report_shows_only_messages_that_have_arrived():
+def test_storm_report_lists_only_messages_that_have_arrived():
     on_their_way = 0
     for found in map(failed, range(6)):
         messages = found.cluster.timeline.messages()
@@ -60,7 +63,7 @@ def test_a_report_shows_only_messages_that_have_arrived():
     assert on_their_way
 
 
-def test_a_report_names_each_peer_and_says_which_are_down():
+def test_storm_report_lists_each_peer_and_marks_those_that_are_down():
     down = 0
     for found in map(failed, range(6)):
         state = str(found).partition("the state at the end:\n")[2].partition("\n \n")[0]
@@ -71,7 +74,7 @@ def test_a_report_names_each_peer_and_says_which_are_down():
 
 
 @pytest.mark.parametrize("word", ["password", "passwd", "secret", "api_key", "apikey"])
-def test_a_report_hides_a_secret_however_its_name_is_written(word):
+def test_storm_report_masks_a_secret_attribute_in_any_letter_case(word):
     names = [form for base in (word, f"db_{word}_2") for form in (base, base.upper(), base.title())]
 
     class Holder(Node):
@@ -84,7 +87,7 @@ def test_a_report_hides_a_secret_however_its_name_is_written(word):
 
 
 class TwoMistakes(Node):
-    """Fails at one line after four requests, and with fewer at another line of the same handler."""
+    """Fails at one line if it has received at least four requests, and otherwise at the next line."""
 
     def on_start(self):
         self.requests = 0
@@ -109,7 +112,7 @@ def test_shrinking_keeps_the_line_at_which_the_users_code_fails(seed):
 
 
 def report_of(left, right):
-    """The place of the failure in the report about a handler that finds these two values unequal."""
+    """Returns the traceback section of the report for a handler that asserts ``left == right``."""
 
     class Comparing(Node):
         def on_start(self):
@@ -125,7 +128,7 @@ def report_of(left, right):
 
 
 @pytest.mark.parametrize("kind", [dict, list, set])
-def test_a_report_marks_one_line_shows_only_data_and_names_where_long_values_differ(kind):
+def test_storm_report_marks_the_failing_line_and_shows_where_long_values_differ(kind):
     place = Random(kind.__name__).randrange(30)
     one, other = [1000 + number for number in range(30)], [1000 + number for number in range(30)]
     other[place] = 7
@@ -140,7 +143,7 @@ def test_a_report_marks_one_line_shows_only_data_and_names_where_long_values_dif
 
 
 @pytest.mark.parametrize("value", [5, "text", [1, "x"], None, {"a": 1}])
-def test_a_report_shows_a_plain_value_as_python_does_and_an_object_by_its_attributes(value):
+def test_storm_report_shows_plain_values_by_repr_and_objects_by_their_attributes(value):
     class Box:
         def __init__(self):
             self.content = value
@@ -149,7 +152,7 @@ def test_a_report_shows_a_plain_value_as_python_does_and_an_object_by_its_attrib
     assert f"    ours = {value!r}\n" in text and f"    theirs = Box with {{'content': {value!r}}}" in text
 
 
-def test_a_report_leaves_out_exactly_the_settings_that_change_no_link():
+def test_storm_report_omits_exactly_the_link_settings_that_change_nothing():
     random, usual = Random(0), {"latency": (0.01, 0.02), "loss": 0.0}
     values = {"latency": [usual["latency"], (0.1, 0.2)], "loss": [0.0, 0.5]}
     links, rows, expected = {name: dict(usual) for name in "bcdefgh"}, [], []
@@ -162,7 +165,7 @@ def test_a_report_leaves_out_exactly_the_settings_that_change_no_link():
 
 
 class Forgets(Node):
-    """Is done after a request, until it crashes."""
+    """Sets ``done`` when it receives a request, and loses it in a crash."""
 
     done = False
 
@@ -200,14 +203,14 @@ class Crowded(Node):
 
 
 @pytest.mark.parametrize("enough", [2, 3])
-def test_shrinking_leaves_the_peers_that_a_failure_needs_and_its_cell_gets_as_far(enough, monkeypatch):
+def test_shrinking_keeps_the_peers_that_a_failure_needs_and_the_cell_runs_long_enough(enough, monkeypatch):
     monkeypatch.setattr(Crowded, "enough", enough)
     found = storm(0, node=Crowded, peers=4, seconds=2, faults=[], invariants=[])
     assert found.smallest.peers == enough and f" on {enough} peers." in str(found)
     assert sum(map(float, re.findall(r"advance\(([\d.]+)\)", found.cell))) >= 1
 
 
-def test_shrinking_ends_at_its_limit_and_says_so(monkeypatch):
+def test_shrinking_stops_at_its_work_limit_and_reports_that(monkeypatch):
     monkeypatch.setattr(shrink, "MIN_WORK", 1)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 0)
     found = storm(0, node=Crowded, peers=5, seconds=2, faults=[], invariants=[])
@@ -215,14 +218,14 @@ def test_shrinking_ends_at_its_limit_and_says_so(monkeypatch):
 
 
 @pytest.mark.parametrize("shrunk", [False, True])
-def test_a_report_says_to_which_run_its_events_belong_and_has_no_empty_part(shrunk):
+def test_storm_report_says_whether_its_run_was_shrunk_and_has_no_empty_section(shrunk):
     found = storm(0, node=Crowded, peers=3, seconds=2, faults=[], invariants=[], shrink=shrunk)
     report = str(found).partition("as a script:")[0]
     assert ("This run was shrunk" in report) == shrunk
     assert all(report.splitlines()) and "the state at the end" not in report  # these nodes have no attributes
 
 
-def test_a_report_shows_the_last_messages_with_their_fates():
+def test_storm_events_list_the_last_messages_and_why_any_were_lost():
     missed = 0
     for found in map(failed, range(6)):
         messages = found.cluster.timeline.messages()
@@ -236,7 +239,7 @@ def test_a_report_shows_the_last_messages_with_their_fates():
 
 
 @pytest.mark.parametrize("peers", [{"node": TwoMistakes, "peers": 1}, {"peers": {"a": TwoMistakes}}])
-def test_a_report_shows_the_requests_and_the_location_of_nodes_that_raised_nothing(peers):
+def test_report_of_a_violation_shows_the_requests_and_the_location_of_the_node_class(peers):
     def few(nodes):
         assert nodes["a"].requests < 2, "counted\ntoo many"
 
@@ -248,12 +251,12 @@ def test_a_report_shows_the_requests_and_the_location_of_nodes_that_raised_nothi
     assert report.count("\nagain: ") == 1 and "_host" not in report
 
 
-def test_after_a_traceback_of_a_node_a_report_has_the_last_events_and_no_further_code():
+def test_storm_report_with_a_traceback_shows_events_but_no_other_source_code():
     report = str(storm(0, node=Crowded, peers=2, seconds=2, faults=[], shrink=False))
     assert "events:" in report and "def on_start" not in report
 
 
-def test_a_failure_at_the_end_is_reported_without_the_events_of_the_calm_time():
+def test_storm_report_of_a_failed_final_check_omits_events_after_the_faults_ended():
     class Ticking(Node):
         def on_start(self):
             self.broadcast("tick")
@@ -275,14 +278,14 @@ def test_a_failure_at_the_end_is_reported_without_the_events_of_the_calm_time():
 
 
 @pytest.mark.parametrize("hash_seed", [None, 0, 5])
-def test_a_command_has_its_hash_seed_in_the_form_of_this_system(hash_seed):
+def test_printed_command_sets_the_hash_seed_in_the_syntax_of_the_platform(hash_seed):
     command = with_variable("pytest", hash_seed)
     assert re.findall(r"PYTHONHASHSEED=(\w+)", command) == ([] if hash_seed is None else [str(hash_seed)])
     assert command.startswith("set ") == (os.name == "nt" and hash_seed is not None)
 
 
 class Counts(Node):
-    """Fails with a text of several lines that has the number of its requests."""
+    """Fails with a multi-line message that contains the number of requests it has received."""
 
     def on_start(self):
         self.requests = 0
@@ -300,33 +303,33 @@ def counted():
     return storm(0, node=Counts, peers=1, seconds=1, faults=[], requests=Random.random)
 
 
-def test_a_report_has_the_failure_and_the_state_of_the_shrunk_run_and_its_explanation_once():
+def test_storm_report_shows_the_error_and_state_of_the_shrunk_run_only_once():
     text = str(counted()).partition("as a script:")[0]
     assert len(counted().plan.actions) > 1 and "shrunk to 0 actions." in text
     assert set(re.findall(r"(\d+) requests", text)) == set(re.findall(r"requests = (\d+)", text)) == {"0"}
     assert text.count("WHY") == 1
 
 
-def test_a_report_has_no_empty_line_before_its_script_and_no_line_for_what_is_missing():
+def test_storm_report_has_no_blank_lines_and_omits_a_missing_replay_line():
     lines = storm_report.report(counted()).partition("\nas a script:")[0].split("\n")
     assert all(lines) and lines[0].startswith("FAILED: ") and not any(line.startswith("again") for line in lines)
 
 
-def test_a_class_without_a_source_file_is_located_by_its_first_method(monkeypatch):
+def test_storm_report_locates_a_class_without_a_source_file_by_its_first_method(monkeypatch):
     monkeypatch.setattr(Counts, "__module__", "builtins")  # as for a class in a notebook, the module has no file
     line = Counts.on_start.__code__.co_firstlineno
     assert re.fullmatch(rf'Counts.on_start \(File ".*test_report_rules.py", line {line}\)', location_of(Counts))
 
 
 @pytest.mark.parametrize("at_end", [False, True])
-def test_the_last_events_are_the_last_rows_unless_the_failure_showed_at_the_end(at_end):
+def test_last_events_returns_the_last_rows_unless_the_failure_showed_at_the_end(at_end):
     rows = [(float(time), "state", "a", "candidate", time, None) for time in range(20)]
     times = [float(event.split()[0]) for event in last_events(rows, at_end)]
     assert times == ([] if at_end else [*range(20 - LAST_EVENTS, 20)])
 
 
 @virtual
-async def test_a_message_that_was_lost_at_the_very_start_is_shown():
+async def test_last_arrivals_includes_messages_lost_at_time_zero():
     cluster = Cluster(2, node=Gossip, seed=0)
     await cluster.clock.advance(0)
     cluster.isolate("a")

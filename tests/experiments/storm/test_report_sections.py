@@ -1,4 +1,7 @@
-"""The sections of a storm's report are compared with what the code under test has seen."""
+"""Tests of the sections of a storm's report, such as the verdict, the requests, the commands and the final state.
+
+Their contents are compared with the storm's plan, and with what the code under test has recorded.
+"""
 
 import pickle
 import re
@@ -33,7 +36,7 @@ def section(report, heading):
 
 
 @pytest.mark.parametrize("name", [name for name in STORMS if name != "unknown"])
-def test_each_kind_of_failure_has_the_verdict_first_and_the_settings_last(name):
+def test_storm_report_begins_with_the_verdict_and_ends_with_the_settings_for_each_failure(name):
     result = storm(**STORMS[name])
     report = report_of(result)
     lines = report.splitlines()
@@ -47,11 +50,11 @@ def test_each_kind_of_failure_has_the_verdict_first_and_the_settings_last(name):
     assert report_of(pickle.loads(pickle.dumps(result))) == report
 
 
-def test_a_storm_without_a_verdict_neither_passes_nor_fails():
+def test_report_of_an_undecided_storm_begins_with_no_verdict():
     assert str(storm(**STORMS["unknown"])).startswith("NO VERDICT: too hard to check\n\nagain: ")
 
 
-def test_a_result_without_details_shows_its_stored_text():
+def test_storm_result_without_details_prints_its_stored_text():
     result = replace(storm(**STORMS["invariant"], shrink=False), details=None)
     for text in (result.harm, *result.events, *result.states):
         assert unwrapped(text) in unwrapped(result)
@@ -84,7 +87,7 @@ def stale_read(seed, key, value):
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_the_wrong_response_is_marked_among_the_requests(seed):
+def test_storm_report_marks_the_wrong_response_among_the_requests(seed):
     result = stale_read(seed, "x", 40 + seed)
     put, get = result.smallest.actions
     _, _, first, second = map(unwrapped, section(report_of(result), "requests").splitlines())
@@ -93,7 +96,7 @@ def test_the_wrong_response_is_marked_among_the_requests(seed):
     assert f"returned None; expected {40 + seed}." in str(result).splitlines()[1]
 
 
-def test_the_final_check_of_the_built_in_raft_shows_its_requests(monkeypatch):
+def test_storm_report_lists_the_requests_if_the_built_in_raft_is_not_linearizable(monkeypatch):
     query = KeyValue.query
     monkeypatch.setattr(KeyValue, "query", lambda self, q: "?" if isinstance(q, KeyValue.Get) else query(self, q))
     result = storm(1, peers=1, **CALM)
@@ -102,7 +105,7 @@ def test_the_final_check_of_the_built_in_raft_shows_its_requests(monkeypatch):
     assert re.search(r"query\(KeyValue.Get\(key='k\d'\)\) returned '\?'", report_of(result))
 
 
-def test_the_listed_commands_are_those_that_the_machines_applied():
+def test_storm_report_lists_exactly_the_commands_that_the_machines_applied():
     class Witness(StateMachine):
         def apply(self, command, ctx):
             applied.append(f"#{int(ctx.index)} apply({command})")
@@ -120,7 +123,7 @@ def test_the_listed_commands_are_those_that_the_machines_applied():
     assert restored
 
 
-def test_the_final_command_is_counted_and_listed_without_raft_events():
+def test_storm_report_counts_and_lists_the_final_command_without_raft_events():
     def below_two(nodes):
         return all(node.machine.total < 2 for node in nodes)
 
@@ -130,12 +133,12 @@ def test_the_final_command_is_counted_and_listed_without_raft_events():
     assert rows == ["#1 apply(1) returned 1", "#2 apply(1) returned 2"]
 
 
-def test_the_command_that_raised_an_exception_is_listed():
+def test_storm_report_lists_the_command_that_raised_an_exception():
     assert "#1 apply(0)\n" in section(report_of(storm(**STORMS["machine"])), "commands")
 
 
 @pytest.mark.parametrize("seed", seeds(20))
-def test_every_event_is_either_listed_or_counted_as_omitted(seed):
+def test_event_table_either_lists_each_event_or_counts_it_as_omitted(seed):
     random = Random(seed)
     weights = random.choices(list(Weight), [3, 1, 3, 9], k=random.choice([3, 30, 150]))
     events = [Event(n // 4, [f"p{n}"], lambda n=n: f"text {n // 2}", weight) for n, weight in enumerate(weights)]
@@ -152,7 +155,7 @@ def test_every_event_is_either_listed_or_counted_as_omitted(seed):
     assert all(line.endswith(f"text {n // 2}") for line in text.splitlines() for n in listed(line))
 
 
-def test_equal_attributes_are_shown_once_and_omitted_peers_are_named():
+def test_storm_report_merges_equal_attributes_and_names_omitted_peers():
     class Named(Node):
         def on_start(self):
             self.port, self.name = 80, "a" if self.id == "b" else str(self.id)
@@ -163,7 +166,7 @@ def test_equal_attributes_are_shown_once_and_omitted_peers_are_named():
 
 
 @pytest.mark.parametrize("deep", [False, True])
-def test_machines_outside_the_group_show_both_results_and_their_steps(deep):
+def test_storm_report_shows_both_results_and_the_steps_if_a_restart_changes_a_result(deep):
     report = unwrapped(storm(1, machine=Forgets, commands=one, peers=1, deep=deep, **CALM))
     if deep:
         assert "the original returns 2 its twin returns 1" in report
@@ -173,7 +176,7 @@ def test_machines_outside_the_group_show_both_results_and_their_steps(deep):
 
 
 @pytest.mark.parametrize("matters", [False, True])
-def test_the_hash_seed_is_blamed_only_if_it_may_matter(matters):
+def test_storm_report_mentions_the_hash_seed_only_if_it_may_matter(matters):
     result = storm(**STORMS["invariant"])
     vars(result)["hashing"] = HashSeed(0, same_everywhere=not matters)
     assert ("PYTHONHASHSEED" in str(result)) == matters != ("only a precaution" in str(result))
@@ -185,7 +188,7 @@ def test_the_hash_seed_is_blamed_only_if_it_may_matter(matters):
 
 @pytest.mark.parametrize("padding", [0, 3, 6])
 @pytest.mark.parametrize("key", ["password", "user"])
-def test_requests_events_and_states_hide_passwords(key, padding):
+def test_storm_report_masks_passwords_in_requests_events_and_states(key, padding):
     value = SECRET if key == "password" else {"note": "word " * padding, "password": f"my {SECRET}"}
     report = report_of(stale_read(0, key, value))
     assert SECRET[:4] not in report
@@ -234,7 +237,7 @@ class UnequalVault(Vault):
         {"machine": UnequalVault},
     ],
 )
-def test_commands_results_and_steps_hide_passwords(options):
+def test_storm_report_masks_passwords_in_commands_results_and_steps(options):
     def login(random):
         return {"note": "word " * random.randrange(12), "password": f"my {SECRET}"}
 
@@ -259,7 +262,7 @@ def test_only_the_values_of_a_secret_key_are_masked(text, expected):
 
 
 @pytest.mark.parametrize("deep", [False, True])
-def test_a_pass_begins_with_what_was_not_checked(deep):
+def test_report_of_a_passed_storm_begins_with_what_was_not_checked(deep):
     report = str(storm(1, machine=Sum, commands=one, queries=one, peers=1, deep=deep, **CALM))
     opening = section(report, "PASSED: the group held")
     assert "note: the results of queries were" in opening and ("Not compared: other hash" in opening) == deep
@@ -268,7 +271,7 @@ def test_a_pass_begins_with_what_was_not_checked(deep):
 
 
 @pytest.mark.parametrize("elects", [False, True])
-def test_explore_is_suggested_for_a_protocol_without_a_leader(elects):
+def test_storm_report_suggests_explore_only_for_a_protocol_without_leader_election(elects):
     class Follower(Node):
         role, term, leader = "follower", 0, None
 

@@ -1,4 +1,8 @@
-"""Storms judge what commands and queries return: a lock, a queue and a store, each right and wrong."""
+"""Tests that storms check the results of commands and queries for linearizability.
+
+A lock, a queue and a register each have a correct and a faulty state machine, which are checked against a sequential
+model. Other tests compare ``cluster.history()`` with the results that clients received.
+"""
 
 from __future__ import annotations
 
@@ -118,7 +122,9 @@ def reading(random):
         (Register, BoastingRegister, check.RegisterModel, swapping, reading),
     ],
 )
-def test_the_right_machine_holds_and_the_wrong_one_fails(right, wrong, model, commands, queries, seeds):
+def test_linearizable_passes_a_correct_machine_and_fails_a_faulty_one_in_storms(
+    right, wrong, model, commands, queries, seeds
+):
     given = {"commands": commands, "queries": queries, "invariants": [check.Linearizable(model)], "shrink": False}
     for seed in seeds:
         assert storm(seed, machine=right, **given)
@@ -132,19 +138,19 @@ def numbering(random):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", [32, 54, 89, 106])
-def test_a_right_queue_needs_no_search_however_many_calls_overlap(seed):
+def test_correct_queue_is_checked_within_a_budget_of_one_despite_overlapping_requests(seed):
     invariants = [check.Linearizable(QueueModel, budget=1)]
     assert storm(seed, machine=Queue, commands=numbering, queries=looking, invariants=invariants, shrink=False)
 
 
-def test_a_storm_does_not_hold_if_the_budget_runs_out():
+def test_storm_has_no_verdict_if_the_linearizability_budget_is_exhausted():
     invariants = [check.Linearizable(QueueModel, budget=1_000)]
     found = storm(15, machine=Stack, commands=queueing, queries=looking, invariants=invariants)
     assert not found and found.unknown and found.smallest is None and "budget=1000" in found.replay_line
 
 
 @pytest.mark.slow
-def test_no_likely_order_changes_a_verdict():
+def test_likely_order_of_a_history_never_changes_the_linearizability_verdict():
     verdicts = []
     for draw in map(Random, range(1_500)):
         history = OrderedHistory()
@@ -170,7 +176,7 @@ class Echo(StateMachine):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(6))
 @virtual
-async def test_the_history_has_what_each_client_got(seed):
+async def test_history_contains_the_result_that_each_client_received(seed):
     draw, waits, got = Random(seed), {}, {}
     cluster, _ = await led(machine=Echo, seed=seed, config=ConsensusConfig(snapshot_every=3))
     for number in range(0, 200, 2):
@@ -203,7 +209,7 @@ async def test_a_stale_read_after_a_compare_and_set_is_not_linearizable():
 
 @pytest.mark.filterwarnings("ignore::groupkit.RowsLetGo")
 @virtual
-async def test_results_are_dropped_with_their_rows():
+async def test_recorder_drops_command_results_together_with_their_rows():
     cluster, leader = await led(machine=Echo)
     for number in range(50):
         await cluster[leader].group.execute(number)
@@ -214,7 +220,7 @@ async def test_results_are_dropped_with_their_rows():
 
 
 @pytest.mark.slow
-def test_queries_find_stale_reads_and_leave_the_rest_of_the_storm_as_it_is():
+def test_storm_queries_find_stale_reads_without_changing_the_other_actions():
     given = {"machine": Register, "commands": swapping, "invariants": [check.Linearizable(check.RegisterModel)]}
     given |= {
         "rules": Rules().without("read_index", "check_quorum"),
@@ -243,7 +249,7 @@ def test_a_query_that_raises_fails_the_storm_and_its_script():
         exec(found.script, {})
 
 
-def test_queries_need_a_machine_and_an_invariant_that_reads_them():
+def test_storm_queries_require_a_machine_and_are_reported_as_unchecked_without_a_model():
     with pytest.raises(TypeError, match="queries= requires machine= and commands="):
         storm(0, queries=looking)
     with pytest.raises(TypeError, match=r"queries=.* applies only to the built-in Raft"):
@@ -262,11 +268,11 @@ def lease_with(read):
 
 
 @pytest.mark.parametrize("read", [time.time, ticks, lambda: dt.datetime.now(dt.UTC), random.random, uuid.uuid4])
-def test_a_machine_that_reads_the_real_time_or_random_numbers_is_named(read):
+def test_storm_warns_if_apply_reads_the_real_time_or_random_numbers(read):
     with pytest.warns(RuntimeWarning, match=r"Lease.apply calls \w+\.\w+\(\), .* into the command"):
         assert storm(0, machine=lease_with(read), commands=locking, peers=1, seconds=2)
 
 
 @pytest.mark.parametrize("read", [lambda: logging.getLogger("lease").error("hello"), lambda: Random(1).random()])
-def test_a_machine_may_log_and_draw_from_a_seed(read):
+def test_storm_does_not_warn_if_apply_logs_or_uses_a_seeded_generator(read):
     assert not storm(0, machine=lease_with(read), commands=locking, peers=1, seconds=2).doubt

@@ -1,4 +1,8 @@
-"""Shrinking of failures whose cause is known: a plain function says which sets of requests fail."""
+"""Tests of how a failed storm is shrunk, using real runs whose failure has a known cause.
+
+A plain function decides which sets of requests, or which plans, fail. The smallest failing plan is therefore known in
+advance.
+"""
 
 import math
 from collections import Counter
@@ -19,7 +23,7 @@ pytestmark = pytest.mark.further
 
 
 class Collector(Node):
-    """Fails after two seconds if ``fails`` says so of the requests that it has received."""
+    """Fails after two seconds if ``fails`` returns true for the set of requests that it has received."""
 
     fails = staticmethod(lambda received: False)
 
@@ -37,7 +41,7 @@ class Collector(Node):
 
 @pytest.fixture
 def shrunk(monkeypatch):
-    """Shrinks a storm with the requests 0 to ``count - 1``. Returns the requests that are left, and all tries."""
+    """A function that shrinks a storm with the requests 0 to ``count - 1``, and returns those left and all attempts."""
     plan = storm(0, node=Collector, peers=1, seconds=1.5, faults=[], invariants=[]).plan
 
     def shrunk(fails, count, faults=(), **changes):
@@ -52,12 +56,12 @@ def shrunk(monkeypatch):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_exactly_the_actions_that_a_failure_needs_are_left(seed, shrunk):
+def test_shrinking_keeps_exactly_the_actions_that_the_failure_needs(seed, shrunk):
     needed = set(Random(seed).sample(range(30), seed))
     assert shrunk(lambda received: needed <= received, 30)[0] == needed
 
 
-def test_two_actions_that_only_need_each_other_go_and_so_does_the_one_that_they_needed(shrunk):
+def test_shrinking_removes_a_pair_of_interdependent_actions_and_the_action_they_needed(shrunk):
     needed, pair, for_pair = {0, 2, 4, 5}, {1, 6}, {3}
 
     def fails(received):
@@ -66,7 +70,7 @@ def test_two_actions_that_only_need_each_other_go_and_so_does_the_one_that_they_
     assert shrunk(fails, 7)[0] == needed
 
 
-def test_a_kind_of_fault_that_is_not_needed_goes_in_one_try(shrunk, monkeypatch):
+def test_shrinking_removes_an_unneeded_kind_of_fault_in_one_attempt(shrunk, monkeypatch):
     def look(self):
         assert self.now < 2.2 or len(self.received) < 3  # only a timer that the freeze has delayed comes so late
 
@@ -84,12 +88,12 @@ def with_an_app(cluster):
 
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
-def test_only_a_try_with_apps_is_given_up_soon_after_the_failure(setup, shrunk):
+def test_shrinking_limits_the_duration_of_an_attempt_only_if_the_storm_has_apps(setup, shrunk):
     _, tries = shrunk(lambda received: 3 in received, 6, setup=setup)
     assert min(until for _, until in tries) == (2 + shrink.MAX_LATER_SECONDS if setup else math.inf)
 
 
-def test_the_bar_of_a_long_search_rises_and_is_full_when_it_closes(shrunk, monkeypatch):
+def test_shrinking_progress_bar_rises_and_is_full_when_it_closes(shrunk, monkeypatch):
     shown = []
 
     class Bar:
@@ -108,8 +112,8 @@ def test_the_bar_of_a_long_search_rises_and_is_full_when_it_closes(shrunk, monke
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_no_single_action_of_the_result_can_go_and_no_plan_is_tried_twice(seed, shrunk):
-    def fails(received):  # by chance, as if each action sent the run another way
+def test_shrunk_plan_has_no_removable_action_and_no_plan_is_tried_twice(seed, shrunk):
+    def fails(received):  # pseudo-random, as if each action changed the course of the run
         return len(received) == 9 or Random(f"{seed} {sorted(received)}").random() < 0.04 * len(received)
 
     left, tries = shrunk(fails, 9)
@@ -119,7 +123,7 @@ def test_no_single_action_of_the_result_can_go_and_no_plan_is_tried_twice(seed, 
 
 
 def smallest(fails, actions, **changes):
-    """Shrinks a storm whose node fails after two seconds if ``fails`` says so of the plan that is played."""
+    """Shrinks a storm whose node fails after two seconds if ``fails`` returns true for the current plan."""
     plan = storm(0, node=Collector, peers=1, seconds=1.5, faults=[], invariants=[]).plan
 
     def play_it(plan, until=None):
@@ -130,8 +134,8 @@ def smallest(fails, actions, **changes):
     return shrink.smallest_run(play_it(replace(plan, actions=as_actions(actions), **changes)), play_it)
 
 
-def test_a_fault_goes_together_with_its_own_repair():
-    def fails(plan):  # with the first freeze, unless the second one lacks an end
+def test_shrinking_removes_a_fault_together_with_its_repair():
+    def fails(plan):  # needs the first freeze, and both or neither of the second freeze and its thaw
         times = {action.time for action in plan.actions}
         return {0.1, 0.2, 0.4} <= times and (0.3 in times) == (0.5 in times)
 
@@ -141,19 +145,19 @@ def test_a_fault_goes_together_with_its_own_repair():
 
 
 @pytest.mark.parametrize("needs_time", [False, True])
-def test_the_faults_end_right_after_the_last_action_if_the_failure_allows_it(needs_time):
+def test_shrinking_ends_the_faults_right_after_the_last_action_if_the_failure_allows_it(needs_time):
     best, _ = smallest(lambda plan: plan.actions and (plan.length > 1 or not needs_time), [(0.25, "request", "a", 1)])
     assert best.plan.length == (1.5 if needs_time else 0.251)
 
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
 @pytest.mark.parametrize("latency", [(0.0001, 0.0002), (0.3, 0.4)])
-def test_only_a_storm_with_apps_gets_the_usual_latency(setup, latency):
+def test_shrinking_resets_the_latency_to_the_default_only_if_the_storm_has_apps(setup, latency):
     best, _ = smallest(lambda plan: True, [], setup=setup, latency=latency)
     assert best.plan.latency == (DEFAULT_LATENCY if setup else latency)
 
 
-def test_actions_without_effect_go_without_a_try_and_the_result_is_a_run_of_what_is_left():
+def test_shrinking_removes_actions_without_effect_before_its_first_attempt():
     needed, idle, too_late = (0.1, "request", "a", 1), (0.2, "thaw", "a"), (2.5, "request", "a", 2)
     played = []
     best, _ = smallest(lambda plan: played.append(plan) or needed in plan.actions, [needed, idle, too_late], length=3)
@@ -161,7 +165,7 @@ def test_actions_without_effect_go_without_a_try_and_the_result_is_a_run_of_what
 
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
-def test_a_storm_with_apps_that_needs_its_fault_keeps_the_peers_with_which_it_holds_without(setup):
+def test_shrinking_with_apps_keeps_enough_peers_to_pass_without_the_fault(setup):
     def fails(plan):  # too few peers are another reason to fail
         return plan.peers < 3 or bool(plan.actions)
 
@@ -170,7 +174,7 @@ def test_a_storm_with_apps_that_needs_its_fault_keeps_the_peers_with_which_it_ho
 
 
 @pytest.mark.parametrize("outcome", ["unknown", "wrong setup", "other failure", "interrupt"])
-def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeypatch):
+def test_shrinking_rejects_an_attempt_that_does_not_reproduce_the_same_failure(outcome, monkeypatch):
     monkeypatch.setattr(Collector, "fails", staticmethod(lambda received: True))
     first = storm(0, node=Collector, peers=1, seconds=1.5, faults=[], requests=Random.random, shrink=False)
 
@@ -185,7 +189,7 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
 
     best, note = shrink.smallest_run(first, play_it)
     assert first.plan.actions and best is first and ("interrupted" in note) == (outcome == "interrupt")
-    if outcome == "unknown":  # such tries take long
+    if outcome == "unknown":  # attempts without a verdict are slow
         assert "limit" in note
 
 
@@ -196,7 +200,7 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
         {"setup": lambda cluster: cluster["c"].id and with_an_app(cluster)},
     ],
 )
-def test_a_peer_that_the_users_code_names_stays(given, monkeypatch):
+def test_shrinking_keeps_a_peer_that_user_code_refers_to_by_name(given, monkeypatch):
     monkeypatch.setattr(Collector, "fails", staticmethod(lambda received: True))
     assert storm(0, node=Collector, peers=4, seconds=1, faults=[], **given).smallest.peers == 3
 

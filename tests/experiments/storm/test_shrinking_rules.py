@@ -1,4 +1,8 @@
-"""What shrinking leaves, and how much it tries. No try is played: a plain function says how each plan ends."""
+"""Tests of which actions shrinking keeps, and how many attempts it makes.
+
+The attempts are not simulated. Instead, a plain function decides how each plan ends, so the tests can cover many plans
+quickly.
+"""
 
 import math
 import signal
@@ -39,21 +43,21 @@ def requests(count):
 
 @cache
 def real_run(calls=0):
-    """A run that stands for all tries. Its work grows with ``calls``."""
+    """Returns a real run on which the fake results are based. Its amount of work grows with ``calls``."""
     plan = storm(0, node=Quiet, peers=1, seconds=1, faults=[], invariants=[]).plan
     result = play(replace(plan, actions=requests(calls)))
     result.cluster.recorder.dropped_rows = 1  # so no fault is known to be without effect
     return result
 
 
-def ended(plan, time, calls=0, **fields):
-    """A result of ``plan`` that has failed at ``time``, or has held if that is false."""
+def fake_result(plan, time, calls=0, **fields):
+    """Returns a result for ``plan`` that failed at ``time``, or that passed if ``time`` is false."""
     return replace(real_run(calls), plan=plan, harm="failed" if time else "", time=time, **fields)
 
 
 def failed(actions, time=END, calls=0, fields=None, **changes):
     plan = replace(real_run().plan, actions=sorted(actions), **changes)
-    return ended(plan, time, calls, **(fields or {}))
+    return fake_result(plan, time, calls, **(fields or {}))
 
 
 def shrunk(first, fails_at, calls=0):
@@ -64,7 +68,7 @@ def shrunk(first, fails_at, calls=0):
         tried.append(plan)
         assert len(tried) < 1000
         time = fails_at(plan)
-        return ended(plan, END if time is True else time, calls, unsettled=first.unsettled and bool(time))
+        return fake_result(plan, END if time is True else time, calls, unsettled=first.unsettled and bool(time))
 
     best, note = shrink.smallest_run(first, play_it)
     if note != shrink.INTERRUPTED:
@@ -72,11 +76,11 @@ def shrunk(first, fails_at, calls=0):
     return best, tried
 
 
-# -- What is left
+# -- Which actions are kept
 
 
-def by_chance(seed, actions, needed=(), **changes):
-    """Returns a failed run, and a ``fails_at`` by chance. As in a real run, no action changes what came before it."""
+def random_failure(seed, actions, needed=(), **changes):
+    """Returns a failed run and a pseudo-random ``fails_at``. As in a real run, no action affects earlier events."""
 
     def fails_at(plan):
         if not set(needed) <= set(plan.actions):
@@ -90,9 +94,9 @@ def by_chance(seed, actions, needed=(), **changes):
     return failed(actions, END if time is True else time, **changes), fails_at
 
 
-def test_each_action_that_is_left_is_needed():
+def test_every_action_that_remains_after_shrinking_is_needed_for_the_failure():
     for seed in range(200):
-        first, fails_at = by_chance(seed, requests(1 + seed % 9))
+        first, fails_at = random_failure(seed, requests(1 + seed % 9))
         plan = shrunk(first, fails_at)[0].plan
         assert fails_at(plan), seed
         for gone in plan.actions:
@@ -100,24 +104,24 @@ def test_each_action_that_is_left_is_needed():
 
 
 @pytest.mark.parametrize("setup", [None, no_apps])
-def test_at_any_limit_the_result_is_a_run_without_actions_after_its_failure(setup, monkeypatch):
+def test_shrunk_plan_has_no_actions_after_its_failure_at_any_work_limit(setup, monkeypatch):
     monkeypatch.setattr(shrink, "MIN_WORK", 0)
     fault = (0.001, "freeze", "a")
     for seed, runs in product(range(30), range(1, 9)):
         monkeypatch.setattr(shrink, "WORK_IN_RUNS", runs)
-        best, _ = shrunk(*by_chance(seed, [fault, *requests(6)], needed=[fault], setup=setup))
+        best, _ = shrunk(*random_failure(seed, [fault, *requests(6)], needed=[fault], setup=setup))
         assert all(action.time <= best.time for action in best.plan.actions), (seed, runs)
 
 
 @pytest.mark.parametrize("setup", [None, no_apps])
 @pytest.mark.parametrize("length", [0.5, 0.701])
-def test_a_plan_that_cannot_be_smaller_stays_and_no_plan_is_played_again(setup, length):
+def test_shrinking_returns_a_minimal_plan_unchanged_and_tries_no_plan_twice(setup, length):
     first = failed([(0.1, "freeze", "a"), (0.7, "request", "a", 1)], length=length, setup=setup)
     best, tried = shrunk(first, lambda plan: len(plan.actions) == 2 and plan.latency == first.plan.latency)
     assert best is first and all([first.plan, *tried].count(plan) == 1 for plan in tried)
 
 
-def test_the_plan_without_faults_is_played_once_while_faults_go():
+def test_shrinking_tries_the_plan_without_faults_only_once():
     faults = [(0.1, "freeze", "a"), (0.2, "drift", "a", 2), (0.3, "kill", "a")]
     best, tried = shrunk(failed(faults, setup=no_apps), lambda plan: faults[0] in plan.actions)
     assert best.plan.actions == (faults[0],) and all(tried.count(plan) == 1 for plan in tried)
@@ -142,26 +146,26 @@ NEEDED_KILL = (0.085, "kill", "b")
         pytest.param([[(0.015, "freeze", "a"), (0.015, "thaw", "a")]], [NEEDED_KILL], id="a fault that ends at once"),
     ],
 )
-def test_actions_that_can_only_go_together_go(groups, needed):
+def test_shrinking_removes_groups_of_actions_that_can_only_be_removed_together(groups, needed):
     needed = {*needed, *requests(12)}
-    rests = [needed.union(*groups[gone:]) for gone in range(len(groups) + 1)]  # the groups can only go in their order
+    rests = [needed.union(*groups[gone:]) for gone in range(len(groups) + 1)]  # groups must be removed in order
     best, _ = shrunk(failed(rests[0], peers=3), lambda plan: set(plan.actions) in rests)
     assert set(best.plan.actions) == needed
 
 
-def test_nodes_that_do_not_settle_after_a_fault_keep_the_peers_with_which_they_settle_without_it():
+def test_shrinking_an_unsettled_storm_keeps_enough_peers_to_settle_without_the_fault():
     first = failed([(0.1, "freeze", "a")], peers=5, fields={"unsettled": True})
     best, _ = shrunk(first, lambda plan: plan.peers < 3 or bool(plan.actions))
     assert best.plan.peers == 3 and best.plan.actions
 
 
-def test_a_node_may_have_the_name_of_a_peer_that_joins_in_storms_over_raft():
+def test_shrinking_keeps_requests_to_a_node_named_like_a_peer_that_joins_in_raft_storms():
     needed = (0.5, "request", NEW_PEERS[0], 1)
     first = failed([*requests(2), needed], peers={"a": Quiet, NEW_PEERS[0]: Quiet})
     assert shrunk(first, lambda plan: needed in plan.actions)[0].plan.actions == (needed,)
 
 
-def test_a_fault_without_effect_stays_only_if_the_repairs_wait_for_it():
+def test_shrinking_keeps_a_fault_without_effect_only_if_it_delays_the_repairs():
     for times in [[0.5], [1.0], [1.5], [1.2, 1.5]]:  # the faults end at 1.0
         actions = [(0.1, "request", "a", 1), *[(time, "restart", "a") for time in times]]
         first = replace(play(replace(real_run().plan, actions=actions)), time=END)
@@ -172,18 +176,18 @@ def test_a_fault_without_effect_stays_only_if_the_repairs_wait_for_it():
         assert again.clock.now == pytest.approx(first.cluster.clock.now)
 
 
-def test_a_fault_stays_if_the_recorder_has_dropped_its_row():
+def test_shrinking_keeps_a_fault_whose_row_the_recorder_has_dropped():
     first = replace(play(replace(real_run().plan, actions=drifts("a" * 9))), time=END)
     first.cluster.recorder.keep_rows = 2
     first.cluster.recorder.trim()
     assert first.cluster.recorder.dropped_rows and shrink._without_idle_actions(first) == first.plan
 
 
-# -- How much is tried
+# -- How many attempts are made
 
 
 @pytest.mark.parametrize("needed", [0, 77, 127])
-def test_the_tries_for_one_needed_action_grow_with_the_logarithm_of_the_plan(needed):
+def test_shrinking_to_one_action_takes_a_logarithmic_number_of_attempts(needed):
     actions = requests(128)
     best, tried = shrunk(failed(actions), lambda plan: actions[needed] in plan.actions)
     assert best.plan.actions == (actions[needed],) and len(tried) <= 2 * math.log2(len(actions)) + 3
@@ -193,7 +197,7 @@ def test_the_tries_for_one_needed_action_grow_with_the_logarithm_of_the_plan(nee
     "count", [shrink.LONG_PLAN_ACTIONS - 1, shrink.LONG_PLAN_ACTIONS, shrink.LONG_PLAN_ACTIONS + 1]
 )
 @pytest.mark.parametrize("tries_are", ["as long", "longer", "refused"])
-def test_the_limit_is_a_number_of_the_longest_runs_and_is_higher_for_a_long_plan(count, tries_are, monkeypatch):
+def test_shrinking_limit_is_measured_in_longest_runs_and_is_higher_for_a_long_plan(count, tries_are, monkeypatch):
     def fails_at(plan):
         if tries_are == "refused":
             raise WrongSetup
@@ -204,21 +208,23 @@ def test_the_limit_is_a_number_of_the_longest_runs_and_is_higher_for_a_long_plan
     assert len(tried) == 3 * (shrink.LONG_PLAN_WORK_FACTOR if count > shrink.LONG_PLAN_ACTIONS else 1)
 
 
-def test_the_calls_of_clients_count_as_work(monkeypatch):
+def test_client_requests_count_towards_the_work_limit_of_shrinking(monkeypatch):
     monkeypatch.setattr(shrink, "MIN_WORK", 5 * 50 * shrink.WORK_PER_CALL)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 0)
     assert len(shrunk(failed(requests(10)), lambda plan: False, calls=50)[1]) <= 5
 
 
 @pytest.mark.parametrize(("time", "at_end"), [(0.5, False), (4, False), (4, True)])
-def test_a_try_with_apps_lasts_beyond_its_faults_and_the_failure_and_to_the_end_for_a_check(time, at_end):
+def test_shrinking_attempt_with_apps_runs_past_the_failure_or_to_the_end_for_a_failed_check(time, at_end):
     culprit = UserCodeFailure("check", "", line="assert check_end()") if at_end else None
     first, untils = failed(requests(2), time, setup=no_apps, length=1, fields={"culprit": culprit}), []
-    shrink.smallest_run(first, lambda plan, until: untils.append(until) or ended(plan, False))
-    assert untils[1] == (math.inf if at_end else max(time, 1) + shrink.MAX_LATER_SECONDS)  # the first try has no faults
+    shrink.smallest_run(first, lambda plan, until: untils.append(until) or fake_result(plan, False))
+    assert untils[1] == (
+        math.inf if at_end else max(time, 1) + shrink.MAX_LATER_SECONDS
+    )  # the first attempt has no faults
 
 
-def test_an_interrupt_ends_the_search_after_the_running_try():
+def test_interrupt_stops_shrinking_after_the_current_attempt():
     def fails_at(plan):
         signal.raise_signal(signal.SIGINT)
 
@@ -227,7 +233,9 @@ def test_an_interrupt_ends_the_search_after_the_running_try():
 
 @pytest.mark.parametrize("under_pytest", [False, True])
 @pytest.mark.parametrize("slow", [False, True])
-def test_only_a_slow_search_has_a_bar_and_it_leaves_the_name_of_a_test_alone(slow, under_pytest, monkeypatch, capsys):
+def test_only_slow_shrinking_shows_a_progress_bar_which_starts_on_a_new_line_under_pytest(
+    slow, under_pytest, monkeypatch, capsys
+):
     terminal, make_bar = StringIO(), Mock()
     monkeypatch.setattr(shrink, "BAR_AFTER", 0 if slow else math.inf)
     monkeypatch.setattr(shrink, "progress_bar", make_bar)

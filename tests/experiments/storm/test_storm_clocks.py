@@ -1,4 +1,8 @@
-"""In a storm, each function of the user sees the simulated ``time`` and ``random``, or a warning names the real one."""
+"""Tests that user code in a storm sees the simulated ``time`` and ``random`` modules.
+
+If the code reads a real clock that is not simulated, a warning must name that clock. Simulated times are compared with
+the cluster's clock and with the times in the storm's plan.
+"""
 
 import asyncio
 import datetime as dt
@@ -22,7 +26,7 @@ SHORT = {"peers": 1, "seconds": 1, "shrink": False}
 
 
 class Lease(StateMachine):
-    """After a takeover the old holder keeps its lease, too."""
+    """Has a bug: when a new holder takes over, the old holder keeps its lease too."""
 
     def __init__(self):
         self.holders, self.until = [], 0.0
@@ -50,7 +54,7 @@ def is_recent(nodes):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("invariant", [one_holder, is_recent])
-def test_a_lease_expires_in_the_storm_and_in_its_script(invariant, monkeypatch, capsys):
+def test_lease_that_uses_wall_clock_timestamps_expires_in_a_storm_and_in_its_script(invariant, monkeypatch, capsys):
     found = storm(1, machine=Lease, commands=take, invariants=[invariant], peers=1, seconds=10, faults=[])
     assert invariant.__name__ in found.harm and ("VirtualTime" in found.script) is (invariant is is_recent)
     monkeypatch.setattr("groupkit.runtime.apps.virtual_time.FRACTION", -1000)  # as if the script ran on another day
@@ -67,7 +71,7 @@ class Takes(Node):
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("read", [lambda: time.time(), lambda: time.monotonic_ns() / 1e9], ids=["time", "monotonic"])
-def test_clients_see_the_time_at_which_they_send(seed, read):
+def test_commands_queries_and_requests_in_a_storm_see_the_time_at_which_they_are_sent(seed, read):
     def stamp(generator):
         return "x", read()
 
@@ -82,7 +86,7 @@ def test_clients_see_the_time_at_which_they_send(seed, read):
 
 
 @pytest.mark.slow
-def test_the_module_random_follows_the_seed(capsys):
+def test_random_module_follows_the_seed_of_the_storm_and_is_restored_afterwards(capsys):
     def drawn(seed):
         def note(*_):
             print(random.random(), file=sys.stderr)
@@ -108,7 +112,7 @@ async def idle(group):
 
 
 @pytest.mark.parametrize("kind", ["plain", "async", "in a task"])
-def test_the_check_and_its_script_have_the_time_of_the_apps(kind):
+def test_final_check_of_a_storm_and_its_cell_use_the_same_clock_as_the_apps(kind):
     def setup(cluster):
         began = []
 
@@ -135,7 +139,7 @@ def test_the_check_and_its_script_have_the_time_of_the_apps(kind):
 
 
 @virtual
-async def test_a_query_has_the_clock_of_its_peer_and_apply_the_real_one():
+async def test_query_sees_the_clock_of_its_peer_and_apply_sees_the_real_clock():
     class Stamps(Lease):
         def apply(self, command, ctx):
             return time.time()
@@ -219,7 +223,7 @@ PLACES = ["commands", "query", "invariant", "requests", "app", "check", "to_thre
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(("how", "where"), [(how, PLACES[(n + k) % 7]) for n, how in enumerate(READS) for k in (0, 4)])
-def test_each_real_clock_is_named(how, where):
+def test_storm_warns_about_each_way_of_reading_a_real_clock(how, where):
     with pytest.warns(StormWarning, match=r"uses (datetime\.now|time\.time)\(\), which is not simulated"):
         assert storm_that_calls(READS[how], where)
 
@@ -236,7 +240,7 @@ def test_a_storm_does_not_change_a_partial_of_a_clock(where):
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("where", PLACES)
-def test_a_clock_that_is_not_called_is_not_named(where):
+def test_storm_does_not_warn_about_a_real_clock_that_is_never_called(where):
     def work():
         then = dt.datetime.fromtimestamp(0) if where == "to_thread" else dt.datetime.today()
         return Plain(then), Attrs(then), queue.Queue().put(1, timeout=1)
@@ -256,6 +260,6 @@ def test_a_clock_that_is_not_called_is_not_named(where):
         ),
     ],
 )
-def test_the_advice_can_be_followed_there(work, where, advice):
+def test_warning_about_a_real_clock_gives_advice_that_fits_where_it_was_read(work, where, advice):
     with pytest.warns(StormWarning, match=advice):
         storm_that_calls(work, where)

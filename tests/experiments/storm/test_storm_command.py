@@ -1,4 +1,7 @@
-"""``groupkit storm`` in continuous integration."""
+"""Tests of the ``groupkit storm`` command: its output, exit status and report files, and how it loads a file.
+
+Most tests write a small protocol with a known outcome to a temporary file.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,9 @@ def file(tmp_path: Path) -> str:
 
 
 @pytest.mark.slow
-def test_many_storms_have_a_table_an_exit_status_and_files(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_storm_command_reports_failed_seeds_in_its_table_exit_status_json_and_junit_files(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     # A name that no other test has loaded: the script could not import a second module of the same name.
     file = str(tmp_path / "setter_in_a_table.py")
     Path(file).write_text(SOURCE, encoding="utf-8")
@@ -74,7 +79,7 @@ def test_many_storms_have_a_table_an_exit_status_and_files(tmp_path: Path, capsy
         (["{file}", "--junit", "no/such/folder.xml"], "the folder for 'no/such/folder.xml' does not exist"),
     ],
 )
-def test_wrong_calls_are_refused(
+def test_storm_command_exits_with_status_2_for_invalid_arguments(
     arguments: list[str], text: str, file: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     try:
@@ -84,7 +89,7 @@ def test_wrong_calls_are_refused(
     assert status == 2 and re.search(text, capsys.readouterr().err)
 
 
-def test_the_command_line_says_what_it_can_do(capsys: pytest.CaptureFixture[str]) -> None:
+def test_command_line_lists_its_commands_and_rejects_an_unknown_one(capsys: pytest.CaptureFixture[str]) -> None:
     assert main([]) == 0 and main(["strom"]) == 2
     printed, errors = capsys.readouterr()
     assert "\n  storm " in printed and "there is no command 'strom'" in errors
@@ -120,7 +125,7 @@ def forgets(nodes):
         ("invariants = []", 0, "warning: no invariant was checked"),
     ],
 )
-def test_storms_that_check_nothing_do_not_pass(
+def test_storm_command_warns_or_fails_if_the_storms_check_nothing(
     line: str, status: int, text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file, report = tmp_path / "silent_store.py", tmp_path / "r.xml"
@@ -132,7 +137,9 @@ def test_storms_that_check_nothing_do_not_pass(
 
 
 @pytest.mark.slow
-def test_the_file_may_be_on_another_drive(file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_storm_command_accepts_a_file_on_another_windows_drive(
+    file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def relpath(*paths: str) -> str:
         raise ValueError("path is on mount 'D:', start on mount 'C:'")
 
@@ -147,7 +154,7 @@ def test_the_file_may_be_on_another_drive(file: str, tmp_path: Path, monkeypatch
     ("name", "line"),
     [("kv/store.py", "from . import sizes"), ("my-kv/inner/store.py", "from .. import sizes"), ("kv/token.py", "")],
 )
-def test_a_file_of_any_package_runs_and_so_does_its_script(name: str, line: str, tmp_path: Path) -> None:
+def test_storm_command_and_its_script_can_run_a_file_inside_a_package(name: str, line: str, tmp_path: Path) -> None:
     file = tmp_path / name
     file.parent.mkdir(parents=True)
     file.write_text(f"{line}{SOURCE}\nrequests = lambda random: 70\ninvariants = [Low]", encoding="utf-8")
@@ -181,14 +188,16 @@ def requests(random):
         ("invariants = []", 0, "none"),
     ],
 )
-def test_the_command_has_the_default_invariants_of_the_function(line, status, checked, tmp_path, capsys) -> None:
+def test_storm_command_uses_the_same_default_invariants_as_the_storm_function(
+    line, status, checked, tmp_path, capsys
+) -> None:
     file = tmp_path / f"reckless_{len(line)}.py"
     file.write_text(RECKLESS + line, encoding="utf-8")
     assert main(["storm", str(file), "--seeds", "1", "--seconds", "5"]) == status
     assert f"Invariants checked: {checked}" in unwrapped(capsys.readouterr().out)
 
 
-def test_names_that_a_file_only_imports_are_no_arguments(tmp_path: Path) -> None:
+def test_storm_command_does_not_take_imported_modules_as_storm_arguments(tmp_path: Path) -> None:
     file = tmp_path / "star_apps.py"
     file.write_text("from groupkit import *\nimport json as commands\ndef setup(cluster): pass", encoding="utf-8")
     given = _arguments(StormTask(str(file), "", {}, {}))
@@ -196,7 +205,7 @@ def test_names_that_a_file_only_imports_are_no_arguments(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("subject", ["", "Raft"])
-def test_a_class_with_the_name_of_its_base_is_the_one_that_runs(subject: str, tmp_path: Path) -> None:
+def test_storm_command_runs_the_subclass_if_it_has_the_same_name_as_its_base(subject: str, tmp_path: Path) -> None:
     path = tmp_path / "same_name.py"
     path.write_text("from groupkit.textbook import Raft as Base\nclass Raft(Base): mine = True", encoding="utf-8")
     assert _arguments(StormTask(str(path), subject, {}, {}))["node"].mine

@@ -1,4 +1,8 @@
-"""The report of a failed storm names the line and the values, belongs to one run, and repeats in a new process."""
+"""Tests that the report of a failed storm shows the failing line and its values, and describes a single run.
+
+The bugs are planted at known lines. The printed commands and scripts are run in new processes, where they must
+reproduce the failure.
+"""
 
 import logging
 import os
@@ -66,7 +70,7 @@ PARTS = ["apply", "query", "handler", "invariant", "app", "task", "check"]
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(2 * len(PARTS)))
-def test_the_wrong_line_is_marked_with_its_values(seed, tmp_path):
+def test_storm_report_marks_the_failing_line_and_shows_its_variables(seed, tmp_path):
     random, part = Random(seed), PARTS[seed % len(PARTS)]
     mistake = "assert part in table" if seed < len(PARTS) else "table[part]"
     number, padding = random.randrange(1000), "\n" * random.randrange(30)
@@ -84,7 +88,7 @@ def test_the_wrong_line_is_marked_with_its_values(seed, tmp_path):
         assert set(re.findall(r'File ".*?(\w+\.py)"', where)) == {file.name}
 
 
-def checks(check):
+def storm_with_check(check):
     def setup(cluster):
         cluster.on_each_peer(idle)
         return check
@@ -97,7 +101,7 @@ async def idle(group):
 
 
 @pytest.mark.slow
-def test_the_one_entry_that_differs_is_named():
+def test_storm_report_names_the_one_entry_in_which_two_dicts_differ():
     sent = {f"order{number}": 1 for number in range(30)}
     booked = {**sent, "order17": 2}
 
@@ -108,16 +112,18 @@ def test_the_one_entry_that_differs_is_named():
         return booked == sent
 
     ours = "booked['order17'] is 2, but sent['order17'] is 1"
-    assert ours in str(checks(returns)) and ours in str(checks(asserts))
-    assert "{'order17': 2} != {'order17': 1}" in str(checks(asserts)), "the explanation of pytest"
+    assert ours in str(storm_with_check(returns)) and ours in str(storm_with_check(asserts))
+    assert "{'order17': 2} != {'order17': 1}" in str(storm_with_check(asserts)), "the explanation of pytest"
 
 
-def test_the_report_names_the_file_and_line_of_the_setup():
-    line = checks.__code__.co_firstlineno + 1
-    assert re.search(rf'code: setup \(File ".*test_storm_reports.py", line {line}\)', str(checks(lambda: False)))
+def test_storm_report_names_the_file_and_line_of_the_setup():
+    line = storm_with_check.__code__.co_firstlineno + 1
+    assert re.search(
+        rf'code: setup \(File ".*test_storm_reports.py", line {line}\)', str(storm_with_check(lambda: False))
+    )
 
 
-def test_odd_values_do_not_end_the_report_and_passwords_stay_out():
+def test_storm_report_survives_a_broken_repr_and_masks_a_password_variable():
     class Settings(dict):
         __getattr__ = dict.__getitem__
 
@@ -129,7 +135,7 @@ def test_odd_values_do_not_end_the_report_and_passwords_stay_out():
     def check():
         assert settings.port > 1 and password
 
-    where = str(checks(check)).partition("where:")[2].partition("AssertionError")[0]
+    where = str(storm_with_check(check)).partition("where:")[2].partition("AssertionError")[0]
     assert "settings = " in where and "password = ***" in where and "hunter2" not in where
 
 
@@ -152,7 +158,7 @@ class Doubles(Node):
 
 
 @pytest.mark.slow
-def test_a_shrunk_run_ends_at_the_error_and_has_the_logs(caplog):
+def test_shrunk_run_ends_at_the_error_and_its_report_includes_the_log_messages(caplog):
     found = storm(1, machine=Third, commands=Random.random, peers=3, seconds=3)
     logged, shrunk = len(caplog.records), found.shrunk()
     assert shrunk.cluster.clock.now == shrunk.time and shrunk.harm in repr(found)
@@ -172,7 +178,7 @@ def failing():
 
 
 @pytest.mark.slow
-def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsys):
+def test_shrinking_has_a_work_limit_and_gives_the_same_plan_with_a_progress_bar(monkeypatch, capsys):
     monkeypatch.setattr(shrink, "MIN_WORK", 0)
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 1)
     monkeypatch.setattr(shrink, "BAR_AFTER", 1e9)
@@ -184,7 +190,7 @@ def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsy
 
 
 @pytest.mark.slow
-def test_an_interrupt_keeps_the_best_so_far():
+def test_interrupted_shrinking_returns_the_smallest_failure_so_far():
     first, failed = storm(0, rules=Rules().without("one_vote_a_term"), shrink=False), []
 
     def interrupted(plan, until):
@@ -202,7 +208,7 @@ def test_an_interrupt_keeps_the_best_so_far():
 NAMES, TABLE = frozenset("ab"), {"pick": lambda names: set(names).pop()}
 
 
-def test_sets_are_noticed_wherever_the_code_gets_them():
+def test_hash_seed_check_detects_sets_in_globals_tables_and_partial_arguments():
     def has_sets(setup):
         return hash_seeds._has_sets({"setup": setup, "invariants": ()})
 
@@ -262,7 +268,7 @@ def shell(folder, line, hash_seed=None):
 
 
 @pytest.mark.slow
-def test_pytest_shows_one_run_with_its_warning_and_logs(tmp_path):
+def test_storm_failure_under_pytest_shows_the_warning_and_logs_of_a_single_run(tmp_path):
     (tmp_path / "test_router.py").write_text(ROUTER, encoding="utf-8")
     printed = shell(tmp_path, "pytest -q")
     ((peer, time),) = set(re.findall(r"router has ended on (\w) at ([\d.]+) s", printed))
@@ -275,7 +281,7 @@ def test_pytest_shows_one_run_with_its_warning_and_logs(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("line", ["python test_order.py", *[pytest.param(one, marks=LONG) for one in OTHER_WAYS]])
-def test_the_line_and_the_script_repeat_what_depends_on_the_order_of_a_set(line, tmp_path):
+def test_printed_command_and_script_reproduce_a_failure_that_depends_on_set_order(line, tmp_path):
     def first(hash_seed):
         return shell(tmp_path, """python -c 'print(next(iter({"ann", "bob", "cy"})))'""", hash_seed).strip()
 
@@ -296,12 +302,12 @@ def test_the_line_and_the_script_repeat_what_depends_on_the_order_of_a_set(line,
 
 
 @pytest.mark.parametrize("hash_seed", [-1, 2**32, "3", 1.5])
-def test_a_wrong_hash_seed_is_refused(hash_seed):
+def test_storm_rejects_an_invalid_hash_seed(hash_seed):
     with pytest.raises((TypeError, ValueError), match="hash_seed"):
         storm(0, hash_seed=hash_seed)
 
 
-def test_a_password_is_hidden_at_any_depth_and_nothing_else_is():
+def test_without_secrets_masks_passwords_at_any_depth_and_nothing_else():
     Login, Record = namedtuple("Login", "user password"), make_dataclass("Record", ["api_key", "port"])
     wrappers = [lambda value: [1, value], lambda value: {"k": value, "z": 2}, lambda value: (value,)]
     holders = [
@@ -319,7 +325,7 @@ def test_a_password_is_hidden_at_any_depth_and_nothing_else_is():
     assert without_secrets("if password == 'x': login(password=password)").endswith("login(password=password)")
 
 
-def test_no_part_of_a_report_has_a_password():
+def test_storm_report_repr_and_attributes_contain_no_password():
     class Leaks(Node):
         def on_start(self):
             self.settings = settings = {"user": "ann", "password": "".join(["hunter", "2"])}
@@ -339,7 +345,7 @@ def test_no_part_of_a_report_has_a_password():
 
 
 @pytest.mark.slow
-def test_invariants_stay_turned_off_in_another_process():
+def test_empty_invariants_list_is_respected_when_the_storm_runs_in_another_process():
     assert not storm(1, node=textbook.Raft, seconds=5, invariants=[], hash_seed=5).plan.invariants
     assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
 
@@ -354,7 +360,7 @@ def test_the_replay_line_checks_the_same_invariants(given):
 
 
 @pytest.mark.slow
-def test_the_line_again_has_the_hash_seed_that_was_given(tmp_path):
+def test_replay_line_includes_the_hash_seed_that_was_passed(tmp_path):
     unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
     report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
     assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in unwrapped(report)

@@ -1,4 +1,8 @@
-"""The script of a failed storm repeats the failure, wherever and however the user has defined the code."""
+"""Tests that the script of a failed storm reproduces the failure, wherever and however the user's code is defined.
+
+Each program fails with the message "the limit is seven". Its generated script is run in a new process, and must end
+with the same message.
+"""
 
 import os
 import subprocess
@@ -24,7 +28,7 @@ def report(setup):
     open("again.py", "w", encoding="utf-8").write(result.script)
     return result
 """
-# Each makes ``start`` get 7, which is the only value that fails.
+# Each of these programs passes 7 to ``start``, which is the only value that fails.
 HABITS = {
     "changed later": "N = 7\ndef setup(c): start(c, N)\nreport(setup)\nN = 8\ndef setup(c): pass",
     "changed": "N = {}\nN['n'] = 3\nN.update(m=2)\nM = 1\nM += 1\nreport(lambda c: start(c, sum(N.values(), M)))",
@@ -41,7 +45,7 @@ HABITS = {
     "annotations": "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from groupkit import Group\n"
     "def setup(c: Group): start(c, 7)\nreport(setup)",
 }
-# Each puts ``seven`` into a table, in a statement that the storm's functions do not name.
+# Each of these programs fills the table ``T`` in a statement that the storm's functions do not refer to.
 SEVEN = "def seven(): return 7"
 PUT = "def put(f):\n    T['x'] = f\n    return f\n"
 TABLES = {
@@ -76,7 +80,7 @@ def assert_repeats(folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("habit", HABITS)
-def test_in_a_script(habit, tmp_path):
+def test_storm_script_reproduces_a_failure_of_code_defined_in_the_main_script(habit, tmp_path):
     (tmp_path / "mine.py").write_text(f"from __future__ import annotations\n{START}{HABITS[habit]}", encoding="utf-8")
     assert not python(tmp_path, "mine.py").stderr
     assert_repeats(tmp_path)
@@ -86,7 +90,7 @@ def test_in_a_script(habit, tmp_path):
 @pytest.mark.parametrize(
     "table", ["decorator", *[pytest.param(name, marks=pytest.mark.long) for name in [*TABLES][1:]]]
 )
-def test_what_has_filled_a_table_is_in_the_script(table, tmp_path):
+def test_storm_script_includes_the_statements_that_fill_a_dispatch_table(table, tmp_path):
     (tmp_path / "tables.py").write_text(f"T = {{}}\n{PUT}", encoding="utf-8")
     (tmp_path / "mine.py").write_text(f"{START}{TABLES[table]}\nreport(lambda c: start(c, T['x']()))", encoding="utf-8")
     assert not python(tmp_path, "mine.py").stderr
@@ -95,7 +99,7 @@ def test_what_has_filled_a_table_is_in_the_script(table, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("habit", ["factory", "lambda", "helper", "local class"])
-def test_in_a_module_as_under_pytest(habit, tmp_path):
+def test_storm_script_reproduces_a_failure_of_local_functions_in_an_imported_module(habit, tmp_path):
     source, _, call = HABITS[habit].rpartition("\n")
     (tmp_path / "mine.py").write_text(f"{START}{source}\ndef go(): {call}", encoding="utf-8")
     assert not python(tmp_path, "-c", "import mine; mine.go()").stderr
@@ -103,7 +107,7 @@ def test_in_a_module_as_under_pytest(habit, tmp_path):
 
 
 @pytest.mark.slow
-def test_in_a_notebook(tmp_path):
+def test_storm_script_and_cell_reproduce_a_failure_of_code_defined_in_a_notebook(tmp_path):
     with front_end(tmp_path) as front:
         front.run(f"import os; os.chdir({str(tmp_path)!r})")
         front.run(START)
@@ -120,7 +124,7 @@ def test_in_a_notebook(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_copied_import_finds_its_file_from_another_folder(tmp_path):
+def test_storm_script_finds_an_imported_module_when_run_from_another_folder(tmp_path):
     (tmp_path / "src").mkdir()
     (tmp_path / "src/limits.py").write_text("N = 7", encoding="utf-8")
     source = f"{START}from limits import N\nreport(lambda c: start(c, N))"

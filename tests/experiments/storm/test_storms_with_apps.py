@@ -1,4 +1,8 @@
-"""``storm(setup=)`` finds the mistakes of apps, and what it prints repeats them."""
+"""Tests of ``storm(setup=...)``, which runs the user's apps during the faults and then calls an optional check.
+
+Apps with a known bug, such as those in ``jobs.py``, must fail, and the generated code must reproduce the failure. Their
+correct versions must pass.
+"""
 
 import asyncio
 import gc
@@ -39,7 +43,7 @@ CASES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(5, first=5), marks=pytest.mark.long)], ids=str)
-def test_the_mistake_is_found_and_its_cell_and_script_repeat_it(case, seeds):
+def test_storm_finds_the_bug_in_an_app_and_its_cell_and_script_reproduce_it(case, seeds):
     setup, given = CASES[case]
     assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)
     failed = [seed for seed in seeds if not storm(seed, setup=setup, shrink=False, **given)]
@@ -97,7 +101,7 @@ async def keeps(group):
         (checked_by(lambda cluster: monotonic() > 0), r"uses time\.monotonic"),
     ],
 )
-def test_a_setup_that_says_little_is_named(setup, text):
+def test_storm_warns_about_a_setup_that_checks_nothing_or_is_not_deterministic(setup, text):
     with pytest.warns(RuntimeWarning, match=text):
         storm(0, setup=setup, peers=1, seconds=1)
 
@@ -112,11 +116,11 @@ async def usual(group):
 
 
 @pytest.mark.slow
-def test_usual_habits_cause_no_warning():
+def test_storm_does_not_warn_about_an_app_that_uses_logging_retries_threads_and_uuids():
     assert storm(0, setup=each_second(usual), peers=3, seconds=3)
 
 
-def test_a_failure_that_does_not_repeat_is_not_shrunk():
+def test_storm_does_not_shrink_a_failure_that_does_not_recur():
     numbers = iter(range(10**6))
     found = storm(0, setup=each_second(lambda group: asyncio.sleep(1 / next(numbers))), peers=1, seconds=1)
     assert "ZeroDivisionError" in found.harm and "does not repeat" in found.harm and found.smallest is None
@@ -134,7 +138,7 @@ def divide(cluster):
 
 
 @pytest.mark.slow
-def test_a_machine_that_an_app_stops():
+def test_storm_and_its_script_fail_if_a_command_from_an_app_crashes_the_machine():
     found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
     assert "ZeroDivisionError" in found.harm
     with pytest.raises(Exception, match="ZeroDivisionError"):
@@ -142,7 +146,7 @@ def test_a_machine_that_an_app_stops():
 
 
 @pytest.mark.parametrize("setup", [keeps, lambda: None, lambda cluster: True, lambda cluster: lambda nodes: True])
-def test_a_wrong_setup_is_refused(setup):
+def test_storm_rejects_an_invalid_setup(setup):
     with pytest.raises(TypeError, match="setup"):
         storm(0, setup=setup)
 
@@ -152,7 +156,7 @@ def test_a_wrong_setup_is_refused(setup):
     ("text", "status"),
     [("from tests.experiments.storm.jobs import Counter, retries as setup", 1), ("def setup(cluster): pass", 2)],
 )
-def test_the_command_takes_the_setup_of_a_file(text, status, tmp_path, capsys):
+def test_storm_command_uses_the_setup_function_of_a_file(text, status, tmp_path, capsys):
     (file := tmp_path / f"apps_{status}.py").write_text(text, encoding="utf-8")
     assert main([str(file), "--seeds", "3", "--seconds", "10"]) == status
     assert ("check_end = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
@@ -164,7 +168,7 @@ class Deaf(KeyValue):
 
 
 @pytest.mark.parametrize(("machine", "holds"), [(KeyValue, True), (Deaf, False)])
-def test_a_setup_may_start_a_client_in_place_of_an_app(machine, holds):
+def test_storm_setup_may_start_a_client_instead_of_an_app(machine, holds):
     options = {"peers": 3, "seconds": 2, "shrink": False, "invariants": [check.Linearizable(check.KeyValueModel)]}
     result = storm(1, setup=lambda cluster: cluster.client(every=0.5, reads=0.5), machine=machine, **options)
     assert (bool(result), result.doubt) == (holds, "")
@@ -188,7 +192,7 @@ def with_a_task(cluster):
         (checked_by(lambda cluster: cluster.clock.sleep(1e6)), "has not ended in 600 virtual seconds"),
     ],
 )
-def test_what_a_storm_cannot_judge_is_refused(setup, text, given):
+def test_storm_rejects_outside_tasks_and_checks_that_hang_or_return_a_non_boolean(setup, text, given):
     with pytest.raises(TypeError, match=text):
         storm(0, setup=setup, peers=1, seconds=1, **given)
 
@@ -209,13 +213,13 @@ async def in_a_group():
         checked_by(lambda cluster: pytest.fail("job 7 ran twice")),
     ],
 )
-def test_the_failure_has_the_text_of_the_user(setup):
+def test_storm_failure_includes_the_message_from_a_task_group_or_pytest_fail(setup):
     assert "job 7 ran twice" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("style", ["assert", "return", "and"])
-def test_the_smallest_storm_has_the_same_failure(style):
+def test_shrinking_keeps_the_part_of_the_check_that_originally_failed(style):
     def setup(cluster):
         in_order, started = jobs.reports(cluster), set()
 
@@ -235,7 +239,7 @@ def test_the_smallest_storm_has_the_same_failure(style):
     assert found.smallest.peers == 3 and "freeze" in found.cell
 
 
-def test_apps_get_calm_time_before_the_check():
+def test_storm_lets_apps_run_without_faults_before_the_final_check():
     def setup(cluster):
         @cluster.on_each_peer
         async def app(group):
@@ -267,7 +271,7 @@ def test_an_app_that_fails_while_the_check_runs_fails_the_storm():
     assert not failed and failed.culprit.part == "app" and "at the very end" in unwrapped(failed)
 
 
-def test_two_asserts_of_one_function_are_two_failures():
+def test_different_assert_statements_in_one_function_count_as_different_failures():
     def check(number):
         assert number != 0
         assert number != 1
@@ -302,7 +306,7 @@ def test_an_exception_that_is_unread_at_the_end_fails_the_storm_and_its_script()
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_an_app_that_is_about_to_read_one_holds(seed):
+def test_storm_passes_if_an_app_reads_the_exception_of_its_task_later(seed):
     async def reads_late(group):
         task = asyncio.create_task(raises_soon())
         await asyncio.sleep(7)
@@ -323,7 +327,7 @@ def test_sys_exit_fails_the_storm(setup):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("setup", "status"), [("each_second(exits)", 1), ("lambda cluster: sys.exit()", 2)])
-def test_sys_exit_does_not_end_the_command_in_silence(setup, status, tmp_path, capsys):
+def test_storm_command_reports_sys_exit_in_an_app_or_setup_as_a_failure(setup, status, tmp_path, capsys):
     text = f"import sys\nfrom tests.experiments.storm.test_storms_with_apps import each_second, exits\nsetup = {setup}"
     (file := tmp_path / f"exits_{status}.py").write_text(text, encoding="utf-8")
     assert main([str(file), "--seeds", "1", "--seconds", "1"]) == status
@@ -331,7 +335,7 @@ def test_sys_exit_does_not_end_the_command_in_silence(setup, status, tmp_path, c
 
 
 @pytest.mark.slow
-def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
+def test_report_of_a_failed_check_lists_faults_and_log_lines_and_logs_only_one_run(caplog):
     def setup(cluster):
         @cluster.on_leader
         async def hello(group):
@@ -350,7 +354,7 @@ def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
 
 
 @pytest.mark.slow
-def test_a_callback_of_the_garbage_collector_may_read_the_real_clock():
+def test_storm_does_not_warn_if_a_garbage_collector_callback_reads_the_real_clock():
     gc.callbacks.append(lambda phase, details: time.perf_counter())  # as that of Hypothesis does
     try:
         assert storm(0, setup=each_second(lambda group: asyncio.sleep(0, gc.collect(0))), peers=1, seconds=1)
@@ -358,7 +362,7 @@ def test_a_callback_of_the_garbage_collector_may_read_the_real_clock():
         gc.callbacks.pop()
 
 
-def test_apply_that_formats_the_real_time_is_named():
+def test_storm_warns_if_apply_formats_the_real_time_with_strftime():
     class Stamps(StateMachine):
         def apply(self, command, ctx):
             time.strftime("%Y") if command else time.strftime("%Y", time.gmtime(0))
@@ -378,5 +382,5 @@ def test_apply_that_formats_the_real_time_is_named():
         lambda cluster: cluster.client() and cluster.random_faults(cluster.seed),
     ],
 )
-def test_what_setup_has_begun_does_not_fail_a_right_group(setup, seed):
+def test_clients_and_faults_started_by_setup_do_not_fail_a_correct_group(setup, seed):
     assert storm(seed, machine=Counter, seconds=3, commands=lambda _: Counter.Increment(1), setup=setup, shrink=False)

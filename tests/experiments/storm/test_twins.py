@@ -1,4 +1,8 @@
-"""Deep storms over state machines, and the causes that ordinary storms name."""
+"""Tests of deep storms over state machines, which compare a machine with a second instance, called its *twin*.
+
+The machines in ``twin_machines.py`` are known to be correct or to have a particular bug, which the report must name.
+The last tests cover the causes that ordinary storms and clusters report.
+"""
 
 import pickle
 import signal
@@ -42,10 +46,10 @@ def value_of(cell):
 @pytest.mark.sampled(2)
 @pytest.mark.filterwarnings("ignore:.*datetime")
 @pytest.mark.parametrize("machine", machines.RIGHT)
-def test_a_right_machine_passes(machine):
+def test_correct_state_machine_passes_a_deep_storm(machine):
     result = deep(machine)
     assert result
-    if machine not in (machines.Stamped, machines.Sticky):  # Whether their answers differ is up to real chance.
+    if machine not in (machines.Stamped, machines.Sticky):  # Their answers differ only in some runs.
         is_random = machine in (machines.Sampling, machines.Uptime)
         assert ("Not compared: answers that differ" in unwrapped(result)) == is_random
 
@@ -69,7 +73,7 @@ def test_a_right_machine_passes(machine):
         (machines.RestoresOnce, 3, ["restore() raises RuntimeError", "running machine"]),
     ],
 )
-def test_a_mistake_is_named_and_has_a_short_cell(machine, most_steps, words):
+def test_deep_storm_names_the_bug_of_a_machine_and_reproduces_it_in_a_short_cell(machine, most_steps, words):
     result = deep(machine)
     assert [word for word in words if word not in result.harm] == [], result.harm
     assert len(result.twin_trial.steps) <= most_steps
@@ -79,7 +83,7 @@ def test_a_mistake_is_named_and_has_a_short_cell(machine, most_steps, words):
 
 
 @pytest.mark.parametrize("queries", [None, names])
-def test_the_snapshot_shows_a_restore_that_merges_if_no_answer_does(queries):
+def test_deep_storm_detects_a_merging_restore_from_the_snapshot_if_queries_hide_it(queries):
     class Mute(machines.Merging):
         def query(self, name):
             return "ok"
@@ -87,7 +91,7 @@ def test_the_snapshot_shows_a_restore_that_merges_if_no_answer_does(queries):
     assert "Mute.snapshot() returns" in deep(Mute, queries=queries).harm
 
 
-def test_a_query_that_raises_only_on_the_original_is_a_difference():
+def test_deep_storm_fails_if_a_query_raises_on_the_original_but_not_on_its_twin():
     class Exhausted(Present):
         def apply(self, name, ctx):
             self.count += 1
@@ -99,7 +103,7 @@ def test_a_query_that_raises_only_on_the_original_is_a_difference():
     assert "raises OverflowError('full'), but its twin returns None" in deep(Exhausted).harm
 
 
-def test_a_pass_says_if_the_order_of_answers_has_differed():
+def test_passed_deep_storm_reports_whether_the_order_within_answers_differed():
     class Listing(Present):
         def query(self, name):
             return sorted(self.names)
@@ -118,7 +122,7 @@ def test_a_pass_says_if_the_order_of_answers_has_differed():
     assert "Not compared: the order of items within answers" in str(deep(Reversing))
 
 
-def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
+def test_deep_storm_over_a_machine_adds_200_commands_to_the_ordinary_storm():
     def run(**options):
         made = []
 
@@ -136,7 +140,7 @@ def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
     assert "Not compared: answers, since queries= was not passed. Not compared: other hash seeds" in unwrapped(result)
 
 
-def test_commands_may_end_and_may_be_refused():
+def test_deep_storm_tolerates_exhausted_and_refused_commands():
     class Picky(Present):
         def check_command(self, name):
             assert name < 70
@@ -151,7 +155,7 @@ def test_commands_may_end_and_may_be_refused():
 
 
 @pytest.mark.slow
-def test_the_commands_of_apps_reach_the_twins():
+def test_deep_storm_applies_the_commands_of_apps_to_the_twins():
     def setup(cluster):
         @cluster.on_leader
         async def job(group):
@@ -162,14 +166,14 @@ def test_the_commands_of_apps_reach_the_twins():
     assert "the results of 110 commands" in str(deep(Present, commands=None, queries=None, setup=setup))
 
 
-def test_bad_arguments_are_refused():
+def test_twin_comparison_rejects_a_lambda_machine_and_an_unknown_step():
     with pytest.raises(TypeError, match=r"machine= must be a class.*If you only need to pass settings"):
         deep(lambda: Present())
     with pytest.raises(ValueError, match="the step 'restrat' is not valid"):
         compare_twins(Present, [("restrat",)])
 
 
-def test_answers_are_equal_in_any_order_but_not_with_other_values():
+def test_equal_answers_ignores_order_but_not_different_values():
     def answer(rows, random):
         rows = random.sample(rows, len(rows))
         return {"rows": [machines.Reply({"key": key, "values": random.sample(row, 3)}) for key, row in rows]}
@@ -185,7 +189,7 @@ def test_answers_are_equal_in_any_order_but_not_with_other_values():
     assert not equal_answers(1.8e9, 1.8e9 + 0.01)
 
 
-def test_an_interrupt_ends_only_the_shrinking(monkeypatch):
+def test_interrupt_while_shrinking_a_twin_failure_keeps_the_failure(monkeypatch):
     monkeypatch.setattr(check, "_similar_difference", lambda *_: signal.raise_signal(signal.SIGINT))
     result = deep(machines.Tickets, queries=None)
     assert "self.count" in result.harm and "interrupted" in result.note
@@ -195,7 +199,7 @@ def test_an_interrupt_ends_only_the_shrinking(monkeypatch):
 
 
 @pytest.mark.slow
-def test_hash_is_found_and_its_script_repeats_it(tmp_path):
+def test_deep_storm_finds_a_result_that_depends_on_hash_and_its_script_reproduces_it(tmp_path):
     result = deep(machines.Sharding, seed=0)
     assert "hash()" in result.harm and len(result.twin_trial.steps) == 1
     done = subprocess.run([sys.executable, "-c", result.script], capture_output=True, encoding="utf-8", check=True)
@@ -203,7 +207,7 @@ def test_hash_is_found_and_its_script_repeats_it(tmp_path):
 
 
 @pytest.mark.slow
-def test_hash_is_found_if_only_an_answer_shows_it():
+def test_deep_storm_finds_a_dependence_on_hash_that_only_a_query_reveals():
     result = deep(machines.SilentSharding, seed=0)
     assert "SilentSharding.query(" in result.harm and "hash()" in result.harm
     assert [step.verb for step in result.twin_trial.steps] == ["apply", "query"]
@@ -212,19 +216,19 @@ def test_hash_is_found_if_only_an_answer_shows_it():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("machine", [machines.Buckets, machines.AnyName])
-def test_only_the_state_or_only_an_answer_may_depend_on_the_hash_seed(machine):
+def test_deep_storm_passes_if_only_the_state_or_only_a_query_depends_on_the_hash_seed(machine):
     result = deep(machine, seed=0)
     assert result and "hash seeds: the results, and the answers" in unwrapped(result)
 
 
 @pytest.mark.slow
-def test_a_patch_and_sets_in_results_are_no_difference_between_processes(monkeypatch):
+def test_monkeypatch_and_sets_in_results_cause_no_difference_between_twin_processes(monkeypatch):
     monkeypatch.setattr(machines.Unordered, "apply", lambda self, name, ctx: "patched")
     assert "Compared between processes" in str(deep(machines.Unordered, seed=0, queries=None))
 
 
 @pytest.mark.slow
-def test_a_machine_that_cannot_reach_a_process_is_not_compared_there():
+def test_deep_storm_reports_that_an_unpicklable_machine_was_not_compared_across_processes():
     class Guarded(Present):
         def __init__(self, lock):
             super().__init__()
@@ -257,7 +261,7 @@ def commands(random):
 
 
 @pytest.mark.slow
-def test_classes_of_a_notebook(tmp_path):
+def test_deep_storm_compares_machines_defined_in_a_notebook_across_processes(tmp_path):
     with front_end(tmp_path) as notebook:
         notebook.run(SOURCE)
         assert "Compared between processes" in notebook.run(
@@ -269,7 +273,7 @@ def test_classes_of_a_notebook(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_module_that_no_import_finds(monkeypatch):
+def test_deep_storm_compares_a_machine_from_an_unimportable_module_across_processes(monkeypatch):
     module = ModuleType("not_on_the_path")
     monkeypatch.setitem(sys.modules, module.__name__, module)
     exec(SOURCE, vars(module))
@@ -277,7 +281,7 @@ def test_a_module_that_no_import_finds(monkeypatch):
 
 
 @pytest.mark.slow
-def test_the_command_takes_machines(tmp_path, capsys):
+def test_storm_command_runs_deep_storms_over_a_state_machine(tmp_path, capsys):
     path = tmp_path / "deep_shop.py"
     path.write_text(SOURCE, encoding="utf-8")
     assert main(["storm", f"{path}:Shop", "--seeds", "2", "--deep"]) == 0
@@ -292,7 +296,7 @@ def test_the_command_takes_machines(tmp_path, capsys):
 # -- ordinary storms and clusters
 
 
-def test_an_ordinary_storm_names_the_lost_attribute_and_does_not_blame_chance_on_the_snapshot():
+def test_ordinary_storm_distinguishes_an_attribute_lost_in_a_snapshot_from_randomness():
     assert storm(NO_SNAPSHOTS, machine=machines.Tickets, **SMALL).harm.endswith("comes from self.count")
     harm = storm(NO_SNAPSHOTS, machine=machines.Lucky, **SMALL).harm
     assert "random numbers" in harm and "snapshot" not in harm
@@ -300,7 +304,7 @@ def test_an_ordinary_storm_names_the_lost_attribute_and_does_not_blame_chance_on
 
 
 @pytest.mark.slow
-def test_a_failure_inside_the_group_names_the_lost_attribute():
+def test_machines_equal_failure_names_the_attribute_that_the_snapshot_loses():
     class Numbering(machines.Tickets):
         def apply(self, name, ctx):
             self.names.add(super().apply(name, ctx))
@@ -311,7 +315,7 @@ def test_a_failure_inside_the_group_names_the_lost_attribute():
 
 
 @pytest.mark.parametrize("invariants, lines", [([], 1), ([lambda nodes: False], 0)])
-def test_a_cluster_logs_different_machines_if_that_is_its_first_violation(invariants, lines, caplog):
+def test_cluster_logs_differing_machines_only_if_that_is_its_first_violation(invariants, lines, caplog):
     async def run():
         cluster = Cluster(3, machine=machines.Lucky, invariants=invariants)
         for name in range(3):

@@ -1,4 +1,8 @@
-"""Storms that hold although something is wrong fail or warn. Right code gets no warning: it would be an error here."""
+"""Tests that a storm fails or warns if it would otherwise pass without checking enough.
+
+The tests also run correct code, which must cause no warning. They need no assertion for that, because pytest is
+configured to turn warnings into errors.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +98,7 @@ def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) 
 
 
 @pytest.mark.slow
-def test_a_sound_protocol_may_answer_nothing_in_some_storms() -> None:
+def test_storm_does_not_warn_if_a_correct_protocol_answers_nothing_for_some_seeds() -> None:
     found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
     assert all(found) and any("answered: 0 of" in unwrapped(one) for one in found)
 
@@ -102,24 +106,24 @@ def test_a_sound_protocol_may_answer_nothing_in_some_storms() -> None:
 @pytest.mark.parametrize(
     "checks", [[], [verified], [lambda nodes, history: bool(check.linearizable(history, check.KeyValueModel))]]
 )
-def test_right_invariants_get_no_warning(checks: Any) -> None:
+def test_storm_does_not_warn_about_valid_or_explicitly_empty_invariants(checks: Any) -> None:
     assert storm(0, node=OneServer, requests=requests, invariants=checks)
 
 
 @pytest.mark.slow
-def test_the_command_needs_answers_to_reads(capsys: pytest.CaptureFixture[str]) -> None:
+def test_storm_command_fails_if_no_read_is_answered(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["storm", f"{__file__}:NoReads", "--seeds", "1"]) == 2
     assert "error: no 'get' request was answered" in capsys.readouterr().err
 
 
-def test_a_machine_that_only_gets_writes_warns() -> None:
+def test_storm_warns_if_a_machine_checked_for_linearizability_gets_only_writes() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
     with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
         storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
     assert storm(0, commands=lambda random: KeyValue.Put("x", "1"), queries=lambda random: KeyValue.Get("x"), **given)
 
 
-def test_a_seed_that_happens_to_draw_no_read_gets_no_warning() -> None:
+def test_storm_does_not_warn_if_a_seed_happens_to_generate_no_read() -> None:
     def seldom(random: Random) -> Any:
         return ("get", "x") if random.random() < 0.03 else ("put", "x", 1)
 
@@ -137,7 +141,7 @@ class Watcher(Node):
     on_append_entries = on_request_vote
 
 
-def test_raft_is_checked_beside_a_watcher() -> None:
+def test_default_raft_invariants_apply_to_a_cluster_that_includes_a_non_raft_node() -> None:
     class Usurper(textbook.Raft):
         def on_start(self) -> None:
             self.role = "leader"
@@ -201,7 +205,9 @@ class Cached(Tickets):
 @pytest.mark.parametrize(
     ("machine", "text"), [(RandomResult, "must not use random numbers"), (Forgets, "returns 2, but 1 after a restart")]
 )
-def test_results_must_be_equal(machine: Any, text: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_storm_fails_if_results_are_random_or_change_after_a_restart(
+    machine: Any, text: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     found = storm(0, machine=machine, commands=requests, peers=3)
     assert not found and text in found.shrunk().harm
     exec(pickle.loads(pickle.dumps(found)).script, {})
@@ -211,16 +217,16 @@ def test_results_must_be_equal(machine: Any, text: str, capsys: pytest.CaptureFi
 @pytest.mark.parametrize(
     ("machine", "text"), [(Shared, "all peers share Shared.seen"), (ForgetsQuietly, "reads sold, which a restart")]
 )
-def test_state_outside_of_snapshots_warns(machine: Any, text: str) -> None:
+def test_storm_warns_about_machine_state_that_snapshots_do_not_include(machine: Any, text: str) -> None:
     with pytest.warns(RuntimeWarning, match=text):
         storm(0, machine=machine, commands=requests, peers=3)
 
 
-def test_a_cache_is_no_state() -> None:
+def test_storm_does_not_warn_about_a_cache_outside_the_snapshot() -> None:
     assert storm(0, machine=Cached, commands=requests, peers=3)
 
 
-def test_an_attribute_that_an_old_snapshot_lacks_is_explained(tmp_path: Path) -> None:
+def test_error_explains_an_attribute_that_is_missing_from_an_old_snapshot(tmp_path: Path) -> None:
     class Old(StateMachine):
         signature = "Tickets"
 
@@ -258,7 +264,7 @@ def test_a_storm_without_invariants_gets_no_warning_if_it_has_another_check(chec
     assert storm(0, node=OneServer, requests=requests, peers=1, seconds=1, faults=[], **check_by)
 
 
-def test_reads_among_dropped_rows_are_not_missed() -> None:
+def test_only_writes_check_is_skipped_if_the_recorder_has_dropped_rows() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
     with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
         found = storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)

@@ -1,4 +1,7 @@
-"""Right and wrong state machines for the tests of deep storms. All take ``names`` as commands and as queries."""
+"""Correct and faulty state machines for the tests of deep storms.
+
+The function ``names`` generates both their commands and their queries. ``RIGHT`` lists correct machines.
+"""
 
 import json
 import logging
@@ -13,12 +16,12 @@ from groupkit import StateMachine
 
 
 def names(random):
-    # These numbers collide in a small hash table, so the order of a set of them depends on its past.
+    # These numbers collide in a small hash table, so the order of a set of them depends on its history.
     return 8 * random.randrange(1, 9)
 
 
 class Present(StateMachine):
-    """Right: a name comes or goes."""
+    """Correct: each command adds a name, or removes it if it is present."""
 
     def __init__(self):
         self.names = set()
@@ -91,7 +94,7 @@ class Unordered(Present):
 
 
 class Countdown(Present):
-    """Right: it reads the clock once more when its cache is empty."""
+    """Correct: it reads the clock one extra time if the name is not in its cache."""
 
     def query(self, name):
         if name not in self.cache:
@@ -105,7 +108,7 @@ class Sampling(Present):
 
 
 class Sticky(Present):
-    """Right: each server recommends one of two mirrors, from its start on."""
+    """Correct: each server picks one of two mirrors when it starts, and always recommends that one."""
 
     def __init__(self):
         super().__init__()
@@ -224,14 +227,14 @@ class SilentSharding(StateMachine):
 
 
 class Buckets(SilentSharding):
-    """It is right: no answer shows a shard."""
+    """Correct: no query reveals a shard."""
 
     def query(self, name):
         return name in self.shards
 
 
 class AnyName(Present):
-    """It is right: the answer depends on the hash seed, but the state does not."""
+    """Correct: the result of a query depends on the hash seed, but the state does not."""
 
     def query(self, name):
         return min(map(str, self.names), key=hash, default=None)

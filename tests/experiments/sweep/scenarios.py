@@ -1,4 +1,4 @@
-"""Scenarios for the tests of sweeps; worker processes import them from here."""
+"""Scenarios for the tests of sweeps. Worker processes import them from this module."""
 
 from pathlib import Path
 from random import Random
@@ -33,7 +33,7 @@ async def sometimes(seed, bad=3):
 
 
 async def deadly_once(seed, marker, victim=7):
-    """The worker process of this run is killed, the first time."""
+    """Kills its worker process the first time that it runs with the seed ``victim``."""
     if seed == victim and not Path(marker).exists():
         Path(marker).touch()
         psutil.Process().kill()

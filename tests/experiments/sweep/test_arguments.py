@@ -1,4 +1,8 @@
-"""What would fail in every run is refused before the first, with the value and the way out."""
+"""Tests of how ``sweep`` validates its arguments and the results of a scenario.
+
+An argument that would make every run fail must be rejected before the first run. The expected messages are written out
+in the tests; most of them show the value and suggest a fix.
+"""
 
 import functools
 from concurrent.futures import ThreadPoolExecutor
@@ -41,7 +45,7 @@ def plain(seed):
         (drawn, {}, "ab", TypeError, "not 'ab'"),
     ],
 )
-def test_refused_at_the_door(scenario, over, seeds, error, text):
+def test_sweep_rejects_an_invalid_scenario_grid_or_seeds(scenario, over, seeds, error, text):
     with pytest.raises(error, match=text):
         quiet(scenario, over, seeds)
 
@@ -75,7 +79,7 @@ def test_the_first_parameter_of_a_scenario_must_be_the_seed(scenario, over, para
     )
 
 
-def test_the_seed_may_have_any_name_and_is_not_blamed_for_other_errors():
+def test_seed_parameter_may_have_any_name_and_is_not_blamed_for_other_missing_arguments():
     async def renamed(number, peers):
         return {"got": number}
 
@@ -88,12 +92,12 @@ def test_the_seed_may_have_any_name_and_is_not_blamed_for_other_errors():
             quiet(scenario, {}, 1)
 
 
-def test_a_coroutine_in_place_of_its_function():
+def test_sweep_rejects_a_coroutine_passed_instead_of_the_scenario_function():
     with pytest.raises(TypeError, match="pass the scenario without calling it"):
         quiet(drawn(1), {}, 1)
 
 
-def test_what_is_no_executor():
+def test_sweep_rejects_an_invalid_executor_or_progress_argument():
     class Client:
         def submit(self, function, *arguments): ...
 
@@ -121,7 +125,7 @@ def test_what_is_no_executor():
         ({3: 1}, TypeError, "a result called 3"),
     ],
 )
-def test_the_first_run_decides_whether_results_are_results(result, error, text):
+def test_sweep_raises_if_the_first_run_returns_an_invalid_result(result, error, text):
     async def scenario(seed, n):
         return result
 
@@ -129,7 +133,7 @@ def test_the_first_run_decides_whether_results_are_results(result, error, text):
         quiet(scenario, {"n": [1]}, 3)
 
 
-def test_a_later_result_that_is_none_is_an_error_in_its_row():
+def test_sweep_records_an_error_in_the_row_of_a_later_run_that_returns_none():
     async def forgets(seed):
         return {"n": seed} if seed != 1 else None
 
@@ -140,7 +144,7 @@ def test_a_later_result_that_is_none_is_an_error_in_its_row():
     )
 
 
-def test_callable_objects_and_partials_will_do():
+def test_sweep_accepts_a_callable_object_or_a_partial_as_its_scenario():
     class Scenario:
         async def __call__(self, seed):
             return {"n": seed}
@@ -149,7 +153,7 @@ def test_callable_objects_and_partials_will_do():
     assert quiet(functools.partial(sometimes, bad=9), {}, 2)["square"].tolist() == [0, 1]
 
 
-def test_a_hidden_async_def_is_distinguished_from_a_plain_function():
+def test_sweep_explains_why_a_decorated_generator_or_lambda_scenario_is_rejected():
     @functools.wraps(drawn)
     def wrapped(*arguments, **params):
         return drawn(*arguments, **params)
@@ -165,7 +169,7 @@ def test_a_hidden_async_def_is_distinguished_from_a_plain_function():
         quiet(lambda seed: drawn(seed), {}, 1)
 
 
-def test_points_may_be_the_rows_of_a_frame():
+def test_sweep_accepts_a_dataframe_of_parameters_but_not_a_list_of_its_rows():
     points = pd.DataFrame({"n": [1, 4], "more": [0.5, 2.0]})
 
     async def kinds(seed, n, more):
@@ -177,7 +181,7 @@ def test_points_may_be_the_rows_of_a_frame():
         quiet(kinds, [row for _, row in points.iterrows()], 1)
 
 
-def test_a_point_given_twice_is_refused_whichever_way():
+def test_sweep_rejects_duplicate_parameter_values_in_a_grid_or_a_list():
     with pytest.raises(ValueError, match=r"over contains \{'n': 3\} twice, so its runs would be counted twice"):
         quiet(drawn, [{"n": 3}, {"n": 4}, {"n": 3}], 1)
     with pytest.raises(ValueError, match=r"over\['n'\] contains 3 twice"):
@@ -187,7 +191,7 @@ def test_a_point_given_twice_is_refused_whichever_way():
     assert len(quiet(drawn, {"n": [1, True]}, 1)) == 2
 
 
-def test_a_whole_table_returned_by_mistake_makes_no_long_error():
+def test_error_message_stays_short_if_a_scenario_returns_a_dataframe():
     async def table(seed):
         return pd.DataFrame({"n": range(1000)})
 

@@ -1,4 +1,4 @@
-"""Executors that lose, mix up and hold back what they were given."""
+"""Tests of ``sweep`` with fake executors that imitate how Dask behaves when workers die or are missing."""
 
 import functools
 from concurrent.futures import Executor, Future
@@ -14,11 +14,11 @@ quiet = functools.partial(sweep, progress=False)
 
 
 class KilledWorker(Exception):
-    """Called as Dask's."""
+    """Has the same name as Dask's exception."""
 
 
 class Asked(Future):
-    """Tells its executor when somebody waits for it: by then all of a round were submitted."""
+    """Starts its executor when the sweep waits for it. By then, all tasks of the round have been submitted."""
 
     def __init__(self, executor):
         super().__init__()
@@ -30,7 +30,7 @@ class Asked(Future):
 
 
 class Blaming(Executor):
-    """As Dask does: one run kills the worker, and all that was submitted with it is blamed."""
+    """Like Dask, fails all tasks that were submitted together if one of their runs kills the worker."""
 
     def __init__(self, victim):
         self.victim = victim
@@ -53,7 +53,7 @@ class Blaming(Executor):
                 future.set_result(function(*arguments))
 
 
-def test_who_was_only_in_company_of_a_killer_is_not_blamed():
+def test_sweep_records_an_error_only_for_the_run_that_killed_the_worker():
     executor = Blaming(3)
     frame = quiet(drawn, {}, 8, executor)
     assert frame["error"].notna().tolist() == [number == 3 for number in range(8)]
@@ -61,8 +61,8 @@ def test_who_was_only_in_company_of_a_killer_is_not_blamed():
     assert frame["sum"].drop(index=3).equals(quiet(drawn, {}, 8)["sum"].drop(index=3))
 
 
-def test_no_two_tasks_are_alike():
-    """Dask would take them for one, and answer a sweep with what became of an earlier one."""
+def test_every_task_that_a_sweep_submits_has_a_unique_ticket():
+    """Dask treats equal tasks as one, and would return the outcome of an earlier sweep."""
     executor = Blaming(None)
     quiet(drawn, {}, 8, executor)
     quiet(drawn, {}, 8, executor)
@@ -70,11 +70,11 @@ def test_no_two_tasks_are_alike():
 
 
 class Waiting(Executor):
-    """Has nobody to work until somebody asked how many there are."""
+    """Runs no task until the sweep asks how many workers there are."""
 
     def __init__(self):
         self.tasks = []
-        self._client = self  # as Dask's keeps it
+        self._client = self  # Dask's executor keeps its client in this attribute
 
     def submit(self, function, /, *arguments):
         self.tasks.append((Future(), function, arguments))
@@ -86,7 +86,7 @@ class Waiting(Executor):
         return {}
 
 
-def test_missing_workers_are_reported(monkeypatch):
+def test_sweep_warns_if_the_executor_has_no_workers(monkeypatch):
     monkeypatch.setattr(executors, "IDLE_SECONDS", 0.01)
     with pytest.warns(
         SweepWarning, match="Dask has no workers at the moment, so the sweep is waiting for one"

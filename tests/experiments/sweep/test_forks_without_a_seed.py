@@ -1,4 +1,4 @@
-"""The warning of a sweep whose forks repeat their recording."""
+"""Tests the warning for a sweep whose forks ignore the seed, and therefore only repeat their recording."""
 
 import warnings
 
@@ -7,7 +7,7 @@ import pytest
 from groupkit import Cluster, fork, run, sweep
 
 
-def test_the_warning_says_to_pass_the_seed_on_and_that_helps():
+def test_sweep_warns_about_forks_without_a_seed_until_the_seed_is_passed_to_fork():
     async def record():
         async with Cluster(3, seed=1) as cluster:
             await cluster.clock.advance(1)

@@ -1,4 +1,8 @@
-"""Frames of sweeps plot as they are."""
+"""Tests of ``plot.cdf`` and ``plot.heatmap`` with the DataFrames that ``sweep`` returns.
+
+The lines, labels and titles are read from the Matplotlib axes. Expected values are computed with pandas, or follow from
+small DataFrames that are written out in the tests.
+"""
 
 import functools
 import warnings
@@ -25,7 +29,7 @@ def closed():
     plt.close("all")
 
 
-def test_cdf_of_all_and_by_a_parameter():
+def test_cdf_draws_one_line_in_total_or_one_line_per_parameter_value():
     frame = quiet(drawn, {"n": [1, 4]}, 20)
     (line,) = plot.cdf(frame, "sum").get_lines()
     assert len(line.get_xdata()) == 41 and line.get_ydata()[0] == 0.0 and line.get_ydata()[-1] == 1.0
@@ -33,13 +37,13 @@ def test_cdf_of_all_and_by_a_parameter():
     one, four = axes.get_lines()
     assert [text.get_text() for text in axes.get_legend().get_texts()] == ["1", "4"]
     assert np.median(four.get_xdata()) == pytest.approx(1000 * frame[frame["n"] == 4]["sum"].median(), rel=0.1)
-    assert one.get_linestyle() != four.get_linestyle()  # colour is not the only carrier
+    assert one.get_linestyle() != four.get_linestyle()  # the lines differ in more than colour
     assert axes.get_xscale() == "log"
     axes.figure.draw_without_rendering()
-    assert {"100", "1,000"} & {tick.get_text() for tick in axes.get_xticklabels()}  # as people write numbers
+    assert {"100", "1,000"} & {tick.get_text() for tick in axes.get_xticklabels()}  # no exponents
 
 
-def test_heatmap_writes_its_numbers():
+def test_heatmap_labels_each_cell_with_its_aggregated_value():
     frame = quiet(drawn, {"n": [1, 4]}, 5).assign(half=lambda f: f["seed"] % 2)
     axes = plot.heatmap(frame, "sum", "n", "half", how="max")
     assert len(axes.texts) == 4
@@ -47,12 +51,12 @@ def test_heatmap_writes_its_numbers():
     assert "max of sum: 10 runs" in axes.get_title("left")
 
 
-def test_errors_are_said_not_drawn():
+def test_cdf_title_counts_the_runs_that_ended_in_an_error():
     axes = plot.cdf(quiet(sometimes, {}, 5), "square")
     assert axes.get_title("left") == "square: 4 runs, 1 ended in an error"
 
 
-def test_what_cannot_be_drawn():
+def test_sweep_plots_reject_a_missing_non_numeric_or_empty_column():
     frame = quiet(sometimes, {"bad": [99]}, 3)
     with pytest.raises(ValueError, match="no column 'x'; the columns are bad, seed, square, error"):
         plot.cdf(frame, "x")
@@ -68,12 +72,12 @@ async def won(seed, config=None, timeouts=(1, 2)):
     return {"won": seed == 2, "time": float(seed)}
 
 
-def test_one_run_a_line_is_seen_and_a_line_begins_at_none():
+def test_cdf_of_a_single_run_is_a_vertical_line_from_zero_to_one():
     for line in plot.cdf(quiet(won, {"timeouts": [1, 2]}, [3]), "time", by="timeouts").get_lines():
         assert line.get_xdata().tolist() == [3.0, 3.0] and line.get_ydata().tolist() == [0.0, 1.0]
 
 
-def test_a_parameter_that_is_none_has_its_runs():
+def test_sweep_plots_keep_the_runs_whose_parameter_is_none():
     frame = quiet(won, {"config": [None, 0.5], "timeouts": [(1, 2), "x"]}, [0, 2])
     ax = plot.heatmap(frame, "time", "config", "timeouts", how="mean")
     assert [text.get_text() for text in ax.texts] == ["1"] * 4
@@ -82,7 +86,7 @@ def test_a_parameter_that_is_none_has_its_runs():
     assert labels == ["None, (1, 2)", "None, x", "0.5, (1, 2)", "0.5, x"]
 
 
-def test_truths_among_errors_are_numbers():
+def test_heatmap_treats_booleans_as_numbers_in_a_column_with_failed_runs():
     frame = quiet(won, {"timeouts": [1, 2]}, 4)
     assert frame["won"].dtype == object
     ax = plot.heatmap(frame.assign(all="all"), "won", "timeouts", "all", how="mean")
@@ -90,7 +94,7 @@ def test_truths_among_errors_are_numbers():
     assert ax.get_title(loc="left") == "mean of won: 6 runs, 2 ended in an error"
 
 
-def test_labels_are_short_and_no_two_are_alike():
+def test_sweep_plot_labels_show_only_the_part_in_which_settings_differ():
     configs = [ConsensusConfig(election_timeout=one) for one in (1.0, 2.0)]
     frame = quiet(won, {"config": [*configs, None]}, [0, 2])
     legend = plot.cdf(frame, "time", by="config").get_legend()
@@ -100,7 +104,7 @@ def test_labels_are_short_and_no_two_are_alike():
     assert [label.get_text() for label in ax.get_xticklabels()] == ["… number one", "… number two"]
 
 
-def test_what_a_figure_cannot_show_is_said():
+def test_sweep_plots_reject_or_report_data_that_they_cannot_show():
     frame = quiet(won, {}, [0, 2, 3]).assign(many=range(3), lists=[[1]] * 3)
     with pytest.raises(ValueError, match="by='n' would draw 50 lines, too many to tell apart"):
         plot.cdf(quiet(drawn, {"n": range(1, 51)}, 1), "sum", by="n")
@@ -119,7 +123,7 @@ def test_what_a_figure_cannot_show_is_said():
 
 
 @pytest.mark.slow
-def test_dollar_signs_in_a_sweep_are_no_formula():
+def test_dollar_signs_in_sweep_plot_labels_are_not_parsed_as_mathtext():
     names = ["node_$1_$2", "_$a_$"]
     frame = pd.DataFrame({"$t_$": [1.0, 2.0, 3.0], "$by_$": [*names, names[0]], "seed": [1, 1, 2]})
     for axes in (plot.cdf(frame, "$t_$", by="$by_$"), plot.heatmap(frame, "$t_$", "$by_$", "seed")):
@@ -129,14 +133,14 @@ def test_dollar_signs_in_a_sweep_are_no_formula():
 
 
 @pytest.mark.parametrize("length", [39, 40, 41, 80])
-def test_a_long_label_differs_from_one_that_only_continues_it(length):
+def test_legend_labels_differ_if_one_long_setting_is_a_prefix_of_another(length):
     frame = pd.DataFrame({"setting": ["x" * length, "x" * length + ", pre-vote"], "seconds": [1.0, 2.0]})
     lines, labels = plot.cdf(frame, "seconds", by="setting").get_legend_handles_labels()
     assert len(lines) == len(set(labels)) == 2
 
 
 @pytest.mark.parametrize("no_error", [None, "", 0], ids=repr)
-def test_runs_with_an_error_are_left_out_of_derived_columns(no_error):
+def test_sweep_plots_drop_failed_runs_from_derived_columns(no_error):
     errors = [no_error, "TimeoutError", no_error, "TimeoutError", no_error]
     runs = pd.DataFrame({"x": 1, "y": 2, "time": [1, None, 3, None, 5], "error": errors}, index=[0, 1, 2, 0, 1])
     runs = runs.assign(slow=runs["time"] > 2, filled=runs["time"].fillna(np.inf))
@@ -150,19 +154,20 @@ def test_runs_with_an_error_are_left_out_of_derived_columns(no_error):
     )
 
 
-def test_a_heatmap_shows_the_share_of_errors_and_tells_close_parameters_apart():
+def test_heatmap_shows_the_error_rate_and_distinguishes_nearly_equal_parameters():
     runs = pd.DataFrame({"x": [1.0, 1.0, 1.0000001], "y": 2, "error": [None, "TimeoutError", None]})
     ax = plot.heatmap(runs.assign(failed=runs["error"].notna()), "failed", "x", "y", how="mean")
     assert [text.get_text() for text in [*ax.texts, *ax.get_xticklabels()]] == ["0.5", "0", "1.0", "1.0000001"]
 
 
-def test_a_cdf_with_a_negative_scale_rises():
+def test_cdf_still_rises_if_its_scale_is_negative():
     [line] = plot.cdf(pd.DataFrame({"gain": [1, 2]}), "gain", scale=-1).lines
     assert line.get_xydata().tolist() == [[-2, 0], [-2, 0.5], [-1, 1]]
 
 
 FAILED = pd.DataFrame({"x": 1, "y": 2, "took": [1, None, 3, 2], "error": [None, "TimeoutError", None, None]})
-# The values of all runs, those of the runs without an error, and what happens without ``errors=``.
+# For each column: its data, its sorted values with and without the failed run, what happens to that run if ``errors=``
+# is not passed, and whether that causes a warning.
 DERIVED = {
     "result": (FAILED.took, [1, 2, 3], [1, 2, 3], "drop", False),
     "filled": (FAILED.took.fillna(30), [1, 2, 3, 30], [1, 2, 3], "drop", True),
@@ -176,7 +181,7 @@ DERIVED = {
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("errors", [None, pytest.param("drop", marks=pytest.mark.slow), "count"])
 @pytest.mark.parametrize("name", DERIVED)
-def test_failed_runs_with_a_value_are_dropped_or_counted_and_never_in_silence(name, errors):
+def test_sweep_plots_drop_or_count_failed_runs_with_values_and_warn_if_that_is_ambiguous(name, errors):
     column, all_values, without_failed, default, warns = DERIVED[name]
     expected = all_values if (errors or default) == "count" else without_failed
     frame = FAILED.assign(value=column)
@@ -191,21 +196,21 @@ def test_failed_runs_with_a_value_are_dropped_or_counted_and_never_in_silence(na
     assert all(f'{fate} here: pass errors="drop"' in str(one.message) for one in caught)
 
 
-def test_the_title_counts_the_failed_runs_that_are_drawn():
+def test_cdf_title_counts_included_failed_runs_and_an_unknown_errors_option_is_rejected():
     title = plot.cdf(FAILED.fillna({"took": 30}), "took", errors="count").get_title("left")
     assert title == "took: 4 runs (1 of them with an error)"
     with pytest.raises(ValueError, match=r'errors must be "drop" or "count", not .ignore.'):
         plot.cdf(FAILED, "took", errors="ignore")
 
 
-def test_rules_are_named_by_what_is_switched_off():
+def test_legend_labels_rules_by_the_ones_that_are_switched_off():
     names = ("pre_vote", "check_quorum", "timers_randomised")
     frame = pd.DataFrame({"rules": [Rules(), *(Rules().without(name) for name in names)], "seconds": 1.0})
     _, labels = plot.cdf(frame, "seconds", by="rules").get_legend_handles_labels()
     assert labels == ["default", *(f"{name}=False" for name in names)]
 
 
-def test_different_settings_have_different_short_labels():
+def test_different_settings_always_get_distinct_short_plot_labels():
     random = Random(1)
     kinds = [
         lambda: random.choice([1, "1", None, "None", "", 0.1, 0.1000000001, "0.1", "x", "x (1)", "x (2)"]),
@@ -222,7 +227,7 @@ def test_different_settings_have_different_short_labels():
         assert len(set(labels)) == len(values) and all(0 < len(label) < LONGEST_LABEL + 10 for label in labels), labels
 
 
-def test_long_labels_that_differ_in_several_places_show_these():
+def test_shortened_plot_labels_keep_every_part_in_which_the_settings_differ():
     texts = [", ".join(f"setting_{number}={number != off}" for number in range(9)) for off in (0, 8)]
     assert labels_of([*texts, texts[0].replace("False", "True")]) == [
         "setting_0=False, …, setting_8=True", "setting_0=True, …, setting_8=False", "setting_0=True, …, setting_8=True",
@@ -231,7 +236,7 @@ def test_long_labels_that_differ_in_several_places_show_these():
     assert len(set(plot.cdf(frame, "seconds", by=["a", "b"]).get_legend_handles_labels()[1])) == 2
 
 
-def test_curves_in_one_axes_have_different_colours():
+def test_cdf_lines_added_to_the_same_axes_have_different_colours():
     ax = plot.cdf(FAILED, "took")
     for by in (None, "took", "took"):
         plot.cdf(FAILED, "took", by=by, ax=ax)

@@ -1,4 +1,8 @@
-"""A row's run can be opened again, from whatever the row went through."""
+"""Tests of ``rerun``, which repeats the run behind one row of a sweep and returns its timeline.
+
+The row may have been selected with pandas, or read from a CSV file. Most tests compare the timeline's digest with that
+of a rerun of the original row.
+"""
 
 import asyncio
 import functools
@@ -19,7 +23,7 @@ def frame():
     return quiet(downtime, {"peers": [3, 5]}, 3)
 
 
-def test_a_row_gives_its_timeline_though_the_scenario_records_nothing(frame):
+def test_rerun_returns_a_timeline_even_if_the_scenario_disables_recording(frame):
     timeline = rerun(frame.loc[4])
     assert timeline.meta["seed"] == 1 and len(timeline.peers) == 5
     assert timeline.leadership()["leader"].iloc[-1] == frame.loc[4, "new"]
@@ -38,18 +42,18 @@ def test_a_row_gives_its_timeline_though_the_scenario_records_nothing(frame):
         lambda f: f[["peers", "seed"]].iloc[2],
     ],
 )
-def test_the_row_may_have_come_through_pandas(frame, take):
+def test_rerun_accepts_a_row_after_sorting_filtering_or_dropping_columns(frame, take):
     assert rerun(take(frame)).digest() == rerun(frame.loc[2]).digest()
 
 
-def test_beside_a_running_loop(frame):
+def test_rerun_gives_the_same_timeline_inside_a_running_event_loop(frame):
     async def cell():
         return rerun(frame.iloc[0]).digest()
 
     assert asyncio.run(cell()) == rerun(frame.iloc[0]).digest()
 
 
-def test_a_frame_from_a_file_needs_its_scenario(frame, tmp_path):
+def test_rerun_of_a_row_from_a_csv_file_requires_the_scenario(frame, tmp_path):
     frame.to_csv(tmp_path / "runs.csv", index=False)
     row = pd.read_csv(tmp_path / "runs.csv").iloc[4]
     with pytest.raises(LookupError, match=r"pass the scenario, as in rerun\(row, scenario=\.\.\.\)"):
@@ -57,7 +61,7 @@ def test_a_frame_from_a_file_needs_its_scenario(frame, tmp_path):
     assert rerun(row, scenario=downtime).digest() == rerun(frame.loc[4]).digest()
 
 
-def test_a_point_that_names_fewer_parameters_is_not_taken_for_one_that_names_more():
+def test_rerun_distinguishes_rows_that_differ_only_in_an_omitted_parameter():
     frame = quiet(drawn_twice, [{"n": 1}, {"n": 1, "more": 2}], 2)
     assert [len(rerun(frame.iloc[place]).peers) for place in (0, 2)] == [1, 3]
 
@@ -68,12 +72,12 @@ async def drawn_twice(seed, n, more=0):
         return {}
 
 
-def test_a_row_of_floats_alone_has_its_whole_numbers_back(frame, tmp_path):
+def test_rerun_converts_whole_floats_in_a_row_back_to_integers(frame, tmp_path):
     row = pd.Series({"peers": 5.0, "seed": 1.0})
     assert rerun(row, scenario=downtime).digest() == rerun(frame.loc[4]).digest()
 
 
-def test_an_error_is_opened_up_to_where_it_was_raised():
+def test_rerun_of_a_failed_run_returns_the_timeline_up_to_the_error():
     async def fails(seed):
         cluster = Cluster(3)
         await cluster.when().leader_elected()
@@ -84,7 +88,7 @@ def test_an_error_is_opened_up_to_where_it_was_raised():
     assert len(rerun(frame.iloc[0]).leadership()) == 1
 
 
-def test_a_scenario_that_depends_on_something_else_is_found_out():
+def test_rerun_warns_if_the_result_differs_from_the_row():
     calls = []
 
     async def counts(seed):
@@ -98,7 +102,7 @@ def test_a_scenario_that_depends_on_something_else_is_found_out():
         rerun(frame.iloc[0])
 
 
-def test_of_several_networks_one_is_named():
+def test_rerun_requires_a_valid_network_index_if_the_scenario_creates_several():
     async def two(seed):
         for _ in range(2):
             async with Cluster(1) as cluster:
@@ -114,7 +118,7 @@ def test_of_several_networks_one_is_named():
         rerun(row, network=3)
 
 
-def test_what_is_no_row(frame):
+def test_rerun_rejects_invalid_rows_and_scenarios_without_a_network(frame):
     with pytest.raises(ValueError, match=r"not a DataFrame with 6 rows: use rerun\(frame.iloc\[0\]\)"):
         rerun(frame)
     with pytest.raises(TypeError, match="a row of the DataFrame that sweep returned"):
@@ -138,7 +142,7 @@ async def kinds(seed, timeout=2.0, peers=3):
 
 
 @pytest.mark.filterwarnings("error")
-def test_what_is_missing_in_a_row_is_what_was_not_given(tmp_path):
+def test_rerun_treats_missing_values_in_a_row_as_omitted_parameters(tmp_path):
     frame = sweep(kinds, [{"timeout": 1.0}, {"peers": 5}, {}], 2, progress=False)
     frame.to_csv(tmp_path / "runs.csv", index=False)
     for row in range(len(frame)):
@@ -151,12 +155,12 @@ async def optional(seed, peers=3, timeout=None):
     return await kinds(seed, timeout or 2.0, peers)
 
 
-def test_none_among_numbers_is_found_again():
+def test_rerun_restores_a_none_parameter_in_a_numeric_column():
     frame = sweep(optional, {"timeout": [None, 3.0]}, [0], progress=False)
     assert rerun(frame.iloc[0]).end < rerun(frame.iloc[1]).end
 
 
-def test_a_seed_that_a_float_cannot_hold_is_not_guessed(tmp_path):
+def test_rerun_rejects_an_imprecise_or_fractional_seed_and_an_invalid_scenario(tmp_path):
     frame = sweep(kinds, {"timeout": [1.0]}, [2**60 + 1], progress=False)[["timeout", "seed", "at"]]
     frame.to_csv(tmp_path / "runs.csv", index=False)
     read = pd.read_csv(tmp_path / "runs.csv")
@@ -169,7 +173,7 @@ def test_a_seed_that_a_float_cannot_hold_is_not_guessed(tmp_path):
         rerun(read.iloc[0], scenario=3)
 
 
-def test_none_and_a_missing_parameter_are_two_points():
+def test_rerun_distinguishes_a_none_parameter_from_an_omitted_one():
     async def scenario(seed, victim="a"):
         cluster = Cluster(3)
         if victim is not None:
@@ -182,7 +186,7 @@ def test_none_and_a_missing_parameter_are_two_points():
 
 
 @pytest.mark.parametrize("table", [pd.DataFrame({"x": [1.0]}), pd.Series([1.0])], ids=["frame", "series"])
-def test_each_run_has_its_own_copy_of_a_table(table):
+def test_each_run_of_a_sweep_gets_its_own_copy_of_a_pandas_parameter(table):
     async def scenario(seed, table):
         table *= 2
         return {"sum": table.to_numpy().sum()}

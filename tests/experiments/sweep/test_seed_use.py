@@ -1,4 +1,7 @@
-"""A sweep warns once if its seeds make no difference, unless the scenario says that this is meant."""
+"""Tests the warning that a sweep gives if its seeds make no difference to the runs or to their faults.
+
+Each scenario is written either to use its seed or to ignore it, which determines whether a warning is expected.
+"""
 
 import warnings
 from random import Random
@@ -50,7 +53,7 @@ def with_command(cluster, amount):
         (lambda seed, _: with_faults(Cluster(3, seed=seed)), "the same faults"),
     ],
 )
-def test_seeds_without_effect_get_one_warning(prepare, text, seeds):
+def test_sweep_warns_once_if_its_seeds_have_no_effect(prepare, text, seeds):
     (warning,) = warnings_of(prepare, seeds)
     assert text in warning
     assert warnings_of(prepare, 1) == []
@@ -73,20 +76,20 @@ def test_seeds_without_effect_get_one_warning(prepare, text, seeds):
         lambda seed, _: [Cluster(3, seed=seed), Cluster(3, seed=7)][1],
     ],
 )
-def test_a_scenario_that_uses_its_seed_gets_none(prepare):
+def test_sweep_does_not_warn_if_the_scenario_uses_its_seed(prepare):
     assert warnings_of(prepare) == []
 
 
-def test_the_seed_may_be_for_the_result_alone():
+def test_sweep_does_not_warn_if_only_the_result_depends_on_the_seed():
     assert warnings_of(lambda *_: Cluster(3, seed=7), result=lambda seed: Random(seed).random()) == []
 
 
-def test_the_default_faults_are_those_of_seed_1():
+def test_random_faults_uses_seed_1_by_default():
     assert with_faults(Cluster(3)).timeline.digest() == with_faults(Cluster(3), 1).timeline.digest()
 
 
 @pytest.mark.slow
-def test_other_processes_give_the_same_warning():
+def test_warning_about_unused_seeds_is_the_same_with_worker_processes():
     def prepare(*_):
         return with_faults(Cluster(3, seed=7))
 

@@ -1,4 +1,8 @@
-"""One row a run: the grid, errors as rows, the same frame wherever it runs, interrupts that keep what is done."""
+"""Tests of ``sweep``: the parameter grid, errors, interrupts, progress bars and the isolation of runs.
+
+Expected rows follow from the small scenarios. Sweeps on an executor, or inside a running event loop, are compared with
+the same sweep without either.
+"""
 
 import asyncio
 import functools
@@ -23,7 +27,7 @@ quiet = functools.partial(sweep, progress=False)
 
 
 class Backwards(Executor):
-    """Does what it was given only when the first result is asked for, the last task first."""
+    """Runs its tasks in reverse order, shortly after the first one is submitted."""
 
     def __init__(self):
         self.tasks = []
@@ -40,7 +44,7 @@ class Backwards(Executor):
             future.set_result(fn(*args))
 
 
-def test_one_row_a_run_in_the_order_of_the_grid():
+def test_sweep_returns_one_row_per_run_in_grid_order():
     frame = quiet(downtime, {"peers": [3, 5], "timeout": [1.0, 2.0]}, 2)
     assert list(frame.columns) == ["peers", "timeout", "seed", "downtime", "new", "error"]
     assert frame[["peers", "timeout", "seed"]].to_numpy().tolist() == [
@@ -52,18 +56,18 @@ def test_one_row_a_run_in_the_order_of_the_grid():
     assert frame.attrs["planned"] == 8 and frame.attrs["interrupted"] is False
 
 
-def test_points_may_be_listed_and_may_differ_in_their_names():
+def test_sweep_accepts_a_list_of_points_with_different_parameters():
     frame = quiet(drawn, [{"n": 2}, {}], range(10, 12))
     assert list(frame.columns) == ["n", "seed", "sum", "error"]
     assert frame["seed"].tolist() == [10, 11, 10, 11]
     assert frame["n"].isna().tolist() == [False, False, True, True]
 
 
-def test_no_parameters_at_all():
+def test_sweep_without_parameters_runs_once_per_seed():
     assert len(quiet(drawn, {}, 3)) == 3
 
 
-def test_numbers_of_numpy_are_handed_on_as_pythons_own():
+def test_sweep_passes_numpy_integers_to_the_scenario_as_python_ints():
     async def kinds(seed, n):
         return {"kind": type(n).__name__, "seeds": type(seed).__name__}
 
@@ -71,14 +75,14 @@ def test_numbers_of_numpy_are_handed_on_as_pythons_own():
     assert set(frame["kind"]) == set(frame["seeds"]) == {"int"}
 
 
-def test_errors_are_rows():
+def test_sweep_records_an_exception_in_the_error_column_and_continues():
     frame = quiet(sometimes, {}, 5)
     assert frame["error"].tolist()[3].startswith("ValueError: 3 is bad (line ")
     assert frame["error"].notna().sum() == 1
     assert frame["square"].dropna().tolist() == [0, 1, 4, 16]
 
 
-def test_a_sweep_of_errors_says_so_at_once():
+def test_sweep_warns_if_every_run_ends_in_an_error():
     async def broken(seed):
         raise RuntimeError("no")
 
@@ -87,7 +91,7 @@ def test_a_sweep_of_errors_says_so_at_once():
     assert len(frame) == 3
 
 
-def test_networks_take_the_seed_and_run_as_fast_as_they_can():
+def test_clusters_in_a_sweep_use_the_seed_of_the_run_and_an_unlimited_pace():
     async def seen(seed):
         async with Cluster(3) as cluster:
             await cluster.clock.sleep(1000)
@@ -97,7 +101,7 @@ def test_networks_take_the_seed_and_run_as_fast_as_they_can():
     assert frame["of"].tolist() == [3, 8] and set(frame["pace"]) == {float("inf")}
 
 
-def test_the_same_frame_beside_a_running_loop_and_on_any_executor():
+def test_sweep_returns_the_same_dataframe_in_a_running_loop_and_on_any_executor():
     over = {"peers": [3, 4]}
     here = quiet(downtime, over, 4)
 
@@ -121,13 +125,13 @@ print(len(asyncio.run(cell())))
 
 
 @pytest.mark.slow
-def test_beside_a_loop_that_nest_asyncio_has_patched():
-    """In a process of its own: what nest-asyncio patches stays patched."""
+def test_sweep_works_in_a_loop_patched_by_nest_asyncio():
+    """This runs in a subprocess, because the patches of nest-asyncio cannot be undone."""
     command = [sys.executable, "-c", NESTED]
     assert subprocess.run(command, capture_output=True, text=True, timeout=600, check=True).stdout.strip() == "2"
 
 
-def test_an_interrupt_keeps_what_is_done():
+def test_interrupted_sweep_returns_the_finished_runs():
     async def interrupted(seed):
         if seed == 3:
             raise KeyboardInterrupt
@@ -140,7 +144,7 @@ def test_an_interrupt_keeps_what_is_done():
 
 
 def interrupt_once(monkeypatch, begun):
-    """As the stop button of a notebook does, at the first look after ``begun``."""
+    """Simulates a notebook's stop button the first time that the sweep polls its thread after ``begun`` is set."""
     real, raised = BackgroundThread.over, []
 
     def over(self, within=None):
@@ -152,7 +156,7 @@ def interrupt_once(monkeypatch, begun):
     monkeypatch.setattr(BackgroundThread, "over", over)
 
 
-def test_an_interrupt_beside_a_running_loop_ends_the_run_at_hand(monkeypatch):
+def test_interrupt_in_a_running_loop_cancels_the_current_run_of_a_sweep(monkeypatch):
     begun = threading.Event()
 
     async def endless(seed):
@@ -170,12 +174,12 @@ def test_an_interrupt_beside_a_running_loop_ends_the_run_at_hand(monkeypatch):
     assert asyncio.run(cell())["n"].tolist() == [0, 1]
 
 
-def test_an_interrupt_ends_a_run_that_never_awaits(monkeypatch):
+def test_interrupt_stops_a_scenario_that_never_awaits(monkeypatch):
     begun, ended = threading.Event(), threading.Event()
 
     async def busy(seed):
         try:
-            begun.set()  # from here on it may be broken off in any line
+            begun.set()  # from here on, any line can be interrupted
             while True:
                 pass
         finally:
@@ -192,12 +196,12 @@ def test_an_interrupt_ends_a_run_that_never_awaits(monkeypatch):
     assert ended.wait(60), "its thread does not go on behind the notebook's back"
 
 
-def test_progress_is_shown_with_the_errors(capsys):
+def test_sweep_progress_bar_counts_all_runs_even_if_one_fails(capsys):
     sweep(sometimes, {}, 5)
     assert "5/5" in capsys.readouterr().err
 
 
-def test_the_bar_of_a_long_sweep_suggests_processes(capsys, monkeypatch):
+def test_progress_bar_of_a_long_sweep_suggests_processes(capsys, monkeypatch):
     monkeypatch.setattr("groupkit.experiments.sweep.cores", lambda: 8)
     monkeypatch.setenv("COLUMNS", "200")  # tqdm cuts its line to the width of the terminal
     sweep(sometimes, {}, 5)
@@ -207,8 +211,8 @@ def test_the_bar_of_a_long_sweep_suggests_processes(capsys, monkeypatch):
     assert "errors=1, executor='processes' uses 8 cores" in capsys.readouterr().err
 
 
-def test_a_run_gets_nothing_from_the_run_before():
-    """They share an event loop only if nothing is left on it."""
+def test_tasks_and_timers_left_by_one_run_of_a_sweep_do_not_reach_the_next():
+    """Consecutive runs share an event loop only if the earlier run left nothing on it."""
     loops, late = [], []
 
     async def leaves(seed):
@@ -221,12 +225,12 @@ def test_a_run_gets_nothing_from_the_run_before():
         return {"tasks": tasks}
 
     assert quiet(leaves, {}, 6)["tasks"].tolist() == [1] * 6
-    shared = sys.platform != "win32"  # there a stopped loop always has a callback of its own left
+    shared = sys.platform != "win32"  # on Windows, a stopped loop always has a pending callback
     assert [one is other for one, other in pairwise(loops)] == [shared, False, shared, False, shared]
     assert len(late) == 1 and late[0].cancelled()
 
 
-def test_an_error_is_one_line_whatever_it_is():
+def test_sweep_formats_unusual_exceptions_as_a_single_line():
     class Mute(Exception):
         def __str__(self):
             raise RuntimeError("no")
@@ -253,7 +257,7 @@ def test_an_error_is_one_line_whatever_it_is():
     assert errors[4].startswith("ExceptionGroup: ValueError: two lines (line ")
 
 
-def test_no_run_sees_what_another_did_to_its_list_or_its_result():
+def test_runs_of_a_sweep_do_not_share_mutable_parameters_or_results():
     kept = {}
 
     async def appends(seed, begun):
@@ -272,8 +276,8 @@ def test_no_run_sees_what_another_did_to_its_list_or_its_result():
 @pytest.mark.further
 @pytest.mark.skipif(sys.platform == "win32", reason="kills by signal")
 @pytest.mark.parametrize("workers", [0, 1])
-def test_a_signal_is_heard_though_a_loop_runs(workers):
-    """As in a cell with an await in it, or under groupkit.run: the loop has the signal, and the sweep the loop."""
+def test_sigint_interrupts_a_sweep_inside_a_running_event_loop(workers):
+    """In a cell with ``await``, or under ``groupkit.run``, the loop handles SIGINT but the sweep blocks the loop."""
 
     async def interrupted(seed):
         if seed == 2:
@@ -298,7 +302,7 @@ def test_a_signal_is_heard_though_a_loop_runs(workers):
     assert frame["n"].tolist() == [0, 1] if not workers else len(frame) < 100_000
 
 
-def test_a_cancelled_run_has_the_same_row_beside_a_running_loop():
+def test_cancelled_run_gives_the_same_row_inside_and_outside_a_running_loop():
     async def cancelled(seed):
         if seed == 1:
             task = asyncio.create_task(asyncio.Event().wait())

@@ -1,4 +1,7 @@
-"""Sweeps on other processes: the same frame, scenarios of notebooks included, and no row lost with a worker."""
+"""Tests of sweeps in worker processes and on Dask, including scenarios from notebooks and workers that die.
+
+Results are compared with the same sweep without an executor, or computed directly from the seed.
+"""
 
 import asyncio
 import functools
@@ -27,14 +30,14 @@ sends_interrupt = pytest.mark.skipif(sys.platform == "win32", reason="Windows ca
 quiet = functools.partial(sweep, progress=False)
 
 
-def of_a_notebook(source: str, name: str):
-    """A function as a cell makes it: of the module __main__, in no file that another process could import."""
+def defined_in_a_cell(source: str, name: str):
+    """Defines a function as a cell does: in ``__main__``, without a file that another process could import."""
     space = {"__name__": "__main__"}
     exec(textwrap.dedent(source), space)
     return space[name]
 
 
-SQUARES = of_a_notebook(
+SQUARES = defined_in_a_cell(
     """
     base = 2
     def power(seed):
@@ -50,7 +53,7 @@ SQUARES = of_a_notebook(
 
 @pytest.mark.parametrize("method", multiprocessing.get_all_start_methods())
 @pytest.mark.filterwarnings("ignore:.*use of fork.*:DeprecationWarning")
-def test_a_pool_of_processes_gives_the_same_frame(method):
+def test_sweep_returns_the_same_dataframe_on_a_process_pool_with_any_start_method(method):
     here, ours = quiet(downtime, {"peers": [3, 5]}, 5), quiet(SQUARES, {"plus": [0, 1]}, 70)
     with ProcessPoolExecutor(2, multiprocessing.get_context(method)) as pool:
         pd.testing.assert_frame_equal(quiet(downtime, {"peers": [3, 5]}, 5, pool), here)
@@ -80,8 +83,8 @@ for interrupted in (False, True):
 
 
 @sends_interrupt
-def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tmp_path):
-    """The script has no ``if __name__ == "__main__"``, and its scenario is its own."""
+def test_sweep_on_processes_works_in_a_script_and_leaves_no_worker_after_an_interrupt(tmp_path):
+    """The script defines its own scenario, and has no ``if __name__ == "__main__"`` guard."""
     (tmp_path / "script.py").write_text(SCRIPT, encoding="utf-8")
     done = subprocess.run(
         [sys.executable, tmp_path / "script.py"], capture_output=True, text=True, timeout=120, start_new_session=True
@@ -94,7 +97,7 @@ def test_all_cores_from_a_plain_script_and_nothing_is_left_after_an_interrupt(tm
 
 
 @sends_interrupt
-def test_a_worker_survives_an_interrupt_while_it_starts():
+def test_sweep_worker_survives_an_interrupt_while_it_starts():
     before = set(multiprocessing.active_children())
     with own_processes(1) as pool:
         answer = pool.submit(abs, -7)
@@ -103,7 +106,7 @@ def test_a_worker_survives_an_interrupt_while_it_starts():
         assert answer.result(60) == 7
 
 
-def test_all_cores_from_a_cell():
+def test_sweep_on_processes_runs_a_scenario_defined_in_a_notebook_cell():
     async def cell():
         return quiet(SQUARES, {"plus": [0, 1]}, 70, "processes")
 
@@ -111,7 +114,7 @@ def test_all_cores_from_a_cell():
     assert not multiprocessing.active_children()
 
 
-def test_a_run_that_kills_a_process_of_our_own():
+def test_sweep_replaces_its_own_process_pool_if_a_run_kills_a_worker():
     with pytest.warns(SweepWarning, match="pool lost a worker, so the remaining runs were moved to a new pool$"):
         frame = quiet(deadly, {}, 9, "processes")
     assert frame["error"].notna().tolist() == [seed == 7 for seed in range(9)]
@@ -122,14 +125,14 @@ def spawned() -> ProcessPoolExecutor:
     return ProcessPoolExecutor(2, multiprocessing.get_context("spawn"))
 
 
-def test_a_worker_killed_midway_loses_no_row(tmp_path):
+def test_sweep_loses_no_row_if_a_worker_is_killed_once(tmp_path):
     with spawned() as pool, pytest.warns(SweepWarning, match="the process pool lost a worker"):
         frame = quiet(deadly_once, {"marker": [str(tmp_path / "killed")]}, 20, pool)
     assert frame["square"].tolist() == [seed * seed for seed in range(20)]
     assert frame["error"].isna().all()
 
 
-def test_a_run_that_kills_its_worker_every_time_is_one_row_of_error():
+def test_run_that_always_kills_its_worker_becomes_a_single_error_row():
     with spawned() as pool, pytest.warns(SweepWarning, match="the process pool lost a worker"):
         frame = quiet(deadly, {}, 12, pool)
     assert frame["error"].notna().sum() == 1
@@ -137,7 +140,7 @@ def test_a_run_that_kills_its_worker_every_time_is_one_row_of_error():
     assert frame["square"].drop(index=7).tolist() == [seed * seed for seed in range(12) if seed != 7]
 
 
-def test_what_cannot_travel_is_refused_or_a_row():
+def test_unpicklable_scenario_is_rejected_and_an_unpicklable_result_becomes_an_error_row():
     lock = threading.Lock()
 
     async def holds(seed):
@@ -147,13 +150,13 @@ def test_what_cannot_travel_is_refused_or_a_row():
     with spawned() as pool:
         with pytest.raises(TypeError, match="holds cannot be sent to another process"):
             quiet(holds, {}, 2, pool)
-        frame = quiet(of_a_notebook(RETURNS, "returns"), {}, 2, pool)
+        frame = quiet(defined_in_a_cell(RETURNS, "returns"), {}, 2, pool)
     assert frame["error"].tolist()[1].startswith("TypeError: its result cannot be sent back")
 
 
-def test_what_cannot_be_opened_here_is_a_row():
+def test_result_that_fails_to_unpickle_is_an_error_row_and_an_unpicklable_parameter_is_rejected():
     with spawned() as pool:
-        frame = quiet(of_a_notebook(UNOPENED, "unopened"), {}, 130, pool)
+        frame = quiet(defined_in_a_cell(UNOPENED, "unopened"), {}, 130, pool)
         with pytest.raises(TypeError, match=r"the parameter plus=<unlocked _thread.lock .*> cannot be sent to another"):
             quiet(SQUARES, {"plus": [threading.Lock()]}, 1, pool)
     assert frame["error"].notna().sum() == 1
@@ -169,12 +172,12 @@ async def unopened(seed):
 """
 
 
-def stumbles():
+def failing_initializer():
     raise RuntimeError("no tools here")
 
 
-def test_a_pool_that_cannot_begin_is_not_held_against_the_runs(capfd):
-    pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), initializer=stumbles)
+def test_sweep_raises_if_the_initializer_of_the_process_pool_fails(capfd):
+    pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), initializer=failing_initializer)
     with pool, pytest.raises(RuntimeError, match=r"processes of this pool failed to start.* pool's initializer"):
         quiet(drawn, {}, 3, pool)
     assert "no tools here" in capfd.readouterr().err
@@ -187,7 +190,7 @@ async def returns(seed):
 """
 
 
-def test_dask_workers_and_one_of_them_killed(tmp_path):
+def test_sweep_on_dask_gives_the_same_rows_and_survives_a_killed_worker(tmp_path):
     distributed = pytest.importorskip("distributed")
     with (
         distributed.LocalCluster(
@@ -205,8 +208,8 @@ def test_dask_workers_and_one_of_them_killed(tmp_path):
     assert frame["error"].isna().all()
 
 
-def test_workers_with_another_groupkit_are_refused(tmp_path):
-    """Also if it has the same version number."""
+def test_sweep_rejects_workers_whose_groupkit_source_differs(tmp_path):
+    """The workers' copy has the same version number, and differs only in a comment."""
     shutil.copytree(Path(groupkit.__file__).parent, tmp_path / "groupkit", ignore=shutil.ignore_patterns("__pycache__"))
     with (tmp_path / "groupkit/sim/links.py").open("a", encoding="utf-8") as file:
         file.write("# changed\n")
