@@ -1,7 +1,7 @@
 """Tests what lessons 6 to 11, 14, 16 and 17 and their answers say about runs that no cell shows.
 
 The expected values come from the lessons, which ``says`` quotes. Searches and storms of the lessons' protocols are in
-``test_part_two.py``, and wrong answers to their tasks are in ``wrong_answers/``.
+``test_protocol_safety.py``, and wrong answers to their tasks are in ``wrong_answers/``.
 """
 
 import inspect
