@@ -1,7 +1,7 @@
-"""Do the tests notice mistakes in a change?  python -m tests.mutation [--since COMMIT] TESTS ...
+"""Check whether the tests notice bugs in a change: python -m tests.mutation [--since COMMIT] TESTS ...
 
-It plants small mistakes ("mutants") into the changed lines of the Python source, in a copy of the repository. Each one
-meets those quick main tests among TESTS that reach it. Read the mutants that survive or are not reached.
+This command copies the repository and plants small bugs ("mutants") in the changed lines of the Python source. It runs
+each mutant against the quick main tests in TESTS that reach it. Review the mutants that survive or are not reached.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ ALSO_OF_CI = "not (browser or exhaustive or registry or release or habit)"
 
 
 def git(*arguments: str) -> list[str]:
-    """The lines that git prints. If it fails, its error is shown and the program ends."""
+    """Return the lines that git prints. If git fails, show its error and exit."""
     done = subprocess.run(["git", *arguments], stdout=subprocess.PIPE, encoding="utf-8")
     if done.returncode:
         sys.exit(done.returncode)
@@ -34,7 +34,10 @@ def git(*arguments: str) -> list[str]:
 
 
 def changed_lines(since: str, paths: list[str]) -> dict[str, set[int]]:
-    """The lines of each Python file that are newer than a commit, also uncommitted ones. Moved lines are not new."""
+    """Return the numbers of the lines in each Python file that have changed since a commit.
+
+    Uncommitted changes are included, but lines that were only moved are not.
+    """
     found = {}
     for file in git("diff", "--name-only", "--diff-filter=d", since, "--", *paths):
         if file.endswith(".py"):

@@ -1,6 +1,7 @@
 """Writes many mutants into one file, each behind a switch: ``a < b`` becomes ``a <= b if is_on(7) else a < b``.
 
-So the code is compiled and imported once for all mutants, and a run without a mutant shows which test reaches which.
+This way, the code is compiled and imported only once for all mutants, and a run with every switch off shows which tests
+reach which mutants.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ def is_on(number: int) -> bool:
 
 
 class Change(NamedTuple):
-    """A mutant of a file: ``new`` stands in place of the node ``old``."""
+    """A mutant, in which the syntax node ``new`` replaces the node ``old``."""
 
     old: Any
     new: Any
@@ -32,14 +33,17 @@ class Change(NamedTuple):
 
 
 def changes(tree: ast.Module, lines: Collection[int]) -> Iterator[Change]:
-    """All mutants that begin in these lines. Only the bodies of functions count: the rest runs before any test."""
+    """Yield the mutants that begin in these lines.
+
+    Only function bodies are mutated, because the remaining code runs before any test does.
+    """
     bodies = [node.body for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
     for node in dict.fromkeys(node for body in bodies for statement in body for node in ast.walk(statement)):
         yield from (Change(old, new) for old, new in replacements(node) if old.lineno in lines)
 
 
 def with_switches(tree: ast.Module, numbered: Mapping[int, Change]) -> str:
-    """The source of ``tree``, with a switch for each of these mutants."""
+    """Return the source code of ``tree``, with a switch for each of these mutants."""
     unshared = {number: Change(old, deepcopy(new)) for number, (old, new) in numbered.items()}
 
     class Switches(ast.NodeTransformer):

@@ -1,4 +1,4 @@
-"""``python -m tests.mutation`` in a small repository, in which the fate of each mutant is known."""
+"""Tests ``python -m tests.mutation`` in a small repository, where the outcome of each mutant is known in advance."""
 
 import shutil
 import subprocess
@@ -30,7 +30,7 @@ def test_that_fails_anyway():
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32" or not shutil.which("git"), reason="it needs fork and git")
-def test_each_mutant_of_the_new_lines_gets_its_fate_and_the_source_stays(tmp_path):
+def test_mutation_command_reports_each_mutant_of_the_new_lines_and_leaves_the_source_unchanged(tmp_path):
     def call(*command):
         return subprocess.run(command, cwd=tmp_path, capture_output=True, encoding="utf-8", check=True).stdout
 

@@ -1,7 +1,8 @@
-"""A plugin of pytest that runs the collected tests against each mutant of ``mutants.json``, and prints its fate.
+"""A pytest plugin that runs the collected tests against each mutant in ``mutants.json``, and prints the outcome.
 
-Each run has a forked process, so nothing is imported twice and no mutant leaves traces. The first run has no mutant: it
-notes how long each test takes and which switches it reaches. A mutant then meets the tests near it, quickest first.
+Each run takes place in a forked process, so nothing is imported twice and mutants cannot affect each other. The first
+run has no mutant, and records how long each test takes and which switches it reaches. Each mutant is then run against
+the tests that ``tests_near`` selects.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from tests.mutation import switches
 
 
 class Measured(NamedTuple):
-    """A test without a mutant: its processor time, its position among all tests, and the mutants that it reaches."""
+    """The result of a test without a mutant: its CPU time, its position among the tests, and the mutants it reaches."""
 
     seconds: float
     position: int
@@ -32,7 +33,7 @@ class Measured(NamedTuple):
 
 
 class Trial:
-    """Runs single tests, and notes whether they fail."""
+    """Runs individual tests, and records whether they fail."""
 
     def __init__(self, tests: list[pytest.Item]) -> None:
         self.tests = tests
@@ -57,22 +58,25 @@ class Trial:
         return sorted(found)
 
     def fate(self, mutant: int, tried: list[Measured]) -> str:
-        """Runs these tests with the mutant, until one fails. A signal ends the process if they do not end."""
+        """Run these tests with the mutant until one fails. If they hang, a signal terminates the process."""
         seconds = sum(one.seconds for one in tried)
         signal.setitimer(signal.ITIMER_PROF, 3 * seconds + 10)
-        signal.alarm(int(30 * seconds) + 60)  # a test that waits for ever takes no processor time
+        signal.alarm(int(30 * seconds) + 60)  # a test that waits for ever uses no CPU time
         switches.chosen, tests = mutant, [self.tests[one.position] for one in tried]
         return "survived" if all(map(self.passes, tests, [*tests[1:], None])) else "killed"
 
 
 def tests_near(mutant: int, measured: list[Measured]) -> list[Measured]:
-    """The tests that reach a mutant, and then the others of their files: these may share a fixture or a cache."""
+    """Return the tests that reach a mutant, followed by the other tests in the same files.
+
+    The other tests are included because they may share a fixture or a cache.
+    """
     files = {one.file for one in measured if mutant in one.reached}
     return sorted((one for one in measured if one.file in files), key=lambda one: mutant not in one.reached)
 
 
 def forked(function: Callable[..., Any], *arguments: Any) -> Any:
-    """Calls ``function`` in a copy of this process. Returns None if that ends without a result."""
+    """Call ``function`` in a forked process. Return None if that process ends without a result."""
     reader, writer = multiprocessing.Pipe(duplex=False)
     if not (child := os.fork()):
         try:

@@ -1,4 +1,7 @@
-"""The textbook's Raft in other ordinary spellings. Each sends the same messages at the same times."""
+"""Variants of ``textbook.Raft`` that represent roles and log entries in other common ways.
+
+All variants send the same messages at the same times.
+"""
 
 import inspect
 from collections import namedtuple
@@ -9,7 +12,7 @@ from functools import cache
 from groupkit import textbook
 
 WORDS = ("follower", "candidate", "leader")
-ROLES = {  # what stands in the source in place of each word
+ROLES = {  # the source code that replaces each role's string
     "text": [repr(word) for word in WORDS],
     "capitals": [repr(word.upper()) for word in WORDS],
     "enum": [f"Role.{word.upper()}" for word in WORDS],
@@ -27,7 +30,7 @@ class Entry:
     command: object
 
 
-ENTRIES = {  # how one is made, and how the term and the command of ``entry`` are read
+ENTRIES = {  # the source code that creates an entry, reads its term, and reads its command
     "pair": ("(self.term, command)", "{}[0]", "{}[1]"),
     "dict": ("dict(term=self.term, command=command)", "{}['term']", "{}['command']"),
     "dataclass": ("Entry(self.term, command)", "{}.term", "{}.command"),

@@ -1,4 +1,7 @@
-"""The mistakes of somebody's first protocol, and what is said about each."""
+"""Tests the errors and warnings for bugs that beginners make in a ``Node`` class.
+
+Each case contains one bug, and the expected message is written next to it.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from groupkit.nodes.class_checks import check_class
 from tests.helpers import virtual
 
 
-def fails(cls: Any, error: type[Exception], text: str, handler: str = "on_start") -> None:
-    """A cluster of this class fails in ``handler`` with this text, which names the peer and the handler."""
+def assert_handler_fails(cls: Any, error: type[Exception], text: str, handler: str = "on_start") -> None:
+    """Check that ``handler`` raises this error, and that ``NodeFailed`` also names the peer and the handler."""
 
     async def main() -> None:
         cluster = Cluster(2, node=cls)
@@ -30,7 +33,7 @@ def fails(cls: Any, error: type[Exception], text: str, handler: str = "on_start"
     run(main)
 
 
-# -- seen before anything runs: Cluster(...) itself raises
+# -- bugs that are detected when the cluster is created
 
 
 class Voter(Node):
@@ -262,7 +265,7 @@ MISTAKES: list[tuple[Callable[[], Any], str]] = [
 
 
 @pytest.mark.parametrize("make, text", MISTAKES, ids=[make.__name__ for make, _ in MISTAKES])
-def test_a_mistake_in_the_class_is_refused_at_once(make: Callable[[], Any], text: str) -> None:
+def test_cluster_raises_type_error_for_a_definite_bug_in_the_node_class(make: Callable[[], Any], text: str) -> None:
     with pytest.raises(TypeError) as caught:
         Cluster(3, node=make())
     assert str(caught.value) == text
@@ -291,7 +294,7 @@ LIKELY_MISTAKES: list[tuple[Callable[[], Any], str]] = [
 
 
 @pytest.mark.parametrize("make, text", LIKELY_MISTAKES, ids=[make.__name__ for make, _ in LIKELY_MISTAKES])
-def test_what_only_the_names_in_a_method_suggest_is_a_warning_at_that_method(
+def test_likely_bug_in_a_node_method_gives_a_warning_that_points_to_its_file(
     make: Callable[[], Any], text: str
 ) -> None:
     with pytest.warns(RepeatabilityWarning if REPEATED in text else NodeWarning) as caught:
@@ -299,7 +302,7 @@ def test_what_only_the_names_in_a_method_suggest_is_a_warning_at_that_method(
     assert [(str(one.message), one.filename) for one in caught] == [(text, __file__)]
 
 
-def test_a_handler_may_compute_with_durations_and_name_a_clock_that_it_never_reads() -> None:
+def test_node_may_use_timedelta_and_gets_only_a_warning_for_an_uncalled_time_time() -> None:
     class Lease(Node):
         def on_start(self) -> None:
             self.until = self.now + timedelta(minutes=1).total_seconds()
@@ -316,7 +319,7 @@ def test_a_handler_may_compute_with_durations_and_name_a_clock_that_it_never_rea
     run(main)
 
 
-def test_a_node_made_by_hand() -> None:
+def test_cluster_rejects_a_node_instance_and_suggests_passing_the_class() -> None:
     with pytest.raises(TypeError) as caught:
         Cluster(3, node=Voter())
     assert str(caught.value) == (
@@ -382,17 +385,19 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
 
 
 @pytest.mark.parametrize("given, named, error, text", ARGUMENTS)
-def test_refused_arguments(given: Any, named: Any, error: type[Exception], text: str) -> None:
+def test_cluster_rejects_invalid_arguments_for_node_classes_with_an_explanation(
+    given: Any, named: Any, error: type[Exception], text: str
+) -> None:
     with pytest.raises(error) as caught:
         Cluster(*given, **named)
     assert str(caught.value).removesuffix(". Did you mean 'seed'?") == text  # Python adds this from 3.13 on
 
 
-# -- seen when a handler does it
+# -- bugs that are detected when a handler runs
 
 
-def doing(act: Callable[[Any], Any]) -> Any:
-    """A class whose ``on_start`` does ``act(self)``."""
+def class_with_on_start(act: Callable[[Any], Any]) -> Any:
+    """Return a class whose ``on_start`` calls ``act(self)``."""
 
     class Wrong(Node):
         def on_start(self):
@@ -406,7 +411,7 @@ def doing(act: Callable[[Any], Any]) -> Any:
 
 
 TIMER = "after(seconds, self.method, ...) takes"
-SENDING: list[tuple[str, Callable[[Any], Any], type[Exception], str]] = [
+HANDLER_BUGS: list[tuple[str, Callable[[Any], Any], type[Exception], str]] = [
     (
         "a kind without a handler",
         lambda self: self.broadcast("alive", count=1),
@@ -549,12 +554,16 @@ SENDING: list[tuple[str, Callable[[Any], Any], type[Exception], str]] = [
 ]
 
 
-@pytest.mark.parametrize("act, error, text", [case[1:] for case in SENDING], ids=[case[0] for case in SENDING])
-def test_a_mistake_in_a_handler_is_explained(act: Callable[[Any], Any], error: type[Exception], text: str) -> None:
-    fails(doing(act), error, text)
+@pytest.mark.parametrize(
+    "act, error, text", [case[1:] for case in HANDLER_BUGS], ids=[case[0] for case in HANDLER_BUGS]
+)
+def test_invalid_send_timer_or_answer_in_a_handler_stops_the_node_with_an_explanation(
+    act: Callable[[Any], Any], error: type[Exception], text: str
+) -> None:
+    assert_handler_fails(class_with_on_start(act), error, text)
 
 
-def test_a_value_returned_from_on_client_request() -> None:
+def test_returning_a_value_from_on_client_request_fails_and_suggests_answer() -> None:
     class Store(Node):
         def on_client_request(self, request, value):
             return value + 1
@@ -566,7 +575,7 @@ def test_a_value_returned_from_on_client_request() -> None:
     run(main)
 
 
-def test_an_attribute_that_is_a_local_variable_gets_a_hint() -> None:
+def test_unbound_local_variable_in_a_handler_suggests_the_attribute_of_self() -> None:
     class Counting(Node):
         def __init__(self):
             self.count = 0
@@ -582,7 +591,7 @@ def test_an_attribute_that_is_a_local_variable_gets_a_hint() -> None:
     run(main)
 
 
-def test_a_durable_attribute_that_cannot_be_written() -> None:
+def test_node_fails_if_a_durable_attribute_cannot_be_written_to_disk() -> None:
     class Saving(Node):
         durable = "opened"
 
@@ -599,7 +608,7 @@ def test_a_durable_attribute_that_cannot_be_written() -> None:
     run(main)
 
 
-def test_a_request_in_a_message() -> None:
+def test_sending_a_client_request_in_a_message_fails_and_suggests_forward() -> None:
     class Store(Node):
         def on_client_request(self, request, value):
             self.broadcast("copy", request=request)
@@ -613,7 +622,7 @@ def test_a_request_in_a_message() -> None:
     run(main)
 
 
-def test_handlers_that_never_let_time_pass() -> None:
+def test_node_fails_if_zero_delay_timers_never_let_time_advance() -> None:
     class Busy(Node):
         def on_start(self):
             self.after(0, self.on_start)
@@ -626,7 +635,7 @@ def test_handlers_that_never_let_time_pass() -> None:
 
 
 @virtual
-async def test_a_cluster_of_nodes_refuses_new_peers() -> None:
+async def test_add_peer_is_rejected_for_a_cluster_of_node_classes() -> None:
     cluster = Cluster(2, node=Node)
     with pytest.raises(TypeError, match=r"all peers are created with the cluster: Cluster\(4, node=\.\.\.\)"):
         cluster.add_peer()

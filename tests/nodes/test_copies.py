@@ -1,4 +1,4 @@
-"""``peer.node`` copies what belongs to the node, and nothing from outside."""
+"""Tests that ``peer.node`` copies the node's own objects, but not objects that the node shares with outside code."""
 
 from types import SimpleNamespace
 
@@ -14,7 +14,7 @@ class Thing:
 
 @pytest.mark.parametrize("depth", [1, 2, 5])
 @virtual
-async def test_an_object_deep_inside_an_outside_one_is_not_copied(depth):
+async def test_peer_node_does_not_copy_an_object_that_is_nested_in_an_outside_container(depth):
     environment = Thing()
     for wrap in ([lambda x: {"key": x}, lambda x: SimpleNamespace(inner=x), lambda x: [x]] * 2)[:depth]:
         environment = wrap(environment)

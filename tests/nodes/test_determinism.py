@@ -1,4 +1,4 @@
-"""The same seed and calls give the same run of a user's protocol, in any process, and after a cell was run again."""
+"""Tests that a ``Node`` protocol runs reproducibly: in other processes, in sweeps, and after its cell is run again."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ print(run(main), file=__import__("sys").stderr)
 
 
 @pytest.mark.slow
-def test_a_run_is_the_same_under_any_hash_seed() -> None:
+def test_run_of_nodes_that_iterate_over_sets_is_the_same_under_different_hash_seeds() -> None:
     found = set()
     for seed in ("1", "2", "77"):
         environment = {**os.environ, "PYTHONHASHSEED": seed}
@@ -81,7 +81,7 @@ class Step(Node):
 """
 
 
-def test_a_cell_that_is_run_again_with_a_changed_class() -> None:
+def test_cluster_keeps_its_node_class_after_the_cell_redefines_the_class() -> None:
     names = {"Node": Node, "__name__": "__main__"}
 
     async def main(cluster: Cluster) -> list[int]:
@@ -101,7 +101,7 @@ def test_a_cell_that_is_run_again_with_a_changed_class() -> None:
     run(both)
 
 
-def test_sweeps_take_protocols() -> None:
+def test_sweep_runs_a_node_class_from_a_cell_with_and_without_a_process_pool() -> None:
     names: dict[str, object] = {"Node": Node, "__name__": "__main__"}
     exec(CELL.format(reached=7), names)
     step = names["Step"]

@@ -1,4 +1,7 @@
-"""A long list that is sent again is not copied again, and each message still has what was sent."""
+"""Tests that a long list is not copied in full each time it is sent, and that each message still keeps its content.
+
+The expected content is the ``repr`` of the list at the time when it was sent.
+"""
 
 import pickle
 import tracemalloc
@@ -12,7 +15,7 @@ from tests.helpers import virtual
 
 
 def edit(entries, draw):
-    """Changes a list as a protocol might, also in ways that ``==`` does not show."""
+    """Change a list as a protocol might, including in ways that ``==`` cannot detect, such as from 1 to True."""
     place = draw.randrange(len(entries))
     match draw.choice(["append", "append", "append", "cut", "slide", "lookalike", "mutable", "mutate", "none"]):
         case "append":
@@ -33,7 +36,7 @@ def edit(entries, draw):
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
 @virtual
-async def test_receivers_and_the_recording_have_each_list_as_it_was_sent(seed):
+async def test_receivers_and_the_recording_see_a_long_list_as_it_was_when_sent(seed):
     draw, sent, received = Random(seed), {}, {}
 
     class Sender(Node):
@@ -66,7 +69,7 @@ async def test_receivers_and_the_recording_have_each_list_as_it_was_sent(seed):
 
 @pytest.mark.further
 @virtual
-async def test_a_backlog_needs_no_memory_for_each_message():
+async def test_messages_to_a_dead_follower_do_not_each_store_a_copy_of_the_backlog():
     async with Cluster(3, node=textbook.Raft, seed=1) as cluster:
         leader = await cluster.when().leader_elected()
         cluster.kill(next(peer.id for peer in cluster if peer.id != leader))
@@ -76,4 +79,4 @@ async def test_a_backlog_needs_no_memory_for_each_message():
         await cluster.clock.advance(1)
         used, _ = tracemalloc.get_traced_memory()
         tracemalloc.stop()
-    assert used < 850_000  # it is 550 kB, and with a copy of the backlog in each message 1,100 kB
+    assert used < 850_000  # about 550 kB, or 1,100 kB if each message had its own copy of the backlog

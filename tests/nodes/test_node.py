@@ -1,4 +1,7 @@
-"""Users' own protocols: what a class is given, row by row, and how messages, timers and the disk behave."""
+"""Tests the API of ``Node``: its attributes, messages, timers and durable state, and the effects of faults.
+
+Most tests define a small protocol, and the expected values follow from its code.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from tests.helpers import virtual
 
 
 class Heartbeat(Node):
-    """Every peer tells the others twice a second that it is alive. Who is silent for 1.5 s is suspected."""
+    """Each peer sends a heartbeat twice a second, and suspects any peer that has been silent for 1.5 s."""
 
     shows = ("suspects",)
 
@@ -39,7 +42,7 @@ class Heartbeat(Node):
 
 
 class Quiet(Node):
-    """Does what the tests ask for: a request is a function of the node, by its name."""
+    """A base class that records messages and timers in ``seen``. A request names a method to call."""
 
     durable = ("saved",)
 
@@ -62,7 +65,7 @@ class Quiet(Node):
 
 
 @virtual
-async def test_the_first_protocol_of_the_page() -> None:
+async def test_heartbeat_protocol_suspects_a_killed_peer_until_it_restarts() -> None:
     cluster = Cluster(3, node=Heartbeat, seed=1)
     cluster.kill("b")
     await cluster.when().holds(lambda nodes: all("b" in node.suspects for node in nodes))
@@ -74,11 +77,11 @@ async def test_the_first_protocol_of_the_page() -> None:
     assert [set(found) for found in states[states["peer"] == "a"]["suspects"]] == [set(), {"b"}, set()]
 
 
-# -- what a class is given
+# -- the attributes and methods that Node provides
 
 
 @virtual
-async def test_names_and_groups() -> None:
+async def test_node_knows_its_id_peers_groups_and_latency_even_in_init() -> None:
     class Speaker(Node):
         def __init__(self):
             self.early = (self.id, self.peers, self.others, self.random.random(), self.latency, self.now)
@@ -95,7 +98,7 @@ async def test_names_and_groups() -> None:
 
 
 @virtual
-async def test_the_clock_goes_on_over_a_crash_and_drifts() -> None:
+async def test_node_now_follows_clock_drift_and_keeps_running_during_a_crash() -> None:
     cluster = Cluster(2, node=Quiet)
     cluster.drift("a", 2)
     await cluster.clock.advance(1)
@@ -109,7 +112,7 @@ async def test_the_clock_goes_on_over_a_crash_and_drifts() -> None:
 
 
 @virtual
-async def test_random_numbers_are_the_peers_own_and_take_sets() -> None:
+async def test_node_random_is_seeded_per_peer_and_accepts_sets() -> None:
     class Dice(Node):
         def __init__(self):
             names = {"eve", "bob", "ann", "tom"}
@@ -128,7 +131,7 @@ async def test_random_numbers_are_the_peers_own_and_take_sets() -> None:
 
 
 @virtual
-async def test_send_takes_one_name_or_several_and_broadcast_all_others() -> None:
+async def test_send_accepts_one_or_several_receivers_and_broadcast_reaches_all_others() -> None:
     class Sender(Quiet):
         def on_start(self):
             if self.id == "a":
@@ -143,7 +146,7 @@ async def test_send_takes_one_name_or_several_and_broadcast_all_others() -> None
 
 
 @virtual
-async def test_messages_leave_in_the_order_of_their_receivers() -> None:
+async def test_messages_from_one_handler_are_sent_in_order_of_receiver_name() -> None:
     class Sender(Quiet):
         def on_start(self):
             if self.id == "b":
@@ -155,7 +158,7 @@ async def test_messages_leave_in_the_order_of_their_receivers() -> None:
 
 
 @virtual
-async def test_every_receiver_has_its_own_copy_and_types_stay() -> None:
+async def test_each_receiver_gets_its_own_copy_of_a_message_with_the_same_types() -> None:
     sent = {"list": [1], "tuple": (1, [2]), "set": {3}, "dict": {4: [5]}, "names": ("x",)}
 
     class Sender(Quiet):
@@ -176,7 +179,7 @@ async def test_every_receiver_has_its_own_copy_and_types_stay() -> None:
 
 
 @virtual
-async def test_a_message_to_oneself_comes_right_after_the_handler_in_the_same_event() -> None:
+async def test_message_to_self_is_handled_right_after_the_handler_without_time_passing() -> None:
     class Echo(Node):
         def __init__(self):
             self.steps = []
@@ -197,7 +200,7 @@ async def test_a_message_to_oneself_comes_right_after_the_handler_in_the_same_ev
 
 
 @virtual
-async def test_receive_and_send_see_every_message() -> None:
+async def test_overridden_send_and_receive_intercept_broadcast_messages() -> None:
     class Clocked(Quiet):
         def __init__(self):
             super().__init__()
@@ -224,7 +227,7 @@ async def test_receive_and_send_see_every_message() -> None:
 
 
 @virtual
-async def test_print_is_also_a_line_in_the_feed(capsys: pytest.CaptureFixture[str]) -> None:
+async def test_print_in_a_handler_goes_to_stdout_and_to_the_timeline_events(capsys: pytest.CaptureFixture[str]) -> None:
     class Talker(Node):
         def on_start(self):
             self.after(1, self.say)
@@ -244,7 +247,7 @@ async def test_print_is_also_a_line_in_the_feed(capsys: pytest.CaptureFixture[st
 
 
 @virtual
-async def test_attributes_of_another_shape_than_pictures_know_are_shown_as_plain_values() -> None:
+async def test_role_term_and_log_of_unusual_types_are_recorded_as_plain_values() -> None:
     class Odd(Node):
         def __init__(self):
             self.role, self.term, self.leader = 5, "first", None
@@ -267,7 +270,7 @@ async def test_attributes_of_another_shape_than_pictures_know_are_shown_as_plain
 
 
 @virtual
-async def test_a_timer_has_its_arguments_and_one_set_again_replaces_the_earlier_one() -> None:
+async def test_setting_a_timer_again_with_the_same_arguments_replaces_the_earlier_timer() -> None:
     class Timers(Quiet):
         def on_start(self):
             self.after(1, self.ring, "a")
@@ -304,7 +307,7 @@ async def test_cancel_without_arguments_stops_all_timers_of_the_method() -> None
 
 
 @virtual
-async def test_a_timer_draws_from_a_range() -> None:
+async def test_timer_with_a_range_fires_after_a_random_delay_within_that_range() -> None:
     class Timers(Quiet):
         def on_start(self):
             for n in range(50):
@@ -317,7 +320,7 @@ async def test_a_timer_draws_from_a_range() -> None:
 
 
 @virtual
-async def test_timers_take_requests_private_methods_and_methods_of_the_parent() -> None:
+async def test_timers_accept_requests_as_arguments_and_private_or_inherited_methods() -> None:
     class Child(Quiet):
         def on_start(self):
             self.after(1, self.__hidden)
@@ -341,7 +344,7 @@ async def test_timers_take_requests_private_methods_and_methods_of_the_parent() 
 
 
 @virtual
-async def test_drift_acts_on_running_timers() -> None:
+async def test_clock_drift_affects_node_timers_that_are_already_running() -> None:
     class Timers(Quiet):
         def on_start(self):
             self.after(4, self.ring)
@@ -360,7 +363,7 @@ async def test_drift_acts_on_running_timers() -> None:
 
 
 @virtual
-async def test_a_restart_makes_a_new_object_and_puts_back_what_is_durable() -> None:
+async def test_restart_creates_a_new_node_and_restores_only_its_durable_attributes() -> None:
     class Lives(Node):
         durable = ("count", "others_then", "journal")
 
@@ -394,7 +397,7 @@ async def test_a_restart_makes_a_new_object_and_puts_back_what_is_durable() -> N
 
 
 @virtual
-async def test_timers_are_gone_after_a_crash_and_messages_to_a_dead_peer_are_lost() -> None:
+async def test_crash_cancels_node_timers_and_messages_to_the_dead_peer_are_lost() -> None:
     class Lives(Quiet):
         def on_start(self):
             if self.now == 0:
@@ -412,7 +415,7 @@ async def test_timers_are_gone_after_a_crash_and_messages_to_a_dead_peer_are_los
 
 
 @virtual
-async def test_a_subclass_replaces_what_is_durable() -> None:
+async def test_durable_in_a_subclass_replaces_the_inherited_setting() -> None:
     class Child(Quiet):
         durable = "seen"
 
@@ -434,7 +437,7 @@ async def test_a_subclass_replaces_what_is_durable() -> None:
 
 
 @virtual
-async def test_a_frozen_peer_gets_messages_and_timers_when_it_goes_on() -> None:
+async def test_frozen_node_handles_its_messages_and_timers_after_it_thaws() -> None:
     class Timers(Quiet):
         def on_start(self):
             self.after(1, self.ring)
@@ -445,7 +448,7 @@ async def test_a_frozen_peer_gets_messages_and_timers_when_it_goes_on() -> None:
     cluster.freeze("a")
     await cluster.clock.advance(2)
     assert cluster["a"].node.seen == [] and cluster["a"].frozen and cluster["a"].alive
-    cluster.drift("a", 3)  # its timer has run out already
+    cluster.drift("a", 3)  # its timer has already expired
     cluster.thaw("a")
     await cluster.clock.advance(1)
     assert sorted(cluster["a"].node.seen) == [("b", "more"), ("ring", 2.0)]
@@ -455,7 +458,7 @@ async def test_a_frozen_peer_gets_messages_and_timers_when_it_goes_on() -> None:
 
 
 @virtual
-async def test_a_cut_loses_what_is_on_its_way_even_if_it_is_healed_at_once() -> None:
+async def test_cut_drops_messages_in_flight_even_if_it_is_healed_immediately() -> None:
     class Sender(Quiet):
         def on_start(self):
             if self.id == "a":
@@ -471,7 +474,7 @@ async def test_a_cut_loses_what_is_on_its_way_even_if_it_is_healed_at_once() -> 
 
 
 @pytest.mark.parametrize("reorder", [0.0, 1.0])
-def test_links_keep_the_order_unless_reorder_is_set(reorder: float) -> None:
+def test_link_between_nodes_preserves_message_order_unless_reorder_is_set(reorder: float) -> None:
     class Sender(Quiet):
         def on_start(self):
             if self.id == "a":
@@ -492,7 +495,7 @@ def test_links_keep_the_order_unless_reorder_is_set(reorder: float) -> None:
 
 
 @virtual
-async def test_all_other_fault_verbs_work() -> None:
+async def test_network_message_and_random_faults_work_on_a_cluster_of_nodes() -> None:
     cluster = Cluster(4, node=Heartbeat, seed=3)
     cluster.link("a", "b").loss = 1
     cluster.link("b", "a").latency = 0.3
@@ -522,7 +525,7 @@ async def test_all_other_fault_verbs_work() -> None:
 
 
 @pytest.mark.parametrize("verb", ["timeout_now", "align_timers", "spread_timers", "fail_disk"])
-def test_verbs_of_raft_say_so(verb: str) -> None:
+def test_raft_only_faults_raise_type_error_on_a_cluster_of_nodes(verb: str) -> None:
     cluster = Cluster(3, node=Heartbeat, pace=math.inf)
     arguments: tuple[Any, ...] = () if verb.endswith("timers") else ("a",)
     for call in (getattr(cluster, verb), lambda *more: cluster.at(1, verb, *more)):
@@ -532,10 +535,10 @@ def test_verbs_of_raft_say_so(verb: str) -> None:
             call(*arguments)
 
 
-# -- how a cluster is made
+# -- creating a cluster
 
 
-def test_a_function_may_make_the_node() -> None:
+def test_cluster_accepts_a_factory_function_as_node() -> None:
     class Paxos(Node):
         def __init__(self, quorum):
             self.quorum = quorum
@@ -544,7 +547,7 @@ def test_a_function_may_make_the_node() -> None:
 
 
 @virtual
-async def test_pace_record_and_latency_mean_the_same_as_for_raft() -> None:
+async def test_cluster_of_nodes_honours_the_pace_record_and_latency_options() -> None:
     cluster = Cluster(2, node=Heartbeat, record=False, latency=0.2, pace=7.0)
     assert cluster.clock.pace == 7 and cluster.link("a", "b").latency == (0.2, 0.2)
     await cluster.clock.advance(3)
@@ -552,14 +555,14 @@ async def test_pace_record_and_latency_mean_the_same_as_for_raft() -> None:
         cluster.timeline
 
 
-# -- speed, in calls of functions: seconds would depend on the computer
+# -- performance, measured in function calls because seconds would depend on the computer
 
 
-def calls(profile: cProfile.Profile) -> int:
+def call_count(profile: cProfile.Profile) -> int:
     return sum(entry.callcount for entry in profile.getstats())
 
 
-def test_a_message_takes_few_calls() -> None:
+def test_node_message_costs_fewer_than_60_function_calls() -> None:
     class Ping(Node):
         def on_start(self):
             self.broadcast("ping", count=1)
@@ -571,13 +574,13 @@ def test_a_message_takes_few_calls() -> None:
         cluster = Cluster(5, node=Ping)
         with cProfile.Profile() as profile:
             await cluster.clock.advance(1)
-        return calls(profile) / len(cluster.recorder.sent)
+        return call_count(profile) / len(cluster.recorder.sent)
 
     assert 1 < run(main) < 60
 
 
 @pytest.mark.slow
-def test_a_long_log_does_not_slow_textbook_raft_down() -> None:
+def test_cost_of_a_textbook_raft_request_stays_flat_as_the_log_grows() -> None:
     async def main() -> float:
         cluster = Cluster(5, node=Raft, seed=1)
         leader = await cluster.when().leader_elected()
@@ -586,7 +589,7 @@ def test_a_long_log_does_not_slow_textbook_raft_down() -> None:
             with cProfile.Profile() as profile:
                 for number in range(50):
                     await cluster[leader].request(("set", number, "x"))
-            work.append(calls(profile))
+            work.append(call_count(profile))
         return work[-1] / work[0]
 
     assert run(main) < 1.5

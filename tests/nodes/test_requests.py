@@ -1,4 +1,7 @@
-"""Clients of users' own protocols: requests from cells and from nodes, keys, forwarding, histories."""
+"""Tests client requests to ``Node`` protocols, from cells and from other nodes: keys, forwarding and the history.
+
+The expected values follow from the code of the small protocols in this file.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,10 @@ from tests.helpers import virtual
 
 
 class Store(Node):
-    """Peer a adds numbers up, each request once; the others forward to it. "no" is refused, "never" not answered."""
+    """Peer a keeps a sum and applies each request only once. The other peers forward requests to it.
+
+    The request "no" is refused, "fail" raises an exception, and "never" is not answered.
+    """
 
     durable = ("value", "answers")
 
@@ -40,7 +46,7 @@ class Store(Node):
 
 
 @virtual
-async def test_a_request_is_answered_refused_or_lost() -> None:
+async def test_request_returns_the_response_or_raises_refused_outcome_unknown_or_offline() -> None:
     cluster = Cluster(3, node=Store)
     assert await cluster["a"].request(5) == 5 and cluster.clock.now == 0.1
     with pytest.raises(Refused, match=r"^a refused 'no': {'why': 'I was told to'}$") as refused:
@@ -64,7 +70,7 @@ async def test_a_request_is_answered_refused_or_lost() -> None:
 
 
 @virtual
-async def test_a_frozen_peer_is_not_down() -> None:
+async def test_request_to_a_frozen_peer_is_answered_after_the_thaw() -> None:
     cluster = Cluster(1, node=Store)
     cluster.freeze("a")
     cluster.at(2, "thaw", "a")
@@ -72,7 +78,7 @@ async def test_a_frozen_peer_is_not_down() -> None:
 
 
 @virtual
-async def test_what_is_asked_and_answered_is_copied() -> None:
+async def test_request_and_response_are_copied_and_a_request_must_be_plain_data() -> None:
     class Keeper(Node):
         def __init__(self):
             self.kept = []
@@ -96,7 +102,7 @@ def print_nothing() -> None: ...
 
 
 @virtual
-async def test_a_forwarded_request_stays_one_operation() -> None:
+async def test_forwarded_request_is_one_operation_and_its_outcome_is_unknown_if_the_target_is_down() -> None:
     cluster = Cluster(3, node=Store)
     assert await asyncio.gather(cluster["b"].request(1), cluster["c"].request(2)) in ([1, 3], [3, 2])
     assert [one.client for one in cluster.history()] == ["client", "client"]
@@ -108,7 +114,7 @@ async def test_a_forwarded_request_stays_one_operation() -> None:
 
 
 @virtual
-async def test_a_forwarded_request_survives_the_peer_that_was_asked() -> None:
+async def test_forwarded_request_is_answered_even_if_the_forwarding_peer_is_killed() -> None:
     cluster = Cluster(2, node=Store)
     waiting = cluster["b"].request(4)
     cluster.kill("b")
@@ -116,7 +122,7 @@ async def test_a_forwarded_request_survives_the_peer_that_was_asked() -> None:
 
 
 @virtual
-async def test_the_same_key_is_the_same_operation() -> None:
+async def test_retry_with_the_same_request_key_is_one_operation_in_the_history() -> None:
     cluster = Cluster(2, node=Store)
     with pytest.raises(OutcomeUnknown):
         await cluster["a"].request(5, key="k", timeout=0.05)
@@ -129,7 +135,7 @@ async def test_the_same_key_is_the_same_operation() -> None:
 
 
 @virtual
-async def test_a_request_that_makes_the_peer_fail_raises_that_and_so_do_later_ones() -> None:
+async def test_handler_exception_fails_pending_and_later_requests_until_the_peer_restarts() -> None:
     cluster = Cluster(2, node=Store)
     waiting = cluster["a"].request(5)
     for value in ("fail", 6):
@@ -137,7 +143,7 @@ async def test_a_request_that_makes_the_peer_fail_raises_that_and_so_do_later_on
             await cluster["a"].request(value)
     with pytest.raises(NodeFailed):
         await waiting
-    await cluster.clock.advance(1)  # they have raised it: nobody else gets it
+    await cluster.clock.advance(1)  # the requests have already raised the failure, so this call does not
     cluster.restart("a")
     assert await cluster["a"].request(6) == 6
 
@@ -160,7 +166,7 @@ class Client(Node):
 
 
 @virtual
-async def test_a_node_as_a_client() -> None:
+async def test_node_that_calls_send_request_receives_responses_and_refusals() -> None:
     cluster = Cluster({"store": {"a": Store, "b": Store}, "clients": {"x": Client}})
     await cluster.clock.advance(1)
     node = cluster["x"].node
@@ -174,7 +180,7 @@ async def test_a_node_as_a_client() -> None:
 
 
 @virtual
-async def test_lost_requests_are_not_repeated_and_stay_in_the_history() -> None:
+async def test_lost_send_request_is_not_retried_and_stays_pending_in_the_history() -> None:
     cluster = Cluster({"a": Store, "x": Client, "b": Store})
     cluster.cut("x", "a", one_way=True)
     await cluster.clock.advance(1)
@@ -183,8 +189,8 @@ async def test_lost_requests_are_not_repeated_and_stay_in_the_history() -> None:
 
 
 @virtual
-async def test_a_request_that_was_refused_and_is_tried_again_may_have_taken_effect() -> None:
-    """Copies of a refused request do not hide a later attempt with the same key."""
+async def test_unanswered_retry_of_a_refused_request_is_pending_in_the_history() -> None:
+    """Duplicates of the refused request must not hide a later attempt with the same key."""
 
     class Picky(Node):
         def __init__(self):
@@ -225,7 +231,7 @@ class ReplacesItsLog(Node):
 
 
 @virtual
-async def test_a_log_that_is_cut_and_grows_in_one_event_is_stored_so() -> None:
+async def test_durable_log_that_is_truncated_and_extended_in_one_handler_survives_a_restart() -> None:
     cluster = Cluster(1, node=ReplacesItsLog)
     await cluster["a"].request([1, 2])
     await cluster["a"].request([1, 3, 4])

@@ -1,4 +1,7 @@
-"""A request with a key that was used before stays in the history, unless it is a retry."""
+"""Tests that a request which reuses a key is a new operation in the history, unless it is a retry.
+
+The expected history is what the client itself sent and received.
+"""
 
 from itertools import permutations
 from random import Random
@@ -11,7 +14,7 @@ from tests.helpers import virtual
 
 
 class Store(Node):
-    """A register. With ``once`` it answers a known key from its cache."""
+    """A register. If ``once`` is true, it responds to a known key from its cache."""
 
     def __init__(self, once=False):
         self.once, self.value, self.answers = once, None, {}
@@ -25,7 +28,7 @@ class Store(Node):
 
 
 class Proxy(Node):
-    """A client that is a node. It sends the requests that it is given, and passes the first answer back."""
+    """A node that acts as a client. It sends the requests that it receives, and returns the first response."""
 
     def on_client_request(self, request, calls):
         self.request = request
@@ -47,7 +50,7 @@ def history_of(cluster, by_node):
 @pytest.mark.parametrize("by_node", [False, True])
 @pytest.mark.parametrize("once", [False, True])
 @virtual
-async def test_the_history_has_what_a_client_saw_whose_keys_begin_again(by_node, once):
+async def test_history_matches_what_the_client_saw_if_its_request_keys_start_over(by_node, once):
     for seed in range(8):
         random, seen = Random(seed), []
         cluster = Cluster({"s": lambda: Store(once), "x": Proxy})
@@ -61,7 +64,7 @@ async def test_the_history_has_what_a_client_saw_whose_keys_begin_again(by_node,
 
 
 @virtual
-async def test_two_open_requests_with_one_key_get_their_own_answers():
+async def test_different_pending_requests_with_the_same_key_each_get_their_own_response():
     cluster = Cluster({"s": Store, "x": Proxy})
     await cluster["x"].request([(1, ("write", 5)), (1, ("read",)), (1, ("write", 6))])
     await cluster.clock.advance(1)
@@ -73,7 +76,7 @@ async def test_two_open_requests_with_one_key_get_their_own_answers():
 
 
 @virtual
-async def test_a_retry_may_count_its_tries_in_the_value():
+async def test_retry_that_changes_its_attempt_label_is_still_one_operation():
     class Slow(Node):
         def __init__(self):
             self.total, self.results = 0, {}
@@ -98,14 +101,14 @@ async def test_a_retry_may_count_its_tries_in_the_value():
 
 
 @virtual
-async def test_an_open_increment_may_count_its_tries():
+async def test_pending_increment_that_is_resent_with_a_higher_number_counts_as_a_retry():
     cluster = Cluster({"s": Store, "x": Proxy})
     await cluster["x"].request([(1, ("inc", 1)), (1, ("inc", 2))])
     assert len(history_of(cluster, True)) == 1
 
 
 @virtual
-async def test_a_test_may_repeat_an_old_request_with_a_higher_count_of_tries():
+async def test_old_request_that_is_repeated_with_a_higher_attempt_count_is_a_retry():
     cluster = Cluster({"s": lambda: Store(once=True)})
     for key, tries in (1, 1), (2, 1), (1, 2):
         await cluster["s"].request(("add", {"try": tries}), key=key)
@@ -117,7 +120,7 @@ STORE_CALLS = ("get", "x"), ("put", "x", 1), ("append", "x", "a"), ("delete", "x
 
 @pytest.mark.parametrize("by_node", [False, True])
 @virtual
-async def test_any_two_calls_of_a_store_are_two_operations_unless_one_may_count_its_tries(by_node):
+async def test_different_store_calls_with_one_key_are_two_operations_unless_they_look_like_a_retry(by_node):
     retries = [(("append", "item", 1), ("append", "item", 2)), (("cas", 1, 2, 1), ("cas", 1, 2, 2))]
     for pair in [*permutations(STORE_CALLS, 2), *retries]:
         cluster = Cluster({"s": lambda: Store(once=True), "x": Proxy})

@@ -1,4 +1,7 @@
-"""Whole protocols, as somebody would write them for a lecture, with faults, clients and a check of the history."""
+"""End-to-end tests of complete protocols, written as they would be for a lecture, with faults and clients.
+
+The results are checked with invariants and the linearizability checker, or follow from the rules of the protocol.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from tests.helpers import virtual
 
 
 class Register(Raft):
-    """A register on the paper's Raft. A request that was applied already is answered again, not applied again."""
+    """A register built on ``textbook.Raft``. A repeated request gets its earlier result, and is not applied again."""
 
     def __init__(self):
         super().__init__()
@@ -31,7 +34,7 @@ class Register(Raft):
 
 
 class User(Node):
-    """Writes and reads in turn. It asks one server after another until it gets an answer."""
+    """A client that writes or reads at random. It tries one server after another until it gets a response."""
 
     def __init__(self):
         self.count = 0
@@ -90,13 +93,13 @@ def history_of(seed: int, server: type[Node]) -> list[Operation]:
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(3))
-def test_a_register_on_textbook_raft_is_linearizable(seed: int) -> None:
+def test_register_on_textbook_raft_is_linearizable_under_crashes_and_message_loss(seed: int) -> None:
     history = history_of(seed, Register)
     assert len(history) > 30 and {one.client for one in history} == {"x", "y", "z"}
     assert linearizable(history, RegisterModel())
 
 
-def test_a_register_that_reads_from_its_own_copy_is_not() -> None:
+def test_register_on_textbook_raft_that_reads_locally_is_not_linearizable() -> None:
     class Hasty(Register):
         def on_client_request(self, request, command):
             if command == ("read",):
@@ -149,7 +152,7 @@ class Bully(Node):
 
 
 @virtual
-async def test_a_bully_election() -> None:
+async def test_bully_protocol_elects_the_highest_running_peer() -> None:
     cluster = Cluster(5, node=Bully, seed=1)
     assert await cluster.when().leader_elected(timeout=5) == "e"
     changed = cluster.when().leader_changed(timeout=5)
@@ -161,7 +164,7 @@ async def test_a_bully_election() -> None:
 
 
 @virtual
-async def test_a_cell_talks_to_textbook_raft() -> None:
+async def test_requests_from_a_cell_to_textbook_raft_stay_linearizable_across_a_failover() -> None:
     cluster = Cluster(3, node=Register, seed=1)
     leader = await cluster.when().leader_elected()
     follower = next(peer for peer in cluster if peer.id != leader)
@@ -180,7 +183,7 @@ async def test_a_cell_talks_to_textbook_raft() -> None:
 
 
 class Token(Node):
-    """A token goes round a ring. Who has it may enter the critical section."""
+    """A token is passed around a ring. The peer that holds it may enter the critical section."""
 
     shows = ("inside",)
 
@@ -206,7 +209,7 @@ def one_token(nodes, messages):
 
 
 @virtual
-async def test_a_token_ring() -> None:
+async def test_token_ring_violates_its_invariant_once_a_link_duplicates_the_token() -> None:
     cluster = Cluster(4, node=Token, invariants=[one_token])
     await cluster.clock.advance(5)
     assert not cluster.violations

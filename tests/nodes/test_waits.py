@@ -1,4 +1,7 @@
-"""Waiting for users' own protocols: conditions, invariants, exceptions in handlers, leaders, waits without an end."""
+"""Tests waiting on a cluster of ``Node`` classes: conditions, invariants, handler exceptions and leaders.
+
+Most tests use a node that counts seconds, so the expected times can be read from the scenario.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from tests.helpers import virtual
 
 
 class Count(Node):
-    """Counts seconds, and tells the others at 3."""
+    """Counts seconds, and broadcasts a message when the count reaches 3."""
 
     shows = ("seconds",)
 
@@ -39,7 +42,7 @@ class Count(Node):
 
 
 @virtual
-async def test_a_condition_holds_at_the_call_or_after_any_event() -> None:
+async def test_holds_checks_its_condition_at_the_call_and_after_each_event_or_fault() -> None:
     cluster = Cluster(3, node=Count)
     await cluster.when().holds(lambda nodes: nodes[0].seconds == 0 and len(nodes) == 3)
     assert cluster.clock.now == 0
@@ -54,7 +57,7 @@ async def test_a_condition_holds_at_the_call_or_after_any_event() -> None:
 
 
 @virtual
-async def test_a_condition_that_asks_for_a_node_that_is_down_is_not_yet_true() -> None:
+async def test_holds_waits_if_its_condition_reads_a_dead_peer_but_raises_other_errors() -> None:
     cluster = Cluster(2, node=Count)
     cluster.kill("b")
     cluster.at(5, "restart", "b")
@@ -71,7 +74,7 @@ async def test_a_condition_that_asks_for_a_node_that_is_down_is_not_yet_true() -
 
 
 @virtual
-async def test_conditions_only_read() -> None:
+async def test_holds_rejects_conditions_that_send_messages_or_are_async() -> None:
     cluster = Cluster(2, node=Count)
     with pytest.raises(RuntimeError, match=r"possible only in a handler of a: conditions and invariants only read"):
         await cluster.when().holds(lambda nodes: nodes[0].broadcast("three"))
@@ -84,7 +87,7 @@ async def test_conditions_only_read() -> None:
 
 
 @virtual
-async def test_conditions_work_for_groupkits_own_raft() -> None:
+async def test_holds_and_peer_node_work_with_the_built_in_raft() -> None:
     cluster = Cluster(3, machine=Counter)
     await cluster.when().holds(lambda nodes: sum(node.role == "leader" for node in nodes) == 1)
     leader = await cluster.when().leader_elected()
@@ -99,7 +102,7 @@ async def test_conditions_work_for_groupkits_own_raft() -> None:
 
 
 @virtual
-async def test_a_node_seen_from_outside_is_a_copy() -> None:
+async def test_peer_node_is_a_read_only_copy_with_working_methods_and_properties() -> None:
     class Shelf(Count):
         limit = 5
 
@@ -140,7 +143,7 @@ def below_three(nodes):
 
 
 @virtual
-async def test_a_violation_is_reported_with_what_led_to_it() -> None:
+async def test_violation_of_a_node_invariant_has_its_time_text_timeline_and_events() -> None:
     cluster = Cluster(2, node=Count, invariants=[below_three])
     await cluster.clock.advance(10)
     (violation,) = cluster.violations
@@ -152,7 +155,7 @@ async def test_a_violation_is_reported_with_what_led_to_it() -> None:
 
 
 @virtual
-async def test_invariants_may_assert_and_ask_for_messages_and_history() -> None:
+async def test_invariants_can_keep_state_raise_assertion_error_and_take_messages_or_history() -> None:
     class Memory:
         """An invariant that remembers: seconds never go back."""
 
@@ -183,7 +186,7 @@ async def test_invariants_may_assert_and_ask_for_messages_and_history() -> None:
     await cluster.clock.advance(3.5)
     cluster["a"].request(5)
     cluster.kill("a")
-    cluster.kill("b")  # no nodes: nothing to check
+    cluster.kill("b")  # invariants are not checked while all peers are down
     cluster.restart("a")
     found = [(violation.property, violation.text) for violation in cluster.violations]
     assert found == [
@@ -195,7 +198,7 @@ async def test_invariants_may_assert_and_ask_for_messages_and_history() -> None:
 
 
 @virtual
-async def test_an_invariant_that_asks_for_a_node_that_is_down_is_not_checked() -> None:
+async def test_invariant_that_reads_a_dead_peer_is_skipped() -> None:
     cluster = Cluster(2, node=Count, invariants=[lambda nodes: nodes["b"].seconds == 0])
     cluster.kill("b")
     await cluster.clock.advance(3)
@@ -203,7 +206,7 @@ async def test_an_invariant_that_asks_for_a_node_that_is_down_is_not_checked() -
 
 
 @virtual
-async def test_strict_raises_a_violation() -> None:
+async def test_strict_cluster_of_nodes_raises_safety_violated_from_a_wait() -> None:
     cluster = Cluster(2, node=Count, invariants=[below_three], strict=True)
     with pytest.raises(SafetyViolated, match=r"below_three") as caught:
         await cluster.when().holds(lambda nodes: False)
@@ -213,7 +216,7 @@ async def test_strict_raises_a_violation() -> None:
         await at_once.clock.advance(1)
 
 
-def test_mistakes_in_invariants() -> None:
+def test_cluster_raises_immediately_for_invalid_invariants() -> None:
     for wrong, text in (
         (below_three, r"^invariants must be a list of functions: write invariants=\[below_three\]$"),
         ([5], r"^an invariant must be a function of the nodes, not 5$"),
@@ -235,7 +238,7 @@ class Fragile(Count):
 
 
 @virtual
-async def test_an_exception_in_a_handler_reaches_every_cell_that_awaits() -> None:
+async def test_handler_exception_kills_the_peer_and_raises_node_failed_in_every_pending_wait() -> None:
     cluster = Cluster(3, node=Fragile)
     waits = [
         cluster.clock.advance(9),
@@ -256,20 +259,21 @@ async def test_an_exception_in_a_handler_reaches_every_cell_that_awaits() -> Non
 
 
 @virtual
-async def test_an_exception_without_an_await_reaches_the_next_await() -> None:
+async def test_handler_exception_while_nothing_waits_is_raised_by_the_next_await() -> None:
     class Broken(Node):
         def on_start(self):
             self.x = 1 / 0
 
     cluster = Cluster(3, node=Broken)
     with pytest.raises(NodeFailed, match=r"^a has stopped: Broken.on_start raised ZeroDivisionError"):
-        await cluster.when().holds(lambda nodes: all(node.x for node in nodes))  # of no nodes: true at the call
+        # All peers are down, so the condition is already true.
+        await cluster.when().holds(lambda nodes: all(node.x for node in nodes))
     assert not any(peer.alive for peer in cluster)
     await cluster.clock.advance(1)
 
 
 @virtual
-async def test_an_exception_in_init_after_a_restart() -> None:
+async def test_exception_in_node_init_after_a_restart_raises_node_failed() -> None:
     class Once(Node):
         made = ()
 
@@ -288,7 +292,7 @@ async def test_an_exception_in_init_after_a_restart() -> None:
 # -- waits that cannot end
 
 
-def test_a_wait_ends_when_nothing_more_can_happen() -> None:
+def test_wait_on_idle_nodes_raises_unless_a_fault_timeout_or_task_is_pending() -> None:
     class Silent(Node):
         def on_client_request(self, request, value): ...
 
@@ -316,7 +320,7 @@ def test_a_wait_ends_when_nothing_more_can_happen() -> None:
     run(main)
 
 
-def test_threads_that_may_act_let_a_wait_go_on() -> None:
+def test_wait_on_idle_nodes_continues_only_for_threads_started_after_the_cluster() -> None:
     class Silent(Node): ...
 
     stop = threading.Event()
@@ -350,7 +354,7 @@ def test_threads_that_may_act_let_a_wait_go_on() -> None:
 
 
 @virtual
-async def test_classes_with_role_term_and_leader_have_leaders() -> None:
+async def test_leader_and_its_waits_work_for_nodes_with_role_term_and_leader_attributes() -> None:
     cluster = Cluster({"store": dict.fromkeys("abc", Raft), "clients": {"x": Count}}, seed=2)
     assert cluster.leader() is None
     leader = await cluster.when().leader_elected()
@@ -363,7 +367,7 @@ async def test_classes_with_role_term_and_leader_have_leaders() -> None:
 
 
 @pytest.mark.parametrize("call", ["leader", "leader_elected", "leader_changed", "converged"])
-def test_other_classes_have_none(call: str) -> None:
+def test_leader_and_its_waits_raise_type_error_that_lists_missing_node_attributes(call: str) -> None:
     class Led(Count):
         def __init__(self):
             self.role, self.seconds = "leader", 0
@@ -379,7 +383,7 @@ def test_other_classes_have_none(call: str) -> None:
     )
 
 
-def test_what_belongs_to_raft_says_so() -> None:
+def test_cluster_of_nodes_rejects_group_groups_quorum_and_unknown_peer_names() -> None:
     cluster = Cluster(2, node=Count, pace=math.inf)
     for ask in (lambda: cluster["a"].group, lambda: cluster["a"].groups(), lambda: cluster.quorum):
         with pytest.raises(TypeError, match=r"groupkit's own Raft"):

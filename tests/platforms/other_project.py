@@ -1,4 +1,4 @@
-"""The tests of a user's project. They are run with old versions of pytest."""
+"""Imitates the tests of a user's project. ``test_old_pytest.py`` runs them with old versions of pytest."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""An editable installation, as `dev.py` and conda make it, works in a folder with any name."""
+"""Tests that an editable installation, as created by `dev.py` and conda, works in a folder with a non-ASCII name."""
 
 import os
 import shutil
@@ -22,7 +22,7 @@ print(ascii([importlib.util.find_spec(name).origin for name in ("groupkit", "gro
 """
 
 
-def test_both_packages_are_found_in_a_folder_with_any_name(tmp_path):
+def test_editable_install_finds_both_packages_in_a_folder_with_a_non_ascii_name(tmp_path):
     folder = tmp_path / "José Ñ Łukasz"
     for name in NEEDED + PACKAGES:
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

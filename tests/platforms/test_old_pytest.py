@@ -1,4 +1,7 @@
-"""pytest loads the plugin in every project of an environment, also where pytest is old, as in Anaconda."""
+"""Tests the pytest plugin with old versions of pytest, such as Anaconda's.
+
+pytest loads the plugin for every project in an environment, so the plugin must not break unrelated tests.
+"""
 
 import subprocess
 
@@ -9,7 +12,7 @@ from tests.repository.environments import PINNED, Environment
 
 
 @pytest.mark.registry
-def test_plain_tests_and_seeds_work_from_pytest_7_4_on(tmp_path):
+def test_pytest_plugin_runs_plain_and_seeded_tests_on_pytest_7_4_to_8_1(tmp_path):
     environment = Environment(tmp_path / "venv")
     assert environment.install(*PINNED, tree.ROOT) == ""
     (tmp_path / "test_other.py").write_bytes((tree.ROOT / "tests/platforms/other_project.py").read_bytes())

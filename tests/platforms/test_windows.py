@@ -1,4 +1,7 @@
-"""What only Windows has: its code page, locked files, drives, and cmd. `bash .ci/wine` runs these tests on Linux."""
+"""Tests behaviour that is specific to Windows: code pages, locked files, drives and cmd.
+
+To run these tests on Linux, use `bash .ci/wine`.
+"""
 
 import json
 import os
@@ -61,63 +64,63 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path / "José Ñ")
 
 
-def piped(*arguments, status=0) -> str:
+def run_module(*arguments, status=0) -> str:
     done = subprocess.run([sys.executable, "-m", *arguments], capture_output=True, timeout=300)
     assert done.returncode == status and b"Traceback" not in done.stderr, (done.stdout, done.stderr)
     return done.stdout.decode(errors="replace")
 
 
-def test_a_class_is_graded_while_excel_has_the_table_open():
+def test_class_grading_writes_to_another_csv_file_if_excel_has_locked_the_first():
     import _winapi
 
     Path("all.zip").write_bytes(packed({"Ann/week 1 /vote.py": VOTE, "Łukasz/aux.py": VOTE}))
     Path("grades.csv").write_bytes(b"older")
     lock = _winapi.CreateFile("grades.csv", _winapi.GENERIC_READ, 0, 0, _winapi.OPEN_EXISTING, 0, 0)
     try:
-        assert "grades-2.csv" in piped("groupkit", "exercises", "class", "vote", "all.zip")
+        assert "grades-2.csv" in run_module("groupkit", "exercises", "class", "vote", "all.zip")
     finally:
         _winapi.CloseHandle(lock)
     table = Path("grades-2.csv").read_text(encoding="utf-8-sig")
     assert "Ann,10," in table and "Łukasz,10," in table
 
 
-def test_a_storm_prints_any_text():
+def test_storm_command_prints_non_ascii_text_into_a_pipe_on_windows():
     Path("mine.py").write_text(NODE, encoding="utf-8")
-    assert "All 2 storms" in piped("groupkit", "storm", "mine.py", "--seeds=2", "--invariants=small")
-    assert "ukasz" in piped("groupkit", "storm", "mine.py", "--seeds=2", "--invariants=zero", status=1)
+    assert "All 2 storms" in run_module("groupkit", "storm", "mine.py", "--seeds=2", "--invariants=small")
+    assert "ukasz" in run_module("groupkit", "storm", "mine.py", "--seeds=2", "--invariants=zero", status=1)
 
 
-def test_a_storm_takes_a_file_on_another_drive(monkeypatch):
+def test_storm_command_accepts_a_file_on_another_drive(monkeypatch):
     file, report = Path("mine.py").resolve(), Path("storms.json").resolve()
     if file.drive == tree.ROOT.drive:
         pytest.skip("the repository and the temporary folder are on one drive")
     file.write_text(NODE, encoding="utf-8")
     monkeypatch.chdir(tree.ROOT)
-    piped("groupkit", "storm", file, "--seeds=2", "--invariants=small", "--json", report)
+    run_module("groupkit", "storm", file, "--seeds=2", "--invariants=small", "--json", report)
     assert len(json.loads(report.read_bytes())["storms"]) == 2
 
 
 @pytest.mark.parametrize("command", [["groupkit", "check"], ["groupkit.check"]])
-def test_the_checker_prints_any_name_into_a_pipe(command):
+def test_check_command_prints_non_ascii_names_into_a_pipe_on_windows(command):
     Path("calls.csv").write_text(HISTORY, encoding="utf-8")
-    printed = piped(*command, "calls.csv", status=1)
+    printed = run_module(*command, "calls.csv", status=1)
     assert "Not linearizable" in printed and "ukasz" in printed
 
 
-def test_cmd_takes_the_line_that_repeats_a_test():
+def test_printed_command_to_repeat_a_failed_seed_works_in_windows_cmd():
     Path("test_mine.py").write_text(SEEDS, encoding="utf-8")
-    line = re.search(r"again: (pytest [^\r\n]*)", piped("pytest", status=1))[1]
+    line = re.search(r"again: (pytest [^\r\n]*)", run_module("pytest", status=1))[1]
     env = {**os.environ, "PATH": f"{Path(sys.executable).parent};{os.environ['PATH']}"}
     again = subprocess.run(f"python -m {line}", shell=True, env=env, capture_output=True, timeout=300)
     assert b"1 failed" in again.stdout and b"seed 2" in again.stdout, again
 
 
-def test_the_demo_prints_into_a_pipe():
-    assert "leader" in piped("groupkit", "demo")
+def test_demo_command_prints_into_a_pipe_on_windows():
+    assert "leader" in run_module("groupkit", "demo")
 
 
 @pytest.mark.slow
-def test_a_copied_lesson_runs_in_a_kernel():
-    piped("groupkit", "lessons", "Łukasz")
-    piped("nbconvert", "--execute", "--to=notebook", "--output=done", "Łukasz/01_first_group.ipynb")
+def test_lesson_copied_to_a_non_ascii_folder_runs_in_a_kernel_on_windows():
+    run_module("groupkit", "lessons", "Łukasz")
+    run_module("nbconvert", "--execute", "--to=notebook", "--output=done", "Łukasz/01_first_group.ipynb")
     assert "Index(1)" in Path("Łukasz/done.ipynb").read_text(encoding="utf-8")

@@ -1,4 +1,7 @@
-"""Disks and runs whose meaning differs between releases. ``tests/data/write_corners.py`` wrote them."""
+"""Tests stored disks and runs whose meaning differs between releases, such as the result of ``CompareAndSet``.
+
+The files were written by ``tests/data/write_corners.py`` with 0.4.0 and 0.5.0.
+"""
 
 import shutil
 
@@ -15,7 +18,7 @@ class Mine(Register):
     signature = "Register"
 
 
-async def value_on(folder, name):
+async def register_value_on_disk(folder, name):
     async with cluster_on(folder, name) as cluster:
         return (await cluster["a"].group.query(Register.Read())).result
 
@@ -26,7 +29,7 @@ async def value_on(folder, name):
 @pytest.mark.parametrize("machine", [None, Mine, lambda: Register()])
 @pytest.mark.parametrize("name", ["swap.jsonl.gz", "swap.pickle.gz"])
 @pytest.mark.parametrize(("release", "value"), [("0.4.0", ("ann", "bob")), ("0.5.0", ["ann"])])
-def test_a_run_replays_with_the_comparison_of_its_release(release, value, name, machine, tmp_path):
+def test_stored_run_replays_with_the_compare_and_set_semantics_of_its_release(release, value, name, machine, tmp_path):
     async def again():
         timeline = opened(f"corners-{release}", name)
         for repeat in (replay, fork, replay):
@@ -40,18 +43,18 @@ def test_a_run_replays_with_the_comparison_of_its_release(release, value, name, 
 
 
 @pytest.mark.parametrize("release", ["0.4.0", "0.5.0"])
-def test_an_old_disk_opens_and_warns_where_releases_differ(release, tmp_path):
+def test_old_disk_opens_and_warns_only_if_its_meaning_depends_on_the_release(release, tmp_path):
     folder = shutil.copytree(DATA / f"corners-{release}", tmp_path / "copy")
     with pytest.warns(OldDiskWarning, match=r"entry 2 of .*swap\.db is Register\.CompareAndSet.* it is \['ann'\]"):
-        assert run(value_on, folder, "swap") == ("ann", "bob")
+        assert run(register_value_on_disk, folder, "swap") == ("ann", "bob")
     with pytest.warns(OldDiskWarning, match="pass quorum='bonded'"):
-        assert run(value_on, folder, "replaced") == ["ann"]
-    assert run(value_on, folder, "delay") == ["ann"]
+        assert run(register_value_on_disk, folder, "replaced") == ["ann"]
+    assert run(register_value_on_disk, folder, "delay") == ["ann"]
 
 
-@pytest.mark.parametrize("release", [groupkit.__version__, "0.10.1"])  # as text, 0.10 would come before 0.5
-def test_a_new_disk_records_its_release_and_needs_no_warning(release, tmp_path, monkeypatch):
+@pytest.mark.parametrize("release", [groupkit.__version__, "0.10.1"])  # as a string, 0.10 sorts before 0.5
+def test_new_disk_records_its_release_and_opens_without_a_warning(release, tmp_path, monkeypatch):
     monkeypatch.setattr(groupkit, "__version__", release)
     run(main, tmp_path)
-    assert run(value_on, tmp_path, "swap") == ("ann", "bob")
+    assert run(register_value_on_disk, tmp_path, "swap") == ("ann", "bob")
     assert SqliteLog(tmp_path / "swap.db").release == release

@@ -1,4 +1,7 @@
-"""Stored runs that met a mistake of 0.10.0 replay and fork as they were. See ``tests/data/write_corrected.py``."""
+"""Tests that stored runs which were affected by a bug in 0.10.0 still replay and fork unchanged.
+
+``tests/data/write_corrected.py`` wrote the runs and the expected values in ``facts.json``.
+"""
 
 import gzip
 import json
@@ -20,7 +23,7 @@ DATA = Path(__file__).parents[1] / "data"
     "path", sorted(DATA.glob("corrected-*/*.gz")), ids=lambda path: f"{path.parent.name}-{path.name}"
 )
 @virtual
-async def test_a_stored_run_replays_forks_and_shows_its_links_as_it_did(path):
+async def test_stored_run_with_a_since_fixed_bug_keeps_its_replay_forks_and_cut_links(path):
     timeline = Timeline.load(path)
     facts = json.loads((path.parent / "facts.json").read_text(encoding="utf-8"))[path.name.split(".")[0]]
     assert replay(replay(timeline).timeline).timeline.digest() == timeline.digest()
@@ -32,7 +35,7 @@ async def test_a_stored_run_replays_forks_and_shows_its_links_as_it_did(path):
 @pytest.mark.further
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
-async def test_the_same_script_has_another_run_now_and_a_new_format_only_if_it_needs_one(script, tmp_path):
+async def test_script_that_met_a_0_10_bug_runs_differently_now_and_uses_format_10_only_if_needed(script, tmp_path):
     timeline = (await played(script)).timeline
     assert timeline.diff(Timeline.load(DATA / "corrected-0.10.0" / f"{script.__name__}.jsonl.gz"))
     timeline.save(tmp_path / "run")
@@ -41,7 +44,7 @@ async def test_the_same_script_has_another_run_now_and_a_new_format_only_if_it_n
 
 
 @virtual
-async def test_a_query_with_a_timeout_needs_the_new_format_also_at_a_peer_that_is_down(tmp_path):
+async def test_query_with_a_timeout_on_a_dead_peer_is_saved_in_format_10(tmp_path):
     cluster = Cluster(3, machine=Counter, seed=1)
     cluster.kill("a")
     with pytest.raises(QueryError):

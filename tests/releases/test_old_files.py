@@ -1,4 +1,7 @@
-"""Runs and disks that version 0.1.0 wrote stay readable. They stand in tests/data/0.1.0."""
+"""Tests that runs and disks written by 0.1.0 can still be read.
+
+The files are in ``tests/data/0.1.0``, together with the expected values for the runs in ``facts.json``.
+"""
 
 import json
 import shutil
@@ -17,7 +20,7 @@ FACTS = json.loads((OLD / "facts.json").read_text(encoding="utf-8"))
 
 
 @pytest.mark.parametrize("name", FACTS)
-def test_a_run_of_0_1_0_has_the_frames_it_had(name: str) -> None:
+def test_run_saved_by_0_1_0_loads_with_the_recorded_dataframe_sizes(name: str) -> None:
     timeline, facts = Timeline.load(OLD / f"{name}.jsonl.gz"), FACTS[name]
     assert timeline.end == facts["end"]
     assert timeline.committed().iloc[-1].max() == facts["committed"]
@@ -28,7 +31,7 @@ def test_a_run_of_0_1_0_has_the_frames_it_had(name: str) -> None:
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", [*FACTS, "version-1"])
-def test_a_run_of_0_1_0_is_drawn_and_saved_again(name: str, tmp_path: Path) -> None:
+def test_run_saved_by_0_1_0_can_be_plotted_exported_and_saved_again(name: str, tmp_path: Path) -> None:
     timeline = Timeline.load(OLD / f"{name}.jsonl.gz")
     for plot in (committed, logs, spacetime):
         assert plot(timeline).figure is not None
@@ -38,7 +41,7 @@ def test_a_run_of_0_1_0_is_drawn_and_saved_again(name: str, tmp_path: Path) -> N
     assert Timeline.load(tmp_path / "again").digest() == timeline.digest()
 
 
-def test_reasons_of_0_1_0_become_codes() -> None:
+def test_textual_reasons_saved_by_0_1_0_are_converted_to_reason_codes() -> None:
     rows = [row for name in FACTS for row in Timeline.load(OLD / f"{name}.jsonl.gz").recorder.rows]
     assert {type(row[-1]) for row in rows if row[1] in ("vote", "election", "bond")} == {tuple}
     assert early_reason("its log (term 1, index 3) is behind mine (term 2, index 5)") == ("log_behind", 1, 3, 2, 5)
@@ -47,7 +50,7 @@ def test_reasons_of_0_1_0_become_codes() -> None:
 
 
 def cluster_on(folder: Path, name: str, *arguments: Any, **more: Any) -> Cluster:
-    """A cluster on copies of the disks of 0.1.0."""
+    """Return a cluster that uses copies of the disks written by 0.1.0."""
     for disk in OLD.glob(f"{name}-*.db"):
         shutil.copy(disk, folder)
     return Cluster(*arguments, storage=lambda peer: SqliteLog(folder / f"{name}-{peer}.db"), **more)
@@ -61,7 +64,7 @@ def state_of(cluster: Cluster, query: Any) -> Callable[[], Any]:
     return ask
 
 
-def test_disks_of_0_1_0_hold_their_counter(tmp_path: Path) -> None:
+def test_counter_continues_from_disks_written_by_0_1_0(tmp_path: Path) -> None:
     async def main() -> Any:
         async with cluster_on(tmp_path, "counter", 3, machine=Counter, seed=7) as cluster:
             await cluster["b"].group.execute(Counter.Increment(100))
@@ -70,7 +73,7 @@ def test_disks_of_0_1_0_hold_their_counter(tmp_path: Path) -> None:
     assert run(main) == 115
 
 
-def test_disks_of_0_1_0_with_snapshots_hold_their_table(tmp_path: Path) -> None:
+def test_key_value_store_continues_from_disks_with_snapshots_written_by_0_1_0(tmp_path: Path) -> None:
     async def main() -> Any:
         config = ConsensusConfig(snapshot_every=4)
         async with cluster_on(

@@ -1,4 +1,7 @@
-"""A result of ``explore`` that 0.13.0 has pickled opens, and its hosts run further events as new ones do."""
+"""Tests that a result of ``explore`` pickled by 0.13.0 can be loaded and continued.
+
+The expected values come from running the same search with the current version.
+"""
 
 import gzip
 import pickle
@@ -26,7 +29,7 @@ def facts(result):
 
 @pytest.mark.further
 @pytest.mark.parametrize("name", SEARCHES)
-def test_it_has_the_result_of_a_new_search(name):
+def test_search_pickled_by_0_13_has_the_same_verdict_and_steps_as_a_new_search(name):
     old = stored(name)
     new = search(name)
     assert facts(old) == facts(new)
@@ -39,14 +42,14 @@ def test_it_has_the_result_of_a_new_search(name):
 @pytest.mark.in_ci
 @pytest.mark.parametrize("load", [stored, stored_again])
 @pytest.mark.parametrize("name", ["gave_up", "textbook"])
-def test_a_search_that_gave_up_goes_on(name, load):
+def test_pickled_search_that_gave_up_continues_like_a_new_one(name, load):
     begun = load(name)
     ended = explore(start=begun, progress=False)
     assert (begun.verdict, ended.verdict) == ("gave up", "holds")
     assert facts(ended) == facts(explore(start=search(name), progress=False))
 
 
-def test_a_search_goes_on_from_its_violation():
+def test_pickled_search_continues_from_its_violation_like_a_new_one():
     options = {"timers": 1, "crashes": 1, "invariants": [two_receipts_at_most], "progress": False}
     ended = explore(start=stored("broken"), **options)
     assert ended.verdict == "broken"
@@ -54,7 +57,7 @@ def test_a_search_goes_on_from_its_violation():
 
 
 @virtual
-async def test_its_violation_runs_in_a_cluster():
+async def test_counterexample_of_a_pickled_search_runs_in_a_cluster():
     old = stored("broken")
     assert old.cluster["b"].node.paid == 2
     assert old.timeline.digest() == search("broken").timeline.digest()

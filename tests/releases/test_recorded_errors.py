@@ -1,4 +1,7 @@
-"""An error inside a node's handler is recorded with its text, so rewording it makes stored runs diverge."""
+"""Tests that runs saved by 0.15.0 still replay if groupkit raised an error inside a node's handler.
+
+The text of such an error is part of the recording, so rewording it would make these runs diverge.
+"""
 
 from pathlib import Path
 
@@ -13,7 +16,7 @@ DATA = Path(__file__).parents[1] / "data" / "errors-0.15.0"
 
 @pytest.mark.parametrize("name", BUGS)
 @virtual
-async def test_a_stored_run_with_an_error_of_groupkit_still_replays(name):
+async def test_stored_run_with_a_groupkit_error_in_a_handler_replays_with_the_same_text(name):
     stored = Timeline.load(DATA / f"{name}.jsonl.gz")
     errors = [text for text in stored.events().text if "raised" in text]
     assert errors

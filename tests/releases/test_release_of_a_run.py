@@ -1,4 +1,4 @@
-"""A run says by the rules of which release it went, and its files, replays and forks say the same."""
+"""Tests that a run records which release's rules it follows, and that its files, replays and forks preserve this."""
 
 import pickle
 from pathlib import Path
@@ -26,7 +26,7 @@ async def test_replays_and_forks_keep_the_release_of_their_recording(folder, rel
 
 
 @virtual
-async def test_a_run_of_a_later_release_is_replayed_by_the_rules_of_today_and_nonsense_is_refused(tmp_path):
+async def test_run_from_a_future_release_replays_with_current_rules_and_an_invalid_release_is_rejected(tmp_path):
     timeline = Cluster(3, seed=1).timeline
     timeline.meta["rules_of"] = [7, 0]
     assert release_of(replay(timeline).timeline.meta) == CURRENT_RELEASE
@@ -39,7 +39,7 @@ async def test_a_run_of_a_later_release_is_replayed_by_the_rules_of_today_and_no
 @pytest.mark.parametrize(
     ("stored", "release"), [({}, (0, 10)), ({"corrected": False}, (0, 10)), ({"corrected": True}, (0, 11))]
 )
-def test_the_world_of_a_stored_search_keeps_its_release(stored, release):
+def test_pickled_world_without_a_release_derives_it_from_the_corrected_flag(stored, release):
     world = World()
     assert pickle.loads(pickle.dumps(world)).release == CURRENT_RELEASE
     del world.release

@@ -1,4 +1,7 @@
-"""Stored runs with several clients replay and fork as they were. ``tests/data/write_clients.py`` wrote them."""
+"""Tests that stored runs with several clients replay and fork unchanged.
+
+``tests/data/write_clients.py`` wrote the runs with 0.6.0 and 0.7.0.
+"""
 
 from pathlib import Path
 
@@ -15,7 +18,7 @@ DATA = Path(__file__).parents[1] / "data"
 @pytest.mark.parametrize("name", ["register", "nodes"])
 @pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
 @virtual
-async def test_a_stored_run_with_clients_replays_and_forks_as_it_was(release, name, tmp_path):
+async def test_stored_run_with_several_clients_replays_and_forks_unchanged(release, name, tmp_path):
     stored = Timeline.load(DATA / f"clients-{release}" / f"{name}.jsonl.gz")
     node = textbook.Raft if name == "nodes" else None
     writes = stored.commands().query("command != \"'read'\"")

@@ -1,4 +1,7 @@
-"""Stored runs whose strong reads were held replay and fork as they were. ``tests/data/write_reads.py`` wrote them."""
+"""Tests that stored runs in which strong reads were held back replay and fork unchanged.
+
+``tests/data/write_reads.py`` wrote the runs with 0.7.0 and 0.8.0, which have different rules for such reads.
+"""
 
 import gzip
 import pickle
@@ -23,7 +26,7 @@ def saved_again(timeline, folder):
     return Timeline.load(folder / "again")
 
 
-def test_the_rule_for_reads_shows_in_these_runs():
+def test_stored_runs_with_held_reads_differ_between_0_7_and_0_8():
     assert stored("0.7.0", "run.jsonl").diff(stored("0.8.0", "run.jsonl"))
 
 
@@ -31,7 +34,7 @@ def test_the_rule_for_reads_shows_in_these_runs():
 @pytest.mark.parametrize("name", ["run.jsonl", "run.pickle"])
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
-async def test_held_reads_replay_as_they_were_and_so_does_the_replay(release, name, tmp_path):
+async def test_stored_run_with_held_reads_keeps_its_digest_through_two_replays(release, name, tmp_path):
     timeline = stored(release, name)
     again = saved_again(replay(timeline).timeline, tmp_path)
     assert replay(again).timeline.digest() == timeline.digest()
@@ -40,7 +43,7 @@ async def test_held_reads_replay_as_they_were_and_so_does_the_replay(release, na
 @pytest.mark.further
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
-async def test_held_reads_fork_as_they_did_also_when_they_are_still_to_come(release, tmp_path):
+async def test_fork_of_a_stored_run_with_held_reads_ends_like_the_stored_fork(release, tmp_path):
     timeline, ended = stored(release, "run.jsonl"), stored(release, "fork-ended.jsonl")
     other = fork(timeline, without=timeline.faults())
     for each in (fork(saved_again(other.timeline, tmp_path)), fork(stored(release, "fork-begun.jsonl")), other):
@@ -50,7 +53,7 @@ async def test_held_reads_fork_as_they_did_also_when_they_are_still_to_come(rele
 
 @pytest.mark.further
 @virtual
-async def test_a_new_read_in_the_fork_of_an_old_run_waits_for_no_later_write(tmp_path):
+async def test_new_read_in_a_fork_of_a_0_7_run_does_not_wait_for_a_later_write(tmp_path):
     timeline = stored("0.7.0", "run.jsonl")
     other = fork(timeline, timeline.faults().time[0] - 0.6)
     other.clock.resume()

@@ -1,4 +1,7 @@
-"""What earlier releases stored opens whole. ``tests/data/write.py`` wrote it with each of them."""
+"""Tests that runs, storms and values stored by earlier releases load without losing anything.
+
+``tests/data/write.py`` was run with each release to write the files and the expected values in ``facts.json``.
+"""
 
 import ast
 import json
@@ -22,7 +25,9 @@ def facts(release: str) -> dict[str, Any]:
 @pytest.mark.further
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(("release", "name"), RUNS)
-def test_a_stored_run_has_its_frames_and_is_played_again(release: str, name: str, tmp_path: Path) -> None:
+def test_run_stored_by_each_release_keeps_its_dataframes_replays_and_can_be_saved_again(
+    release: str, name: str, tmp_path: Path
+) -> None:
     timeline = opened(release, name)
     assert facts_of(timeline) == facts(release)[name.partition(".")[0]]
     run(lambda: replay_to_the_end(timeline, textbook.Raft if name.startswith("own") else None))
@@ -31,7 +36,7 @@ def test_a_stored_run_has_its_frames_and_is_played_again(release: str, name: str
 
 
 @pytest.mark.parametrize("name", ["given.jsonl.gz", "given.pickle.gz"])
-def test_given_logs_are_played_again_with_the_votes_that_they_had(name: str) -> None:
+def test_situation_run_stored_by_0_6_replays_with_its_original_votes(name: str) -> None:
     situation = Situation(["1 2 4", "1 2", "1 3"], down=["c"])
     for node in (None, situation):
         run(lambda node=node: replay_to_the_end(opened("0.6.0", name), node))
@@ -42,7 +47,7 @@ async def replay_to_the_end(timeline: Timeline, node: Any) -> None:
 
 
 @pytest.mark.parametrize("name", ["forked.jsonl.gz", "forked.pickle.gz"])
-def test_a_stored_fork_has_its_origin_and_its_inputs_and_is_forked_again(name: str) -> None:
+def test_fork_stored_by_0_5_keeps_its_origin_and_inputs_and_can_be_forked_again(name: str) -> None:
     timeline = opened("0.5.0", name)
     assert "with seed 1" in timeline.origin
     calls = [tuple(call[2:]) for call in timeline.recorder.inputs]
@@ -58,7 +63,7 @@ def test_a_stored_fork_has_its_origin_and_its_inputs_and_is_forked_again(name: s
 
 
 @pytest.mark.parametrize("name", ["clients.jsonl.gz", "clients.pickle.gz"])
-def test_a_stored_run_has_its_clients_and_the_calls_that_were_still_to_come(name: str) -> None:
+def test_fork_of_a_run_stored_by_0_6_continues_its_clients_and_scheduled_faults(name: str) -> None:
     timeline = opened("0.6.0", name)
     assert {"client", "stop_client", "wake"} <= {call[2] for call in timeline.recorder.inputs}
     assert "offline" in set(timeline.commands()["outcome"])
@@ -74,14 +79,14 @@ def test_a_stored_run_has_its_clients_and_the_calls_that_were_still_to_come(name
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_stored_values_open(release: str) -> None:
+def test_values_pickled_by_each_release_load_with_the_same_repr(release: str) -> None:
     assert [repr(value) for value in opened(release, "values.pickle.gz")] == facts(release)["values"]
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("release", RELEASES)
-def test_a_stored_storm_has_its_cell(release: str) -> None:
+def test_storm_pickled_by_each_release_keeps_its_harm_replay_line_and_a_valid_cell(release: str) -> None:
     storm, known = opened(release, "storm.pickle.gz"), facts(release)["storm"]
     assert (storm.harm, storm.replay_line) == (known["harm"], known["call"])
     assert type(storm.plan) is Plan
@@ -102,7 +107,8 @@ def test_a_stored_storm_has_its_cell(release: str) -> None:
         ("timeline.history", "Finding", "timeline.analysis.period_log"),
     ],
 )
-def test_a_class_that_has_moved_is_not_taken_for_another_of_its_name(old: str, name: str, new: str) -> None:
+def test_unpickling_a_moved_class_does_not_pick_another_class_with_the_same_name(old: str, name: str, new: str) -> None:
     found = pickle.loads(f"cgroupkit.{old}\n{name}\n.".encode())
     assert found.__module__ == f"groupkit.{new}"
-    assert found is getattr(import_module(found.__module__), name)  # a renamed class keeps its old name there
+    # A renamed class is also available under its old name.
+    assert found is getattr(import_module(found.__module__), name)

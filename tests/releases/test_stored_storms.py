@@ -1,4 +1,7 @@
-"""Failed storms of 0.13.0: their pickles open, their cells run, and their calls fail in the same way today."""
+"""Tests failed storms stored by 0.13.0: their pickles load, their cells run, and they still fail in the same way.
+
+``tests/data/write_storms.py`` wrote the storms and the expected values in ``facts.json``.
+"""
 
 import gzip
 import json
@@ -17,9 +20,11 @@ KNOWN = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))
 
 
 def as_worded_today(text):
-    """Since 0.14.0, a failure also names the attribute that the snapshot has lost.
+    """Update a stored message to its current wording.
 
-    Since 0.15.0, the advice after an exception in ``apply`` is a new cluster."""
+    Since 0.14.0, a failure also names the attribute that the snapshot has lost. Since 0.15.0, the advice after an
+    exception in ``apply`` is to create a new cluster.
+    """
     new_advice = "Mend the machine, and make a new cluster. A restart of the peer runs the same code again"
     text = text.replace("Mend the machine; restart the peer to try again", new_advice)
     return text.replace("must keep all state", "must keep all state. The difference comes from self.total")
@@ -30,7 +35,7 @@ def stored(name):
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_a_stored_storm_opens_whole_and_fails_again(name):
+def test_storm_pickled_by_0_13_keeps_its_attributes_and_fails_again_when_shrunk(name):
     old = stored(name)
     assert not old and facts_of(old) == KNOWN[name]["facts"]
     assert pickle.loads(pickle.dumps(old)) == old
@@ -40,19 +45,19 @@ def test_a_stored_storm_opens_whole_and_fails_again(name):
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_a_printed_cell_shows_what_it_showed(name):
+def test_storm_cell_generated_by_0_13_prints_the_same_output(name):
     assert output_of(KNOWN[name]["facts"]["cell"]) == as_worded_today(KNOWN[name]["output"])
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_the_same_call_fails_in_the_same_way(name):
+def test_storm_with_the_same_arguments_fails_as_it_did_in_0_13(name):
     new, old = storm(**STORMS[name]), stored(name)
     facts = KNOWN[name]["facts"]
     assert not new and facts_of(new) == {**facts, "harm": as_worded_today(facts["harm"])}
     assert (new.culprit, new.trace.where, new.trace.of_check) == (old.culprit, old.trace.where, old.trace.of_check)
 
 
-def test_each_name_that_a_cell_could_import_is_still_there():
+def test_names_that_storm_cells_of_0_13_could_import_still_exist():
     package = import_module("groupkit.experiments.storm")
     assert f"from {package.__name__} import compare_replicas" in KNOWN["replicas"]["facts"]["cell"]
     assert [name for name in KNOWN["names"] if not callable(getattr(package, name, None))] == []

@@ -1,4 +1,7 @@
-"""Stored runs in which 0.11.0 or 0.12.0 skipped a check replay as they were. ``tests/data/`` has their scripts."""
+"""Tests that runs stored with a missing or wrong check of 0.11.0 or 0.12.0 replay unchanged, unlike new runs.
+
+``write_unchecked.py`` and ``write_compared.py`` in ``tests/data`` contain the scripts that produced the runs.
+"""
 
 import json
 
@@ -12,7 +15,7 @@ from tests.helpers import virtual
 
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
-async def test_only_a_new_run_has_the_correction(script):
+async def test_check_that_0_11_skipped_applies_to_new_runs_but_not_to_stored_ones(script):
     stored = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))[script.__name__]
     assert await repeated(script) == stored
     assert facts_of(await played(script)) != stored["replay"]
@@ -20,7 +23,7 @@ async def test_only_a_new_run_has_the_correction(script):
 
 @pytest.mark.parametrize("script", write_compared.SCRIPTS)
 @virtual
-async def test_a_run_of_0_12_keeps_its_verdict(script):
+async def test_replay_of_a_0_12_run_keeps_its_verdict_although_a_new_run_gets_the_opposite(script):
     stored = Timeline.load(write_compared.FOLDER / f"{script.__name__}.jsonl.gz")
     old, new = replay(stored, **write_compared.SCRIPTS[script]), await write_compared.played(script)
     assert old.timeline.digest() == stored.digest() and bool(old.violations) != bool(new.violations)

@@ -1,4 +1,4 @@
-"""Runs code of the documentation like a cell of a notebook, where ``await`` needs no function around it."""
+"""Runs code from the documentation like a notebook cell, with support for top-level ``await``."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from io import StringIO
 
 
 async def run_cell(code: str, file: str, names: dict[str, object], without_text: type | tuple[type, ...] = ()) -> str:
-    """Run a cell. Returns what it prints, and the value of its last line unless that has the type ``without_text``."""
+    """Run a cell, and return its printed output followed by the value of its last line.
+
+    The value is omitted if it is an instance of ``without_text``.
+    """
     tree = ast.parse(code, file)
     last = tree.body.pop() if isinstance(tree.body[-1], ast.Expr) else None
     value: object = None
@@ -27,7 +30,7 @@ async def run_cell(code: str, file: str, names: dict[str, object], without_text:
 
 
 def check_text(found: str, expected: str) -> None:
-    """Compare the two without spaces at the ends of lines. ``...`` stands for any text."""
+    """Compare output with the expected text, ignoring trailing spaces. In ``expected``, ``...`` matches any text."""
     found = re.sub(r" +$", "", found, flags=re.MULTILINE)
     pattern = ".*".join(map(re.escape, expected.strip().split("...")))
     assert re.fullmatch(pattern, found.strip(), re.DOTALL), found

@@ -1,4 +1,8 @@
-"""Every benchmark still runs, at its smallest size; how fast is not asked here."""
+"""Tests that the benchmarks run at their smallest sizes, and that their statistics and tables are correct.
+
+Speed is not tested here. The statistics are checked on made-up measurements with a known result. The *floor* is the
+minimal reference implementation in ``benchmarks/floor.py``.
+"""
 
 import json
 from functools import partial
@@ -21,12 +25,12 @@ PAIRS = [
 
 @pytest.mark.sampled(34)
 @pytest.mark.parametrize("case, who", PAIRS)
-def test_it_runs(case, who):
+def test_each_benchmark_contender_runs_at_a_small_size(case, who):
     amount = 1 if case.per == "itself" else case.amount
     assert case.contenders[who](amount) > 0
 
 
-def test_the_floor_commits_and_applies_everything_everywhere(monkeypatch):
+def test_floor_benchmark_applies_committed_batches_on_every_peer(monkeypatch):
     applied = []
     monkeypatch.setattr(floor, "nothing", applied.append)
     floor.batches(5, 10, 30)
@@ -36,7 +40,7 @@ def test_the_floor_commits_and_applies_everything_everywhere(monkeypatch):
 
 @pytest.mark.parametrize("batched", [True, False])
 @pytest.mark.parametrize("tuned", [True, False])
-def test_pysyncobj_commits_and_applies_everything_everywhere(batched, tuned):
+def test_pysyncobj_benchmark_applies_all_commands_on_every_peer(batched, tuned):
     group = pysyncobj_group.Group(5, batched=batched, tuned=tuned)
     group.execute(7, 3)
     group.round()
@@ -44,7 +48,7 @@ def test_pysyncobj_commits_and_applies_everything_everywhere(batched, tuned):
     group.close()
 
 
-def test_the_floor_elects_crashes_and_elects_again():
+def test_floor_benchmark_elects_a_new_leader_after_a_crash():
     group = floor.Elections(5, seed=3, latency=(0.005, 0.010), timeout=(0.150, 0.300), beat=0.075)
     first = group.elect(10.0)
     assert first is not None
@@ -55,12 +59,12 @@ def test_the_floor_elects_crashes_and_elects_again():
     assert sum(peer.leader is second for peer in group.peers if peer.alive) >= 3
 
 
-def test_a_group_that_can_never_elect_is_given_up():
+def test_floor_benchmark_gives_up_if_identical_timeouts_prevent_an_election():
     same = floor.Elections(5, seed=3, latency=(0.010, 0.010), timeout=(0.150, 0.150), beat=0.075)
     assert same.elect(1.0) is None
 
 
-def test_ratios_are_taken_round_by_round_and_above_one_is_better():
+def test_benchmark_ratios_are_computed_per_round_and_above_one_means_better():
     more = Result(Case("a", 5, {}), {"us": Series([4.0, 9.0]), "them": Series([2.0, 3.0])})
     less = Result(Case("b", 5, {}, per="unit"), {"us": Series([2.0]), "them": Series([4.0])})
     assert more.ratio("us", "them").figures == [2.0, 3.0]
@@ -69,7 +73,7 @@ def test_ratios_are_taken_round_by_round_and_above_one_is_better():
 
 
 @pytest.mark.slow
-def test_a_trial_is_shown_in_runs_and_in_events():
+def test_trial_benchmark_table_reports_runs_and_events_per_second():
     figures = {cases.RECORDED: Series([500.0]), cases.FLOOR: Series([40.0])}
     events = cases.trial_events(2)
     assert 30 < events[cases.FLOOR] < events[cases.RECORDED] < 150
@@ -79,20 +83,20 @@ def test_a_trial_is_shown_in_runs_and_in_events():
     assert tables.trial_table([]) == ""
 
 
-def test_the_better_way_of_pysyncobj_counts():
+def test_benchmark_ratio_uses_the_faster_pysyncobj_configuration():
     case = Case(cases.ONE, 5, {})
     figures = {cases.RECORDED: 15.0, cases.BARE: 20.0, cases.BATCHED: 9.0, cases.PLAIN: 10.0, cases.FLOOR: 100.0}
     result = Result(case, {name: Series([value] * 3) for name, value in figures.items()})
     assert tables.against(result, cases.RECORDED, tables.PYSYNCOBJ).median == 1.5
 
 
-def test_without_etcd_the_command_says_how_to_get_it(monkeypatch, capsys):
+def test_etcd_benchmark_explains_how_to_install_etcd_if_it_is_missing(monkeypatch, capsys):
     monkeypatch.setenv("PATH", "")
     assert command.main(["--only", "etcd"]) == 1
     assert "apt install etcd-server" in capsys.readouterr().out
 
 
-def test_with_the_settings_of_etcd_a_new_leader_takes_as_long_as_the_docs_say():
+def test_simulated_failover_with_etcd_settings_takes_the_documented_time():
     times = sorted(run(etcd.simulated, etcd.KILLED, seed) for seed in range(101))
     assert 1.15 < times[50] < 1.35
     assert 0.9 < run(etcd.simulated, etcd.ALONE, 0) < 1.01
@@ -102,12 +106,12 @@ NUMBERS = [(0.1234, "0.12"), (9.996, "10.0"), (312.4, "312"), (999.6, "1.00k"), 
 
 
 @pytest.mark.parametrize("value, text", NUMBERS)
-def test_numbers_have_three_digits_that_matter(value, text):
+def test_benchmark_tables_round_numbers_to_at_most_three_significant_digits(value, text):
     assert tables.number(value) == text
 
 
 @pytest.mark.slow
-def test_the_command_prints_its_tables_and_writes_its_file(monkeypatch, capsys, tmp_path):
+def test_benchmark_command_prints_its_tables_and_writes_a_json_file(monkeypatch, capsys, tmp_path):
     few = [case for case in SMALL if case.name in (cases.TRIAL, cases.ONE) and case.peers == 5]
     monkeypatch.setattr(command, "every_case", lambda: few)
     monkeypatch.setattr(command, "QUICK", (1, 0.0))
@@ -123,19 +127,19 @@ def test_the_command_prints_its_tables_and_writes_its_file(monkeypatch, capsys, 
     assert taken == [1] * 9
 
 
-def test_the_command_names_what_there_is():
+def test_benchmark_command_lists_the_cases_if_only_matches_nothing():
     with pytest.raises(SystemExit, match="'nonsense' matches nothing; there are 'one at a time'"):
         command.main(["--only", "nonsense"])
 
 
-def test_an_import_that_brings_heavy_libraries_is_caught(monkeypatch):
+def test_import_benchmark_fails_if_the_import_loads_numpy(monkeypatch):
     from benchmarks import ours
 
     with pytest.raises(AssertionError, match="brings numpy"):
         ours.importing("import numpy")
 
 
-def test_a_ratio_is_steady_while_the_computer_changes_its_speed(monkeypatch):
+def test_benchmark_ratio_stays_accurate_while_the_cpu_speed_fluctuates(monkeypatch):
     now, draw = [0.0], Random(1)
     monkeypatch.setattr(measure, "clock", lambda: now[0])
     monkeypatch.setattr(measure.gc, "collect", lambda: None)
@@ -151,13 +155,13 @@ def test_a_ratio_is_steady_while_the_computer_changes_its_speed(monkeypatch):
     assert 1.0 < low < 1.1 < high < 1.2
 
 
-def test_the_interval_has_the_true_median_nineteen_times_in_twenty():
+def test_benchmark_confidence_interval_contains_the_true_median_95_percent_of_the_time():
     draw = Random(1)
     intervals = [Series([draw.gauss(0, 1) for _ in range(60)]).interval for _ in range(400)]
     assert 0.94 < sum(low < 0 < high for low, high in intervals) / 400 < 0.99
 
 
-def test_amounts_are_learnt_and_kept_to_whole_steps():
+def test_benchmark_meter_calibrates_the_amount_of_work_to_its_target_time():
     asked = []
 
     def contender(amount):
@@ -174,16 +178,16 @@ def test_amounts_are_learnt_and_kept_to_whole_steps():
 @pytest.mark.parametrize(
     "case", [case for case in watch.every_case(True) if case.peers <= 5], ids=lambda case: case.name
 )
-def test_the_watch_is_left_out_where_its_cost_is_measured(case):
+def test_safety_check_benchmark_runs_with_and_without_the_checks(case):
     assert all(run(case.amount) > 0 for run in case.contenders.values())
 
 
-def test_the_watchs_share_is_what_the_unwatched_run_saves():
+def test_safety_check_overhead_is_the_share_of_time_that_an_unchecked_run_saves():
     result = Result(Case("a", 5, {}), {watch.WATCHED: Series([3.0]), watch.UNWATCHED: Series([4.0])})
     assert watch.shares(result).figures == [0.25] and watch.line(result).endswith("met")
 
 
-def test_an_unwatched_cluster_sees_no_violation_that_a_watched_one_sees():
+def test_unwatched_benchmark_cluster_misses_a_violation_that_a_normal_cluster_reports():
     for make, seen in ((Cluster, True), (watch.Unwatched, False)):
 
         async def main(make=make):
@@ -197,13 +201,13 @@ def test_an_unwatched_cluster_sees_no_violation_that_a_watched_one_sees():
 
 
 @pytest.mark.slow
-def test_the_questions_about_given_logs_are_answered():
+def test_situations_benchmark_runs_and_meets_a_generous_goal():
     assert ": met {" in situations.line("five peers", [situations.invented(0)], goal=1000)
 
 
 @pytest.mark.slow
-def test_explore_finds_what_is_compared_with_tlc():
-    """TLC itself needs Java and runs only in the benchmark; these are its figures."""
+def test_explore_matches_the_state_counts_and_verdicts_recorded_from_tlc():
+    """TLC needs Java and runs only in the benchmark itself, so its results are written out here."""
     found = {case.name: search.search(case)[:3] for case in search.CASES[:4]}
     assert list(found.values()) == [
         ("holds", 8_816, 0),
@@ -214,6 +218,6 @@ def test_explore_finds_what_is_compared_with_tlc():
 
 
 @pytest.mark.slow
-def test_the_calls_after_a_run_are_divided_by_the_run():
+def test_long_run_benchmark_reports_fork_replay_export_save_and_load():
     lines = run(long_run.table, 0.1, 1).splitlines()
     assert [line.split("  ")[0] for line in lines[4:]] == ["first fork", "replay", "to_html", "save", "load"]

@@ -1,4 +1,4 @@
-"""CI gives a second try only to browser tests, and names them."""
+"""Tests that the CI script retries only browser tests, and lists those that it has retried."""
 
 import os
 import subprocess
@@ -29,7 +29,7 @@ def test_unsteady():
 @pytest.mark.parametrize(
     "mark, failures, status, tries", [("slow", 1, 1, 1), ("browser", 1, 0, 2), ("browser", 2, 1, 2)]
 )
-def test_only_a_browser_test_gets_a_second_try(tmp_path, mark, failures, status, tries):
+def test_ci_retries_a_failed_test_once_only_if_it_is_a_browser_test(tmp_path, mark, failures, status, tries):
     (tmp_path / "test_it.py").write_text(TESTS.format(mark=mark, failures=failures), encoding="utf-8")
     command = ["bash", tree.ROOT / ".ci" / "tests", sys.executable, "-m", "pytest", "-p", "xdist.plugin"]
     env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}

@@ -1,4 +1,7 @@
-"""Each command of dev.py installs only what it needs, once. Only the tools for development are pinned."""
+"""Tests that each command of dev.py installs only what it needs, and only once.
+
+Versions are pinned only for the development tools. The installer is replaced by a mock.
+"""
 
 import importlib.util
 from types import SimpleNamespace
@@ -10,7 +13,7 @@ from tests.repository import tree
 
 @pytest.fixture
 def dev(tmp_path):
-    """dev.py, whose installers only note their commands. Those with the word `dev.fails` fail."""
+    """Return dev.py with a mock installer, which records its commands and fails if they contain `dev.fails`."""
     spec = importlib.util.spec_from_file_location("dev", tree.ROOT / "dev.py")
     dev = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(dev)
@@ -25,7 +28,7 @@ def dev(tmp_path):
     return dev
 
 
-def test_each_command_installs_what_is_missing_from_wheels(dev):
+def test_dev_py_installs_each_extra_once_from_wheels_and_pins_only_the_dev_extra(dev):
     assert dev.EXTRAS.keys() == dev.COMMANDS.keys()
     for command in ("demo", "lab", "demo", "lab", "test", "docs", "lab", "check"):
         dev.ensure_venv(dev.EXTRAS[command])
@@ -34,7 +37,7 @@ def test_each_command_installs_what_is_missing_from_wheels(dev):
     assert all("--only-binary=:all:" in words for words in dev.installed)
 
 
-def test_pins_that_cannot_be_installed_stop_ci_but_no_developer(dev, monkeypatch, capsys):
+def test_dev_py_falls_back_to_other_versions_if_pins_fail_except_in_ci(dev, monkeypatch, capsys):
     dev.fails = dev.PINS
     monkeypatch.setenv("CI", "true")
     with pytest.raises(SystemExit):

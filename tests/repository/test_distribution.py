@@ -1,4 +1,7 @@
-"""The wheel and the sdist: what is in them, and that they work where they are installed."""
+"""Tests the contents of the wheel and the sdist, and that both work once installed.
+
+The expected file names come from the repository.
+"""
 
 import subprocess
 import sys
@@ -16,8 +19,8 @@ from tests.repository.environments import PINNED, Environment
 PACKAGES = {"groupkit": "groupkit", "groupkit_widgets": "widgets/groupkit_widgets"}
 
 
-def expected() -> set[str]:
-    """Every file of the two packages, by the name it has once installed."""
+def expected_files() -> set[str]:
+    """Return the installed path of every file in the two packages."""
     found = set()
     for package, folder in PACKAGES.items():
         for path in tree.files():
@@ -38,19 +41,21 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.in_ci
 @pytest.mark.registry
-def test_the_wheel_holds_both_packages_whole(built):
+def test_wheel_contains_all_files_of_both_packages_the_lessons_and_the_licence(built):
     (wheel,) = built.glob("*.whl")
     assert wheel.name == f"groupkit-{__version__}-py3-none-any.whl"
     names = set(zipfile.ZipFile(wheel).namelist())
     code = {name for name in names if ".dist-info/" not in name}
-    assert code == expected() | {f"groupkit/course/{name}" for name in lesson_files.contents(tree.ROOT, teacher=True)}
+    assert code == expected_files() | {
+        f"groupkit/course/{name}" for name in lesson_files.contents(tree.ROOT, teacher=True)
+    }
     assert {name for name in code if name.endswith(".js")}, "the widgets have come without their scripts"
     assert any(name.endswith("licenses/LICENSE") for name in names)
 
 
 @pytest.mark.in_ci
 @pytest.mark.registry
-def test_the_sdist_holds_what_is_needed_to_work_on_it(built):
+def test_sdist_contains_the_development_files_but_no_virtual_environment(built):
     (sdist,) = built.glob("*.tar.gz")
     with tarfile.open(sdist) as archive:
         names = {name.partition("/")[2] for name in archive.getnames()}
@@ -59,7 +64,7 @@ def test_the_sdist_holds_what_is_needed_to_work_on_it(built):
     assert not any(name.startswith((".venv", ".screens")) for name in names)
 
 
-def test_the_packages_say_that_they_are_typed():
+def test_both_packages_have_a_py_typed_marker():
     for folder in PACKAGES.values():
         assert (tree.ROOT / folder / "py.typed").is_file()
 
@@ -78,7 +83,7 @@ print(run(main))
 
 @pytest.mark.in_ci
 @pytest.mark.registry
-def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tmp_path):
+def test_wheel_and_sdist_work_in_a_new_environment_without_installing_jupyter(built, tmp_path):
     environment = Environment(tmp_path / "venv")
     for kind in ("whl", "tar.gz"):
         assert environment.install(*PINNED, "--reinstall-package=groupkit", *built.glob(f"*.{kind}")) == ""
@@ -94,7 +99,7 @@ def test_what_is_built_works_in_a_new_environment_and_brings_no_kernel(built, tm
     assert not environment.versions().keys() & {"ipykernel", "jupyterlab", "notebook", "jupyter-server"}
 
 
-def test_outside_the_repository_links_lead_into_it_or_are_left_out():
+def test_package_description_makes_relative_readme_links_absolute_or_removes_them():
     readme = "![ring](docs/a.png) [Guide](docs/guide.md), [Dask](https://www.dask.org), [below](#below)"
     rest = "[Dask](https://www.dask.org), [below](#below)"
     assert description(readme, "") == f" Guide, {rest}"

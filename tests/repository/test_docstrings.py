@@ -33,13 +33,13 @@ def examples(name: str) -> list[doctest.Example]:
 
 
 def is_error(name: str) -> bool:
-    """Errors and warnings need no example: nobody makes them, and their texts say what to do."""
+    """Return whether this is an exception or warning class. These need no example, as users do not create them."""
     thing = getattr(groupkit, name)
     return inspect.isclass(thing) and issubclass(thing, Exception)
 
 
 @pytest.mark.habit
-def test_names_without_an_example_are_shown_elsewhere():
+def test_public_name_without_an_example_is_covered_by_another_example():
     without = {name for name in groupkit.__all__ if not examples(name) and not is_error(name)}
     assert without <= set(SHOWN_AT)
     assert all(examples(name) for name in SHOWN_AT.values())
@@ -51,7 +51,7 @@ def undocumented(module) -> list[str]:
         thing = getattr(module, name)
         if not (inspect.isclass(thing) or inspect.isroutine(thing)):
             continue
-        # A dataclass without a docstring is given its own signature for one.
+        # A dataclass without a docstring gets its signature as ``__doc__``.
         text = vars(thing).get("__doc__") if inspect.isclass(thing) else thing.__doc__
         if not text or text.startswith(f"{name}("):
             found.append(name)
@@ -66,12 +66,12 @@ def test_every_public_function_and_class_has_a_docstring(module):
 
 @pytest.mark.habit
 @pytest.mark.parametrize("module", [groupkit, groupkit_widgets], ids=lambda module: module.__name__)
-def test_the_packages_document_themselves(module):
+def test_both_packages_have_a_module_docstring(module):
     assert module.__doc__
 
 
 @pytest.mark.habit
 @pytest.mark.parametrize("name", ["check", "papers", "plot", "schedules"])
-def test_public_modules_are_imported_by_their_public_names(name):
+def test_public_submodule_is_the_same_object_as_an_attribute_and_when_imported(name):
     module = importlib.import_module(f"groupkit.{name}")
     assert module is getattr(groupkit, name), "both ways to import it give the same module"

@@ -1,4 +1,4 @@
-"""Every text file is opened with an encoding. The default is not UTF-8 on Windows.
+"""Checks that every text file is opened with an explicit encoding, because the default is not UTF-8 on Windows.
 
 Ruff's rule for this misses ``path.read_text()`` wherever it cannot infer that ``path`` is a ``Path``.
 """
@@ -13,7 +13,7 @@ from tests.repository import tree
 
 pytestmark = pytest.mark.habit
 
-# For each function: the place of its mode, the default mode, and the place of its encoding.
+# For each function: the position of its mode argument, the default mode, and the position of its encoding argument.
 FUNCTIONS = {
     **dict.fromkeys(["open", "io.open", "os.fdopen"], (1, "r", 3)),
     **dict.fromkeys(["gzip.open", "bz2.open", "lzma.open"], (1, "rb", 3)),
@@ -74,5 +74,5 @@ def test_no_text_file_is_opened_without_an_encoding():
         ("tempfile.TemporaryFile('w')", "tempfile.TemporaryFile()"),
     ],
 )
-def test_a_missing_encoding_is_recognised(wrong, right):
+def test_encoding_check_flags_only_text_mode_calls_without_an_encoding(wrong, right):
     assert calls_without_encoding(wrong) and not calls_without_encoding(right)

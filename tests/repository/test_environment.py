@@ -1,4 +1,4 @@
-"""environment.yml, for conda, asks for the same packages as pyproject.toml; the changelog knows the version."""
+"""Checks that environment.yml, constraints.txt and dev.py agree with pyproject.toml on packages and versions."""
 
 import re
 import tomllib
@@ -19,13 +19,13 @@ PROJECT = tomllib.loads((tree.ROOT / "pyproject.toml").read_text(encoding="utf-8
 ENVIRONMENT = yaml.safe_load((tree.ROOT / "environment.yml").read_text(encoding="utf-8"))
 FROM_PIP = ENVIRONMENT["dependencies"][-1]["pip"]
 
-# What conda calls by another name: the parts without a desktop toolkit, and an extra that is a package of its own.
+# Packages with other names in conda: matplotlib without a desktop toolkit, and an extra that is a separate package.
 CONDA_NAMES = {"matplotlib": ["matplotlib-base"], "dask[distributed]": ["dask-core", "distributed"]}
 MATCH_SPEC = re.compile(r"(?P<name>[a-z0-9][a-z0-9._-]*)(?: (?P<version>[<>=!~0-9.,*]+))?")
 
 
-def wanted() -> dict[str, SpecifierSet]:
-    """Name and versions of each package pyproject asks for at run time, in conda's names."""
+def pyproject_requirements() -> dict[str, SpecifierSet]:
+    """Return the versions of each package that pyproject.toml requires at run time, by its conda name."""
     found = {"python": SpecifierSet(PROJECT["requires-python"])}
     extras = PROJECT["optional-dependencies"]
     for line in PROJECT["dependencies"] + extras["dask"] + extras["lab"]:
@@ -37,8 +37,8 @@ def wanted() -> dict[str, SpecifierSet]:
     return found
 
 
-def given() -> dict[str, SpecifierSet]:
-    """Name and versions of each package in environment.yml; pip itself is a tool, not a dependency."""
+def conda_requirements() -> dict[str, SpecifierSet]:
+    """Return the versions of each package in environment.yml, except for pip, which is only a tool."""
     found = {requirement.name: requirement.specifier for requirement in map(Requirement, FROM_PIP[:-1])}
     for line in ENVIRONMENT["dependencies"]:
         if isinstance(line, str) and line != "pip":
@@ -48,24 +48,23 @@ def given() -> dict[str, SpecifierSet]:
     return found
 
 
-def test_conda_and_pip_install_the_same_packages():
-    assert given() == wanted()
+def test_environment_yml_requires_the_same_packages_as_pyproject_toml():
+    assert conda_requirements() == pyproject_requirements()
 
 
-def test_conda_installs_the_package_itself():
+def test_environment_yml_installs_groupkit_in_editable_mode_and_uses_conda_forge():
     assert FROM_PIP[-1] == "-e ."
     assert ENVIRONMENT["name"] == PROJECT["name"]
     assert ENVIRONMENT["channels"] == ["conda-forge"]
 
 
-def test_every_runtime_dependency_says_the_oldest_release_that_will_do():
+def test_every_runtime_dependency_has_a_lower_bound_and_no_upper_bound():
     for line in PROJECT["dependencies"]:
         operators = [specifier.operator for specifier in Requirement(line).specifier]
         assert operators == [">="], f"{line}: a lower bound and no more"
 
 
-def test_the_python_versions_agree():
-    """pyproject, its classifiers and dev.py begin with the same version, and none refuses a newer one."""
+def test_pyproject_and_dev_py_require_the_same_minimum_python_and_no_maximum():
     namespace: dict[str, object] = {"__name__": "dev", "__file__": str(tree.ROOT / "dev.py")}
     exec((tree.ROOT / "dev.py").read_text(encoding="utf-8"), namespace)
     oldest = "{}.{}".format(*namespace["OLDEST"])
@@ -76,7 +75,7 @@ def test_the_python_versions_agree():
     namespace["check_python"]()
 
 
-def test_every_dependency_is_pinned_within_its_bounds():
+def test_constraints_txt_pins_every_dependency_within_its_bounds():
     lines = (tree.ROOT / "constraints.txt").read_text(encoding="utf-8").splitlines()
     pins = [Requirement(line) for line in lines if not line.startswith("#")]
     assert all(str(pin.specifier).startswith("==") and not pin.url for pin in pins)

@@ -105,7 +105,7 @@ def test_each_name_under_see_also_exists():
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
-def test_an_example_produces_its_output(name, tmp_path, monkeypatch):
+def test_docstring_example_produces_the_output_that_it_shows(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)  # some examples write files
     namespace = {"__name__": "__main__"}
 
@@ -132,7 +132,7 @@ def text_below(cell):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kernel", range(KERNELS))
-def test_the_output_is_the_same_in_a_notebook_whose_clock_is_running(kernel, tmp_path, monkeypatch):
+def test_docstring_examples_produce_the_same_output_in_a_kernel_with_a_running_clock(kernel, tmp_path, monkeypatch):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
     hurry(tmp_path / "ipython")
     cells = [cell for example in list(EXAMPLES.values())[kernel::KERNELS] for cell in example]

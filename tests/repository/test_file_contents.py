@@ -1,4 +1,4 @@
-"""No file names a folder of somebody's computer or a package registry; text files end with a newline."""
+"""Checks the repository's files for local paths, registry hosts, references to missing files, and stray whitespace."""
 
 import re
 
@@ -8,7 +8,7 @@ from tests.repository import tree
 
 pytestmark = pytest.mark.habit
 
-# Each is written in two parts, so that this file passes its own test.
+# Each pattern is written in two parts, so that this file passes its own test.
 MACHINE_PATHS = ["/ro" + "ot", "/wo" + "rk/", "/t" + "mp/", "/ho" + "me/", "/Use" + "rs/", "C:" + r"\\"]
 REGISTRIES = ["py" + r"pi\.org", "python" + r"hosted\.org", "npm" + r"js\.(org|com)", "debian" + r"\.org", "unp" + "kg"]
 CDNS = ["jsdel" + "ivr", "cdn" + "js", "googlea" + "pis", "esm" + r"\.sh"]
@@ -17,19 +17,19 @@ FORBIDDEN = re.compile(
 )
 
 
-def test_no_machine_path_and_no_registry_host():
+def test_no_file_contains_a_local_path_or_a_registry_host():
     found = []
     for path in tree.files():
         content = path.read_bytes()
         if b"\0" in content:
-            continue  # a picture
+            continue  # a binary file
         for number, line in enumerate(content.decode().splitlines(), start=1):
             if match := FORBIDDEN.search(line):
                 found.append(f"{tree.name_of(path)}:{number}: {match[0]}")
     assert not found
 
 
-def test_each_file_that_the_javascript_names_exists():
+def test_files_mentioned_in_javascript_and_css_comments_exist():
     paths = "".join(f"/{tree.name_of(path)}\n" for path in tree.files())
     for path in tree.sources("groupkit", "widgets", suffixes=(".js", ".css")):
         comments = re.findall(r"(?://|\*) .*", path.read_text(encoding="utf-8"))
@@ -37,14 +37,14 @@ def test_each_file_that_the_javascript_names_exists():
         assert [name for name in names if f"/{name}\n" not in paths] == [], tree.name_of(path)
 
 
-def test_what_is_forbidden_is_recognised():
+def test_forbidden_path_pattern_matches_absolute_paths_and_registries_but_not_relative_paths():
     for bad in ("see /t" + "mp/x", "open('/ro" + "ot/a')", "https://py" + "pi.org/simple", "'/wo" + "rk/main'"):
         assert FORBIDDEN.search(bad), bad
     for good in ("/lab/workspaces", "src/root", "tmp/x", "a/work/b", "~/work/x"):
         assert not FORBIDDEN.search(good), good
 
 
-def test_files_are_text_with_a_final_newline_and_no_trailing_space():
+def test_text_files_end_with_a_newline_and_code_has_no_trailing_whitespace():
     found = []
     for path in tree.files():
         if path.suffix not in {".py", ".js", ".css", ".toml", ".yml", ".md", ".ipynb"}:

@@ -1,4 +1,4 @@
-"""Imports that are forbidden, and what `import groupkit` may load."""
+"""Checks which modules each layer may import, and that `import groupkit` does not load heavy libraries."""
 
 import json
 import subprocess
@@ -8,17 +8,17 @@ import pytest
 
 from tests.repository import tree
 
-# ruff and import-linter check this too; here it is checked when only the tests run.
+# ruff and import-linter check this too. It is repeated here for those who run only the tests.
 PURE = ("groupkit/plain", "groupkit/internal/arguments.py", "groupkit/sim", "groupkit/raft")
-NEVER = {"asyncio", "time", "random", "logging", "threading", "pandas", "numpy"}
-DRAWS = "groupkit/sim/world.py"
+FORBIDDEN_MODULES = {"asyncio", "time", "random", "logging", "threading", "pandas", "numpy"}
+RANDOM_SOURCE = "groupkit/sim/world.py"
 LOCKS = ("groupkit/plain/states.py", "threading")  # only for the locks in users' classes
-ALONE = "groupkit.check"
+CHECK_PACKAGE = "groupkit.check"
 
-# `import groupkit` must not load these; frames, plots and widgets load them when they are used.
+# `import groupkit` must not load these; DataFrames, plots and widgets load them on first use.
 HEAVY = ["pandas", "numpy", "matplotlib", "anywidget", "ipywidgets", "IPython", "dask", "nest_asyncio", "rich", "tqdm"]
 
-ASK = f"""
+IMPORT_SCRIPT = f"""
 import json, sys
 import groupkit
 heavy = [name for name in {HEAVY!r} if name in sys.modules]
@@ -28,48 +28,52 @@ print(json.dumps({{"heavy": heavy, "missing": missing, "twice": len(groupkit.__a
 
 
 def imports_of(*folders: str) -> list[tuple[str, str]]:
-    """(file, dotted name) of every import."""
+    """Return the file and the dotted name of every import in these folders."""
     return [(tree.name_of(path), name) for path in tree.sources(*folders) for _, name in tree.imports(tree.parse(path))]
 
 
 @pytest.mark.habit
-def test_simulation_and_protocol_know_no_event_loop_no_wall_time_and_no_frames():
-    found = [(file, name) for file, name in imports_of(*PURE) if name.split(".")[0] in NEVER]
-    assert found == [LOCKS, (DRAWS, "random.Random")], "random numbers come from the named streams of sim/world.py only"
+def test_simulation_and_raft_do_not_import_asyncio_time_or_pandas():
+    found = [(file, name) for file, name in imports_of(*PURE) if name.split(".")[0] in FORBIDDEN_MODULES]
+    assert found == [LOCKS, (RANDOM_SOURCE, "random.Random")], (
+        "random numbers come from the named streams of sim/world.py only"
+    )
 
 
 @pytest.mark.habit
-def test_the_simulated_world_knows_no_protocol():
+def test_sim_package_imports_no_protocol_code():
     ours = [name.replace(".internal.", ".") for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")]
     inside = {name.split(".")[1] for name in ours}
     assert inside <= {"sim", "plain", "arguments", "bases", "warning_types"}
 
 
 @pytest.mark.habit
-def test_check_stands_alone_on_the_standard_library():
+def test_check_package_imports_only_the_standard_library_and_optional_extras():
     shared = [
         f"groupkit.internal.{name}." for name in ("bases", "formulas", "interruptible", "report_layout", "wording")
     ]
     strangers = [
         (file, name)
-        for file, name in imports_of(ALONE.replace(".", "/"))
+        for file, name in imports_of(CHECK_PACKAGE.replace(".", "/"))
         if name.split(".")[0] not in sys.stdlib_module_names | {"matplotlib"}
-        and not name.startswith((ALONE, "groupkit.history.", *shared))
+        and not name.startswith((CHECK_PACKAGE, "groupkit.history.", *shared))
     ]
     assert strangers == [("groupkit/check/monitor.py", "psutil")]  # which works without it, too
-    ask = f"import sys, {ALONE}; print('matplotlib' in sys.modules)"  # only when somebody asks for a picture
+    ask = f"import sys, {CHECK_PACKAGE}; print('matplotlib' in sys.modules)"  # only plotting may load it
     answer = subprocess.run([sys.executable, "-c", ask], capture_output=True, text=True, cwd=tree.ROOT, timeout=600)
     assert answer.stdout.strip() == "False", answer.stderr
 
 
 @pytest.mark.slow
-def test_importing_groupkit_is_light_and_every_public_name_is_there():
-    answer = subprocess.run([sys.executable, "-c", ASK], capture_output=True, text=True, cwd=tree.ROOT, timeout=600)
+def test_import_groupkit_loads_no_heavy_library_and_provides_every_public_name():
+    answer = subprocess.run(
+        [sys.executable, "-c", IMPORT_SCRIPT], capture_output=True, text=True, cwd=tree.ROOT, timeout=600
+    )
     assert answer.returncode == 0, answer.stderr
     assert json.loads(answer.stdout) == {"heavy": [], "missing": [], "twice": 0}
 
 
-WITHOUT_FRAMES = """
+WITHOUT_PANDAS = """
 import sys
 sys.modules.update(numpy=None, pandas=None, matplotlib=None)  # as if they were not installed
 from groupkit import Cluster, Node, explore, run, storm, sweep
@@ -96,8 +100,8 @@ for call in (timeline.events, lambda: sweep(main, {}, 1), lambda: __import__("gr
 
 
 @pytest.mark.slow
-def test_without_pandas_and_matplotlib_the_rest_works_and_errors_say_what_to_install(tmp_path):
-    command = [sys.executable, "-c", WITHOUT_FRAMES, str(tmp_path / "run.html")]
+def test_core_works_without_pandas_and_matplotlib_and_errors_say_what_to_install(tmp_path):
+    command = [sys.executable, "-c", WITHOUT_PANDAS, str(tmp_path / "run.html")]
     answer = subprocess.run(command, capture_output=True, text=True, cwd=tree.ROOT, timeout=600)
     frames = "frames and plots need {0}, which is not installed: pip install {0} (in a notebook: %pip install {0})"
     assert answer.stdout.splitlines() == [

@@ -1,4 +1,4 @@
-"""`groupkit lessons` copies the lessons with their data and the pages that they link to."""
+"""Tests that `groupkit lessons` copies the lessons, their data and the pages that they link to, and updates them."""
 
 import re
 from urllib.parse import unquote
@@ -20,7 +20,7 @@ def text_of(path) -> str:
 
 
 @pytest.mark.parametrize("options", [[], ["--teacher"]])
-def test_all_lessons_are_copied_and_every_link_leads_to_a_copy(options, tmp_path, capsys):
+def test_lessons_command_copies_all_lessons_and_every_link_points_to_a_copied_file(options, tmp_path, capsys):
     folder = tmp_path / "course" / "José"
     assert main(["lessons", str(folder), *options]) == 0
     assert {path.name for path in folder.glob("*.ipynb")} == {path.name for path in tree.ROOT.glob("notebooks/*.ipynb")}
@@ -36,7 +36,7 @@ def test_all_lessons_are_copied_and_every_link_leads_to_a_copy(options, tmp_path
     assert "New or corrected files: 0." in capsys.readouterr().out
 
 
-def test_data_and_linked_pages_come_along_and_changed_ones_stay(tmp_path):
+def test_lessons_copy_includes_data_and_linked_pages_and_keeps_edited_files(tmp_path):
     source = "[page](../docs/a.md#top) [code](../dev.py) `calls[0](x)`"
     files = {
         "notebooks/01.ipynb": nbformat.writes(nbformat.v4.new_notebook(cells=[nbformat.v4.new_markdown_cell(source)])),
@@ -59,7 +59,7 @@ def test_data_and_linked_pages_come_along_and_changed_ones_stay(tmp_path):
     assert len(said) == 1 and said[0].startswith("data/calls.csv has a new version,")
 
 
-def test_an_old_folder_loses_only_the_unchanged_copies_under_former_names(tmp_path):
+def test_lessons_copy_removes_renamed_lessons_only_if_they_are_unedited(tmp_path):
     old, folder, said = tmp_path / "old", tmp_path / "mine", []
     (old / "notebooks").mkdir(parents=True)
     for name in ["01_first_group.ipynb", *lessons.FORMER_NAMES]:
@@ -84,7 +84,7 @@ def test_an_old_folder_loses_only_the_unchanged_copies_under_former_names(tmp_pa
     assert sum(line.endswith("it was removed.") for line in said) == len(lessons.FORMER_NAMES) - 3 == len(said) - 2
 
 
-def test_a_page_that_was_copied_once_follows_the_lessons(tmp_path):
+def test_lessons_copy_keeps_updating_teacher_pages_that_were_copied_earlier(tmp_path):
     (tmp_path / "notebooks").mkdir()
     for name in lesson_files.FOR_TEACHERS:
         (tmp_path / name).write_bytes(b"old")
@@ -104,7 +104,7 @@ def test_a_page_that_was_copied_once_follows_the_lessons(tmp_path):
         ("notebooks", "contains the original lessons"),
     ],
 )
-def test_a_wrong_folder_is_refused(folder, message, capsys):
+def test_lessons_command_rejects_a_file_or_the_original_folder_as_destination(folder, message, capsys):
     with pytest.raises(SystemExit):
         main(["lessons", str(tree.ROOT / folder)])
     assert message in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""`dev.py lab` opens copies of the lessons. It brings corrected lessons, and never overwrites what somebody wrote."""
+"""Tests that `dev.py lab` opens copies of the lessons, and updates them without overwriting the user's edits."""
 
 import importlib.util
 from pathlib import Path
@@ -13,7 +13,7 @@ LESSON = "01_first_group.ipynb"
 
 
 class Course:
-    """dev.py with lessons and copies in a folder of the test. `start` is `dev.py lab` up to the start of JupyterLab."""
+    """Runs dev.py with its lessons and copies in a temporary folder, without starting JupyterLab."""
 
     def __init__(self, folder: Path, dev: ModuleType):
         self.lessons, self.copies = dev.LESSONS, dev.COPIES = folder / "notebooks", folder / "my-lessons"
@@ -30,7 +30,7 @@ class Course:
         nbformat.write(notebook, folder / LESSON)
 
     def start(self, *arguments: str) -> str:
-        """Returns the folder that JupyterLab would show."""
+        """Run `dev.py lab`, and return the folder that JupyterLab would show."""
         words: list[str] = []
         self.dev.run_python = lambda *started: words.extend(started)
         self.dev.lab(list(arguments))
@@ -50,12 +50,12 @@ def course(tmp_path):
     return Course(tmp_path, dev)
 
 
-def test_the_first_start_copies_the_lessons_and_opens_the_copies(course):
+def test_dev_lab_copies_the_lessons_on_first_start_and_opens_the_copies(course):
     assert course.start() == str(course.copies)
     assert course.copy() == ["print(1)"]
 
 
-def test_a_corrected_lesson_replaces_a_copy_that_was_only_run(course):
+def test_dev_lab_replaces_an_executed_but_unedited_copy_with_the_corrected_lesson(course):
     course.start()
     course.write(course.copies, "print(1)", "", output="1\n")  # JupyterLab adds an empty cell after the last one
     course.write(course.lessons, "print('corrected')")
@@ -63,7 +63,7 @@ def test_a_corrected_lesson_replaces_a_copy_that_was_only_run(course):
     assert course.copy() == ["print('corrected')"]
 
 
-def test_a_copy_that_was_run_keeps_its_outputs_until_the_lesson_is_corrected(course):
+def test_dev_lab_keeps_the_outputs_of_a_copy_if_the_lesson_is_unchanged(course):
     course.start()
     course.write(course.copies, "print(1)", output="1\n")
     before = (course.copies / LESSON).read_bytes()
@@ -71,7 +71,7 @@ def test_a_copy_that_was_run_keeps_its_outputs_until_the_lesson_is_corrected(cou
     assert (course.copies / LESSON).read_bytes() == before
 
 
-def test_a_changed_copy_is_never_overwritten(course, capsys):
+def test_dev_lab_keeps_an_edited_copy_and_reports_that_the_lesson_has_a_new_version(course, capsys):
     course.start()
     course.write(course.copies, "print('mine')")
     course.start()
@@ -90,17 +90,17 @@ def test_a_changed_copy_is_never_overwritten(course, capsys):
 
 
 @pytest.mark.parametrize("text", ["", "my notes", "[]", '{"cells": [], "metadata": {}}'])
-def test_a_file_that_dev_py_did_not_write_is_never_overwritten(course, text):
+def test_dev_lab_does_not_overwrite_a_file_that_it_did_not_create(course, text):
     course.copies.mkdir()
     (course.copies / LESSON).write_text(text, encoding="utf-8")
     course.start()
     assert (course.copies / LESSON).read_text(encoding="utf-8") == text
 
 
-def test_edit_opens_the_lessons_themselves(course):
+def test_dev_lab_with_edit_opens_the_original_lessons(course):
     assert course.start("--edit", "--no-browser") == str(course.lessons)
     assert not course.copies.exists()
 
 
-def test_git_ignores_the_copies():
+def test_gitignore_lists_the_folder_of_lesson_copies():
     assert "my-lessons/" in (tree.ROOT / ".gitignore").read_text(encoding="utf-8").splitlines()

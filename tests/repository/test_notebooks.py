@@ -1,4 +1,4 @@
-"""The form of the lessons: numbered, without outputs, only public names, a question first, a summary last."""
+"""Checks the conventions for lesson notebooks: numbering, structure, size, public names and no saved outputs."""
 
 import ast
 import re
@@ -18,7 +18,7 @@ each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.ste
 
 
 def code_of(path: Path) -> list[ast.Module]:
-    """Each code cell as a tree, without lines for IPython itself (%timeit and the like)."""
+    """Return the syntax tree of each code cell, ignoring IPython commands such as %timeit."""
     trees = []
     for cell in read(path).cells:
         if cell.cell_type == "code":
@@ -28,20 +28,20 @@ def code_of(path: Path) -> list[ast.Module]:
     return trees
 
 
-def test_there_are_lessons_and_their_numbers_follow_each_other():
+def test_lessons_are_numbered_consecutively_from_one():
     assert LESSONS
     for number, path in enumerate(LESSONS, start=1):
         assert re.fullmatch(rf"{number:02}_[a-z0-9_]+\.ipynb", path.name), path.name
 
 
 @each_lesson
-def test_no_output_is_kept(path):
+def test_lesson_has_no_saved_outputs(path):
     kept = [i for i, cell in enumerate(read(path).cells) if cell.get("outputs") or cell.get("execution_count")]
     assert not kept, f"cells {kept} keep outputs: python3 dev.py check --fix"
 
 
 @each_lesson
-def test_a_lesson_opens_without_asking_for_a_kernel(path):
+def test_lesson_is_valid_uses_the_python3_kernel_and_has_no_widget_state(path):
     notebook = read(path)
     nbformat.validate(notebook)
     assert notebook.metadata.kernelspec.name == "python3"
@@ -49,7 +49,7 @@ def test_a_lesson_opens_without_asking_for_a_kernel(path):
 
 
 @each_lesson
-def test_a_lesson_begins_with_a_question_and_ends_with_a_summary_its_sources_and_the_next_one(path):
+def test_lesson_begins_with_a_question_and_ends_with_a_summary_sources_and_the_next_lesson(path):
     first, *_, question, last = [cell.source for cell in read(path).cells]
     number = int(path.name[:2])
     assert re.match(rf"# Lesson {number}: .*\n\n> \*\*.*\?\*\*\n", first)
@@ -59,7 +59,7 @@ def test_a_lesson_begins_with_a_question_and_ends_with_a_summary_its_sources_and
 
 
 @each_lesson
-def test_a_lesson_links_only_to_earlier_ones_before_its_end(path):
+def test_lesson_links_only_to_earlier_lessons_except_in_its_last_cell(path):
     text = "\n".join(cell.source for cell in read(path).cells[:-1])
     assert all(name < path.name for name in re.findall(r"\]\((\d\d_\w+\.ipynb)", text))
 
@@ -75,7 +75,7 @@ def test_a_lesson_uses_public_names_only(path):
 
 
 @each_lesson
-def test_every_cell_is_small_enough_to_explain(path):
+def test_lesson_code_cells_have_at_most_25_lines_or_50_for_a_folded_check(path):
     for place, cell in enumerate(read(path).cells):
         is_folded_check = "check" in cell.metadata.get("tags", ()) and "jupyter" in cell.metadata
         most = 50 if is_folded_check else 25  # a student need not read a check
@@ -83,7 +83,7 @@ def test_every_cell_is_small_enough_to_explain(path):
 
 
 @each_lesson
-def test_no_line_of_code_is_wider_than_a_laptop_shows(path):
+def test_lesson_code_lines_fit_on_a_laptop_screen(path):
     wide = [line for cell in read(path).cells if cell.cell_type == "code" for line in cell.source.split("\n")]
     assert not [line for line in wide if len(line) > 106], "wider than JupyterLab at 1280 pixels with its file list"
 
@@ -99,7 +99,7 @@ def test_the_code_of_the_first_lessons_fits_beside_the_dashboard(path):
 
 
 @each_lesson
-def test_a_lesson_says_how_long_it_takes_and_the_list_says_the_same(path):
+def test_lesson_states_the_same_duration_as_the_list_of_lessons(path):
     minutes = re.search(r"\*About (\d+) minutes", read(path).cells[0].source)
     assert minutes, "the first cell says *About … minutes*"
     page = (tree.ROOT / "notebooks" / "README.md").read_text(encoding="utf-8")

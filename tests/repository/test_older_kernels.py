@@ -1,4 +1,7 @@
-"""The wheel in environments that have an older kernel: nothing of them is replaced, and a click reaches a cell."""
+"""Tests groupkit in environments with an older kernel, such as Colab's.
+
+Installing it must not replace any existing package, and a click must reach the kernel while a cell is awaiting.
+"""
 
 import json
 
@@ -44,7 +47,7 @@ def start_kernel(environment: Environment) -> KernelManager:
 
 
 @pytest.mark.parametrize("packages", [COLAB, ["ipykernel==6.29.5"]], ids=["colab", "ipykernel-6.29"])
-def test_the_wheel_replaces_nothing_and_a_click_reaches_a_cell_that_awaits(tmp_path, packages):
+def test_install_beside_an_older_kernel_replaces_no_package_and_clicks_work_during_an_await(tmp_path, packages):
     environment = Environment(tmp_path / "venv")
     if error := environment.install("--only-binary=:all:", *packages):
         pytest.skip(f"these packages cannot be installed here: {error}")
@@ -58,7 +61,7 @@ def test_the_wheel_replaces_nothing_and_a_click_reaches_a_cell_that_awaits(tmp_p
     printed = []
 
     def click(message):
-        """Kill the leader when the cell waits."""
+        """Kill the leader through the dashboard as soon as the cell is waiting."""
         if message["msg_type"] == "stream" and message["content"]["name"] == "stdout":
             printed.extend(filter(None, message["content"]["text"].splitlines()))  # the end of a line may come later
         if printed[-1:] == ["waiting"]:

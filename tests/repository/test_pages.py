@@ -1,7 +1,8 @@
-"""The examples of the documentation run as they stand there, and give the results that stand there.
+"""Tests that the examples in the manual run as written, and produce the output that the page shows.
 
-Python code runs like the cells of a notebook. Code that begins with the name of a file (``# bank.py``) becomes that
-file. A ``text`` block after a cell is its result. ``console`` blocks have commands and what they print.
+Python blocks run like the cells of a notebook. A block that begins with a file name (``# bank.py``) is written to that
+file instead. A ``text`` block contains the expected output of the preceding cell, and a ``console`` block contains
+commands and their expected output.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An empty folder, for files and modules."""
+    """Change to an empty folder, in which the examples can create files and modules."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     mpl.use("agg")
@@ -45,32 +46,32 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("page", PAGES)
-def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
+def test_examples_of_a_manual_page_run_in_order_and_produce_the_output_shown(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", ["exercises.md", "explain.md", "explore.md", "storms.md"])
-def test_the_examples_of_a_page_with_long_searches(page: str) -> None:
+def test_examples_of_a_manual_page_with_long_searches_produce_the_output_shown(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
 
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # PySyncObj leaves files open
-def test_the_examples_of_existing_code() -> None:
+def test_examples_of_the_existing_code_page_run_with_the_documented_pysyncobj_version() -> None:
     assert f"pysyncobj=={version('pysyncobj')}" in TEXTS["existing-code.md"]
     run_examples("existing-code.md", 0, len(TEXTS["existing-code.md"]))
     gc.collect()
 
 
 @pytest.mark.slow
-def test_the_sweeps_that_need_no_other_process() -> None:
+def test_single_process_examples_of_the_sweeps_page_produce_the_output_shown() -> None:
     run_examples("sweeps.md", 0, TEXTS["sweeps.md"].index("## Use all cores"))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("task", TASKS)
-def test_each_task_can_be_copied_alone(task: str) -> None:
+def test_each_section_of_the_tasks_page_runs_on_its_own(task: str) -> None:
     text = TEXTS["tasks.md"]
     start = text.index(f"## {task}\n")
     end = text.find("\n## ", start)
@@ -78,7 +79,9 @@ def test_each_task_can_be_copied_alone(task: str) -> None:
 
 
 @pytest.mark.parametrize("page", ["../README.md", "installing.md", "recording.md"])
-def test_the_examples_of_the_first_pages(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_examples_of_the_readme_installing_and_recording_pages_produce_the_output_shown(
+    page: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(TEXTS, page, (ROOT / "docs" / page).read_text(encoding="utf-8"))
     monkeypatch.setattr("builtins.display", lambda *widgets: None, raising=False)  # as in IPython
     run_examples(page, 0, len(TEXTS[page]))
@@ -101,14 +104,14 @@ def test_the_last_cell_of_the_readme_draws_a_window_shorter_than_a_second() -> N
         plt.close("all")
 
 
-def test_the_readme_lists_every_page() -> None:
+def test_readme_links_to_every_page_of_the_manual() -> None:
     manual = (ROOT / "README.md").read_text(encoding="utf-8").split("\n## The manual\n")[1].split("\n## ")[0]
     pages = [page.relative_to(ROOT).as_posix() for page in [*ROOT.glob("docs/**/*.md"), *ROOT.glob("notebooks/*.md")]]
     assert [page for page in pages if f"({page})" not in manual] == []
 
 
 def run_examples(page: str, start: int, end: int) -> None:
-    """Run the examples of a part of the page. Names that one of them defines are known to the next."""
+    """Run the examples in a part of the page, in a shared namespace."""
     text = TEXTS[page]
     names: dict[str, object] = {"__name__": "__main__"}
     known = set(sys.modules)
@@ -148,7 +151,7 @@ def check_console(text: str) -> None:
         check_text(done.stdout + done.stderr, printed)
 
 
-def test_the_lag_of_the_manual_is_that_of_the_live_peers() -> None:
+def test_documented_expression_for_replication_lag_matches_the_live_peers() -> None:
     """One peer is cut off before the first commit, and another joins late."""
     assert "timeline.status(every=None).lag" in TEXTS["recording.md"]
 
@@ -158,7 +161,7 @@ def test_the_lag_of_the_manual_is_that_of_the_live_peers() -> None:
         cluster.client(rate=20)
         for second in range(12):
             if second == 8:
-                await cluster.clock.advance(0.0001)  # not at the moment of the last look
+                await cluster.clock.advance(0.0001)  # later than the previous sample
                 cluster.add_peer("d")
             await cluster.clock.advance(1.0001)
             indexes = {str(peer.id): peer.group.committed() for peer in cluster}

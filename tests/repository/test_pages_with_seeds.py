@@ -1,6 +1,7 @@
-"""The right machines of the documentation hold for other seeds than those on their pages.
+"""Tests that the correct examples in the manual also pass with seeds other than those on their pages.
 
-``pytest -m long tests/repository/test_pages_with_seeds.py --groupkit-seed 0-999`` tries more of them."""
+To try more seeds, run ``pytest -m long tests/repository/test_pages_with_seeds.py --groupkit-seed 0-999``.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +17,7 @@ pytestmark = pytest.mark.long
 
 
 def example(page: str, word: str, patch: pytest.MonkeyPatch, name: str = "example") -> ModuleType:
-    """The first example that has ``word``, as a module."""
+    """Run the page's first example that contains ``word``, and return it as a module."""
     blocks = re.findall(r"^```python\n(.*?)^```$", (DOCS / page).read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     patch.setitem(sys.modules, name, module := ModuleType(name))
     exec(next(code for code in blocks if word in code), vars(module))
@@ -24,12 +25,12 @@ def example(page: str, word: str, patch: pytest.MonkeyPatch, name: str = "exampl
 
 
 @pytest.mark.seeds(20)
-def test_the_bank_of_machines(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bank_example_of_the_machines_page_passes_with_other_seeds(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     example("machines.md", "# bank.py", monkeypatch, "bank")
-    # with 204, a snapshot replaces entries that a follower has
+    # With seed 204, a snapshot replaces entries in a follower's log.
     example("machines.md", "# test_bank.py", monkeypatch).test_the_bank_is_sound(204 + seed)
 
 
 @pytest.mark.seeds(100)
-async def test_the_failover_of_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_failover_example_of_the_tasks_page_passes_with_other_seeds(monkeypatch: pytest.MonkeyPatch) -> None:
     await example("tasks.md", "# test_failover.py", monkeypatch).test_no_command_is_lost()

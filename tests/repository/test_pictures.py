@@ -1,4 +1,4 @@
-"""The pictures of the manual show what their cells draw today, and the manual's links lead somewhere."""
+"""Checks that the plots in the manual match what their code draws today, and that links to headings are valid."""
 
 import json
 import os
@@ -16,7 +16,7 @@ DOCS = tree.ROOT / "docs"
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-def test_no_picture_is_stale():
+def test_plots_in_the_manual_match_what_their_code_draws():
     if f"matplotlib=={mpl.__version__}" not in (tree.ROOT / "constraints.txt").read_text(encoding="utf-8").split():
         pytest.skip("the pictures are drawn with the matplotlib of constraints.txt; another may choose other ticks")
     settings = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tree.ROOT), str(tree.ROOT / "widgets")])}
@@ -25,13 +25,13 @@ def test_no_picture_is_stale():
     assert done.returncode == 0, done.stderr
 
 
-def test_each_picture_is_checked_and_has_both_themes():
+def test_each_plot_in_the_manual_is_listed_and_has_a_light_and_a_dark_image():
     names = json.loads((DOCS / "plots" / "contents.json").read_text(encoding="utf-8"))
     expected = {f"{name}-{theme}.png" for name in names for theme in ("light", "dark")}
     assert {path.name for path in DOCS.glob("plots/*.png")} == expected
 
 
-def test_each_plot_of_the_reference_has_a_picture():
+def test_each_plot_function_in_the_reference_has_an_image():
     names = (DOCS / "site" / "reference" / "names.txt").read_text(encoding="utf-8").split()
     plots = [name for name in names if re.search(r"\.plot", name) and name != "groupkit.plot"]
     settings = (DOCS / "site" / "conf.py").read_text(encoding="utf-8")
@@ -39,14 +39,14 @@ def test_each_plot_of_the_reference_has_a_picture():
 
 
 def sections(page):
-    """Returns the text below each heading of a page, by its anchor. The anchor "" has the whole page."""
+    """Return the text below each heading of a page, by anchor. The empty anchor maps to the whole page."""
     text = page.read_text(encoding="utf-8")
     _, *parts = re.split(r"^##+ (.+)$", text, flags=re.MULTILINE)
     anchors = [re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in parts[::2]]
     return {"": text, **dict(zip(anchors, parts[1::2], strict=True))}
 
 
-def test_each_title_of_the_gallery_leads_to_its_picture():
+def test_each_gallery_title_links_to_the_section_that_contains_its_image():
     gallery = (DOCS / "gallery.md").read_text(encoding="utf-8")
     pictures = re.findall(r"(?:plots|screens)/\S+\.png", gallery)
     assert len(pictures) >= 12
@@ -54,7 +54,7 @@ def test_each_title_of_the_gallery_leads_to_its_picture():
         assert picture in sections(DOCS / page)[anchor]
 
 
-def test_each_link_to_a_heading_finds_it():
+def test_links_to_headings_in_the_documentation_are_not_broken():
     broken = []
     for pattern in ("*.md", "docs/**/*.md", "benchmarks/*.md", "notebooks/*.md", "notebooks/*.ipynb"):
         for path in tree.ROOT.glob(pattern):

@@ -1,4 +1,4 @@
-"""The plans on the page for teachers agree with its list of the lessons."""
+"""Checks that the course plans on the page for teachers are consistent with its list of lessons."""
 
 import re
 
@@ -12,7 +12,7 @@ LIST, PLANS, *_ = (tree.ROOT / "notebooks" / "README.md").read_text(encoding="ut
 LESSON = re.compile(r"\b[01]\d\b")
 
 
-def test_every_lesson_is_in_a_plan_and_comes_after_what_it_needs():
+def test_every_lesson_is_in_a_course_plan_and_follows_its_prerequisites():
     rows = re.findall(r"^\| (\d\d) \|.*?\|(.*?)\|", LIST, re.MULTILINE)
     needs = {lesson: set(LESSON.findall(text)) for lesson, text in rows}
     plans = [LESSON.findall(block) for block in PLANS.split("\n\n") if block.startswith("|")]

@@ -1,7 +1,7 @@
-"""The reference has every public name, and every class that something public returns.
+"""Checks that the API reference includes every public name, and every class that a public call returns.
 
-docs/site/reference/names.txt lists these names, so that each new one shows in a diff. To write the list again, run
-``python -m tests.repository.test_reference``.
+docs/site/reference/names.txt lists the public names, so that each new one appears in a diff. To regenerate the list,
+run ``python -m tests.repository.test_reference``.
 """
 
 import ast
@@ -29,13 +29,13 @@ def is_ours(thing):
 
 
 def is_listed(name, owner):
-    """Whether completion offers this attribute of a class."""
+    """Return whether tab completion offers this attribute of a class."""
     return name[0] != "_" and name not in getattr(owner, "_unlisted", ())
 
 
 @cache
 def entries():
-    """What the pages describe."""
+    """Return the objects that the reference documents."""
     found = []
     for page in tree.ROOT.glob("docs/site/**/*.rst"):
         text = page.read_text(encoding="utf-8")
@@ -52,7 +52,7 @@ def source_of(module):
 
 
 def look_up(name, module):
-    """What a name means in a module, also if it is imported for type checkers only."""
+    """Resolve a name in a module, even if the module imports it only for type checkers."""
     for node in source_of(module):
         if isinstance(node, ast.ImportFrom) and node.module.startswith("groupkit"):
             for alias in node.names:
@@ -62,7 +62,7 @@ def look_up(name, module):
 
 
 def annotations(thing):
-    """The types of what a function returns, or of the public members of a class, each with the one that states it."""
+    """Yield the annotations of a function's result, or of a class's public members, each with its owner."""
     if inspect.isfunction(thing := inspect.unwrap(thing)) and is_ours(thing):
         yield thing.__annotations__.get("return", ""), thing
     for base in filter(is_ours, thing.__mro__ if inspect.isclass(thing) else ()):
@@ -94,7 +94,7 @@ def test_every_class_that_a_public_call_returns_is_in_the_reference():
 
 
 def members(cls):
-    """The public attributes of a class: its own, those of its bases in groupkit, and those that its methods set."""
+    """Return a class's public attributes, including those inherited from groupkit's classes or set by methods."""
     names = set()
     for base in filter(is_ours, cls.__mro__):
         names |= {*vars(base), *inspect.get_annotations(base)}
@@ -109,7 +109,7 @@ def members(cls):
 
 
 def public_names():
-    """A line for each name that a public module offers, and for each attribute of a class in the reference."""
+    """Return each name that a public module exports, and each attribute of a class in the reference."""
     things = {}
     for module in map(resolve_name, MODULES):
         imported = {node.asname or node.name for node in source_of(module.__name__) if isinstance(node, ast.alias)}
@@ -124,7 +124,7 @@ def public_names():
     return sorted({*things, *(f"{cls.__qualname__}.{name}" for cls in classes for name in members(cls))})
 
 
-def test_the_list_of_public_names_is_complete():
+def test_names_txt_lists_exactly_the_public_names():
     changes = list(unified_diff(NAMES.read_text(encoding="utf-8").split(), public_names(), n=0, lineterm=""))
     way_out = "begin a name with _ unless users need it; else run python -m tests.repository.test_reference"
     assert not changes, "\n".join([way_out, *changes])

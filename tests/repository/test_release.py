@@ -1,4 +1,4 @@
-"""The version number rises with each release. Otherwise `pip install -U` keeps the old code."""
+"""Checks that the version number increases with each release. Otherwise, `pip install -U` keeps the old code."""
 
 import hashlib
 import re
@@ -10,7 +10,7 @@ from tests.repository import tree
 
 pytestmark = pytest.mark.release
 
-RELEASES = tree.ROOT / "tests" / "data" / "releases.txt"  # version and digest of its source, a line each
+RELEASES = tree.ROOT / "tests" / "data" / "releases.txt"  # each line has a version and its source's digest
 
 
 def digest_of_the_source() -> str:
@@ -22,8 +22,8 @@ def digest_of_the_source() -> str:
     return found.hexdigest()[:16]
 
 
-def test_what_changed_after_a_release_has_another_version():
-    """A part of the changelog with a date is released."""
+def test_source_changed_after_a_release_has_a_new_version_number():
+    """A version counts as released if its heading in the changelog has a date."""
     changelog = (tree.ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     newest = re.search(r"^## (\S+)(?: \((.+)\))?$", changelog, flags=re.MULTILINE)
     assert newest and newest[1] == groupkit.__version__, "CHANGELOG.md begins with the version in groupkit/__init__.py"

@@ -1,4 +1,4 @@
-"""Which tests the options of `dev.py test` run."""
+"""Tests which tests the options of `dev.py test` select, and how ``tests/tiers.py`` assigns cases to tiers."""
 
 import os
 import runpy
@@ -39,14 +39,14 @@ def selects(expression, markers):
         (["--long"], ""),
     ],
 )
-def test_options_and_names_choose_the_tests(monkeypatch, arguments, markers):
+def test_dev_test_translates_its_options_and_paths_into_a_marker_expression(monkeypatch, arguments, markers):
     monkeypatch.setitem(DEV["test"].__globals__, "run_python", lambda *words: words[2:])
     words = DEV["test"](arguments)
     assert words[words.index("-m") + 1] == markers and not set(words) & set(DEV["SELECTIONS"])
 
 
 class Case:
-    """A collected test, as far as tests/tiers.py reads it."""
+    """A fake collected test, with only the attributes that tests/tiers.py uses."""
 
     def __init__(self, nodeid, markers, sampled=None):
         self.nodeid, self.markers, self.sampled = nodeid, set(markers), sampled
@@ -62,13 +62,13 @@ class Case:
         return self.sampled and SimpleNamespace(args=(self.sampled,))
 
 
-def test_the_plugin_and_dev_py_agree_on_the_main_tests():
+def test_tiers_plugin_and_dev_py_agree_on_which_tests_are_in_the_main_tier():
     for values in product([False, True], repeat=len(MARKERS)):
         markers = {name for name, value in zip(MARKERS, values) if value}
         assert tiers.is_quick(markers) == selects(MAIN, markers - {"further"}), markers
 
 
-def test_ci_runs_a_case_of_each_function_that_is_not_long_and_none_twice():
+def test_ci_runs_at_least_one_case_of_each_test_that_is_not_long_and_no_case_twice():
     functions = []
     for seed in seeds(300):
         random = Random(seed)
@@ -85,7 +85,7 @@ def test_ci_runs_a_case_of_each_function_that_is_not_long_and_none_twice():
         assert not any(runs[case] for case in cases if "long" in case.markers and "habit" not in case.markers)
 
 
-def test_browser_tests_are_last_and_the_run_ends_with_quick_ones():
+def test_browser_tests_are_ordered_last_with_the_quick_ones_at_the_end():
     kinds = ["browser", "browser slow", "browser registry", "long", "slow", ""]
     cases = [Case(kind, kind.split()) for kind in kinds]
     tiers.pytest_collection_modifyitems(cases)
@@ -93,7 +93,7 @@ def test_browser_tests_are_last_and_the_run_ends_with_quick_ones():
 
 
 @pytest.mark.parametrize("wanted, expected", [("", range(5, 8)), ("2", range(5, 8)), ("10", range(5, 15))])
-def test_the_environment_gives_more_seeds_and_never_fewer(monkeypatch, wanted, expected):
+def test_seeds_environment_variable_can_increase_but_not_reduce_the_number_of_seeds(monkeypatch, wanted, expected):
     monkeypatch.setenv("GROUPKIT_TEST_SEEDS", wanted)
     assert seeds(3, first=5) == expected
 
@@ -129,7 +129,7 @@ def test_e(n): pass
 @pytest.mark.slow
 @pytest.mark.in_ci
 @pytest.mark.parametrize("markers, expected", [(MAIN, "a0 a2 b0"), (CI, "e0 e2 b1 b2 b3 c0")], ids=["main", "ci"])
-def test_pytest_runs_the_cases_of_a_tier(tmp_path, markers, expected):
+def test_pytest_selects_the_expected_cases_for_the_main_and_ci_tiers(tmp_path, markers, expected):
     (tmp_path / "test_it.py").write_text(FUNCTIONS, encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
     command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "-rp", "-m", markers]
@@ -140,7 +140,7 @@ def test_pytest_runs_the_cases_of_a_tier(tmp_path, markers, expected):
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="Python needs the path there")
-def test_without_chromium_one_sentence_says_what_was_left_out():
+def test_browser_tests_are_omitted_with_one_notice_if_chromium_is_missing():
     env = {**os.environ, "PATH": "", "CI": "", "CHROMIUM": ""}
     command = [sys.executable, "-m", "pytest", "-q", "tests/browser/test_replay.py", "tests/sim/test_links.py"]
     done = subprocess.run([*command, "-p", "no:cacheprovider"], cwd=tree.ROOT, env=env, capture_output=True, text=True)

@@ -1,4 +1,7 @@
-"""The Python code of the documentation site runs with today's widgets. ``tests/browser/test_site.py`` builds it."""
+"""Tests that the Python code of the documentation site works with the current widgets.
+
+The site itself is built and tested in ``tests/browser/test_site.py``.
+"""
 
 import subprocess
 import sys
@@ -35,13 +38,13 @@ def check(program: str) -> None:
 
 
 @pytest.mark.slow
-def test_lessons_show_replays_in_place_of_widgets() -> None:
+def test_documentation_site_renders_a_replay_widget_as_standalone_html() -> None:
     check(REPLAYS)
 
 
 @pytest.mark.slow
-def test_the_live_group_of_the_first_page_starts_without_the_libraries_of_jupyter():
-    """The page has only stand-ins for them, so a new name that a widget imports needs one, too."""
+def test_site_playground_starts_without_the_jupyter_libraries():
+    """The page has only stubs for these libraries, so each name that a widget imports from them needs a stub."""
     program = """
 import asyncio, json, runpy, sys, types
 

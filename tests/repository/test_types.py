@@ -1,4 +1,4 @@
-"""Editors know the types: mypy and pyright accept a user's script outside the project."""
+"""Tests what editors rely on: type annotations that mypy and pyright accept, and the docstrings of ``when()``."""
 
 import shutil
 import subprocess
@@ -19,7 +19,7 @@ CHECKERS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("checker", CHECKERS)
-def test_the_types_of_a_users_script(checker, tmp_path):
+def test_mypy_and_pyright_accept_a_user_script_outside_the_project(checker, tmp_path):
     if checker == "pyright":  # ``dev.node`` installs it
         subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
     script = shutil.copy(Path(__file__).with_name("typed_script.py"), tmp_path)
@@ -27,7 +27,7 @@ def test_the_types_of_a_users_script(checker, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_help_of_when_lists_the_conditions():
+def test_docstring_of_when_lists_every_condition():
     cluster = Cluster(1)
     for owner in (cluster, cluster["a"].group):
         assert not [name for name in dir(owner.when()) if name[0] != "_" and f"``{name}(" not in owner.when.__doc__]

@@ -20,7 +20,7 @@ LEFT_OUT = {
 
 
 def files() -> list[Path]:
-    """Every file of the repository, tracked or new; outside a git checkout, all files that tools did not create."""
+    """Return all tracked and new files. Outside a git checkout, return all files that tools did not create."""
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"]
     try:
         listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
@@ -31,7 +31,7 @@ def files() -> list[Path]:
 
 
 def sources(*folders: str, suffixes: tuple[str, ...] = (".py",)) -> list[Path]:
-    """The files below these folders (or these files themselves) that end in one of the suffixes."""
+    """Return the files with one of these suffixes in ``folders``, which may also name individual files."""
     roots = [ROOT / folder for folder in folders]
     return [
         path
@@ -49,7 +49,7 @@ def parse(path: Path) -> ast.Module:
 
 
 def imports(tree: ast.AST) -> list[tuple[int, str]]:
-    """(line, dotted name) of every absolute import anywhere in a tree, also those inside functions."""
+    """Return the line and dotted name of every absolute import in a syntax tree, including those in functions."""
     found: list[tuple[int, str]] = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):

@@ -1,4 +1,4 @@
-"""A user's script. It is not run: ``test_types.py`` gives it to type checkers."""
+"""Imitates a user's script. It is never run, but ``test_types.py`` passes it to type checkers."""
 
 import asyncio
 from dataclasses import dataclass

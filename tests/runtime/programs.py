@@ -1,6 +1,7 @@
-"""Random programs made of asyncio's ways to combine waits. Arithmetic gives the duration of each.
+"""Generates random programs that combine waits in the ways that asyncio offers, and calculates their durations.
 
-This file also runs as a cell, in a kernel and in a browser."""
+This file also runs as a notebook cell, and in Pyodide.
+"""
 
 import asyncio
 import math
@@ -105,7 +106,7 @@ WITH_TIMERS = {
 
 
 def program(random, sleep, ways, depth=3):
-    """An async function, and how long it takes."""
+    """Return a random async function and its expected duration."""
     if not depth or random.random() < 0.15:
         seconds = random.randint(1, 8) / 8
 
@@ -135,7 +136,7 @@ async def is_on_time(seed, place, pace=math.inf):
             await body()
             ends.append(cluster.clock.now)
 
-        end = asyncio.gather(cluster.clock.sleep(60))  # time passes for this, also if the program is not ready
+        end = asyncio.gather(cluster.clock.sleep(60))  # advances time even if the program is not waiting yet
         if place == "main":
             await timed()
         elif place == "background":
@@ -147,5 +148,5 @@ async def is_on_time(seed, place, pace=math.inf):
 
 
 async def late(seeds, places=PLACES, pace=math.inf):
-    """The programs that end at a wrong time."""
+    """Return the seed and place of each program that ends at the wrong virtual time."""
     return [(seed, place) for seed in seeds for place in places if not await is_on_time(seed, place, pace)]

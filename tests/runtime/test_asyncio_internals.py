@@ -1,4 +1,8 @@
-"""Each question to asyncio's private names gets both of its answers, so a name that is gone fails a test."""
+"""Tests ``asyncio_internals``, which reads private attributes of asyncio.
+
+Each query is tested with both a positive and a negative result, so that a test fails if a new version of Python removes
+the attribute.
+"""
 
 import asyncio
 import gc
@@ -19,11 +23,11 @@ def loop():
         yield runner.get_loop()
 
 
-def turn(loop):
+def run_one_iteration(loop):
     loop.run_until_complete(asyncio.sleep(0))
 
 
-def test_callbacks_parts_and_exception_of_a_future(loop):
+def test_asyncio_internals_reads_the_callbacks_children_and_exception_of_a_future(loop):
     future, error = loop.create_future(), ValueError()
     assert asyncio_internals.callbacks_of(future) == [] and asyncio_internals.exception_of(future) is None
     future.add_done_callback(id)
@@ -35,7 +39,7 @@ def test_callbacks_parts_and_exception_of_a_future(loop):
     loop.run_until_complete(gathered)
 
 
-def test_the_ready_tasks_and_the_parent_of_a_task(loop):
+def test_asyncio_internals_finds_ready_tasks_and_the_parent_of_a_task(loop):
     async def main():
         async with asyncio.TaskGroup() as group:
             child = group.create_task(asyncio.sleep(0))
@@ -47,12 +51,12 @@ def test_the_ready_tasks_and_the_parent_of_a_task(loop):
     loop.run_until_complete(main())
 
 
-def test_a_task_that_sleeps(loop):
+def test_asyncio_internals_recognises_a_sleeping_task_and_its_timer(loop):
     assert asyncio_internals.planned_callbacks(loop) == [] and asyncio_internals.due_count(loop) == 0
     task = loop.create_task(asyncio.sleep(1000))
     assert asyncio_internals.awaited_by(task) is None and asyncio_internals.due_count(loop) == 1
     assert list(map(asyncio_internals.ends_sleep, asyncio_internals.planned_callbacks(loop))) == [False]
-    turn(loop)
+    run_one_iteration(loop)
     assert asyncio.isfuture(asyncio_internals.awaited_by(task))
     assert (
         sum(map(asyncio_internals.ends_sleep, asyncio_internals.planned_callbacks(loop))) == 1
@@ -61,19 +65,19 @@ def test_a_task_that_sleeps(loop):
 
 
 @pytest.mark.parametrize("allowed", [False, True])
-def test_a_task_may_stay_pending(loop, allowed):
+def test_may_stay_pending_suppresses_the_report_about_a_destroyed_pending_task(loop, allowed):
     reports = []
     loop.set_exception_handler(lambda _, context: reports.append(context["message"]))
     task = loop.create_task(asyncio.Event().wait())
     if allowed:
         asyncio_internals.may_stay_pending(task)
-    turn(loop)
+    run_one_iteration(loop)
     del task
     gc.collect()
     assert len(reports) == (0 if allowed else 1)
 
 
-def test_a_timeout_is_told_from_another_cancel(loop):
+def test_called_by_timeout_distinguishes_a_timeout_from_other_cancellations(loop):
     seen = []
 
     class Future(asyncio.Future):
@@ -93,32 +97,32 @@ def test_a_timeout_is_told_from_another_cancel(loop):
     assert seen == [False, True, True]
 
 
-def test_only_loops_of_asyncio_are_inspected(loop):
+def test_can_inspect_is_true_only_for_the_standard_asyncio_loops(loop):
     other = asyncio.AbstractEventLoop()
     assert asyncio_internals.can_inspect(loop)
     assert not asyncio_internals.can_inspect(other) and asyncio_internals.due_count(other) is None
 
 
-def test_a_connection(loop):
+def test_is_connected_is_true_while_the_loop_reads_from_a_socket(loop):
     assert not asyncio_internals.is_connected(loop)
     one, other = socket.socketpair()
     with one, other:
         one.setblocking(False)
         reading = loop.create_task(loop.sock_recv(one, 1))
-        turn(loop)
+        run_one_iteration(loop)
         assert asyncio_internals.is_connected(loop)
         other.send(b"x")
         loop.run_until_complete(reading)
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="loops on Windows have no signal handlers")
-def test_a_signal_handler(loop):
+def test_is_connected_is_true_if_the_loop_has_a_signal_handler(loop):
     loop.add_signal_handler(signal.SIGUSR1, print)
     assert asyncio_internals.is_connected(loop)
 
 
 @pytest.mark.parametrize("what", ["generator", "thread"])
-def test_what_needs_a_shutdown(loop, what):
+def test_needs_shutdown_is_true_after_an_async_generator_or_a_thread_was_used(loop, what):
     async def numbers():
         yield 1
 
@@ -132,7 +136,7 @@ def test_what_needs_a_shutdown(loop, what):
     loop.run_until_complete(generator.aclose())
 
 
-def test_a_loop_runs_inside_another(loop):
+def test_inner_loop_runs_inside_a_running_loop_and_restores_it_afterwards(loop):
     async def main():
         task = asyncio.current_task()
         with asyncio_internals.no_running_loop(), asyncio.Runner(loop_factory=asyncio_internals.InnerLoop) as inner:
@@ -144,7 +148,7 @@ def test_a_loop_runs_inside_another(loop):
     loop.run_until_complete(main())
 
 
-def test_an_exception_is_raised_in_a_thread():
+def test_raise_in_thread_raises_the_exception_in_the_given_thread():
     def work():
         asyncio_internals.raise_in_thread(threading.get_ident(), LookupError)
         for _ in range(1_000_000):

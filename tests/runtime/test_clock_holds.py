@@ -1,4 +1,4 @@
-"""Time stands still while somebody holds it; what its user paused is counted apart from that."""
+"""Tests ``clock.hold()``, which pauses virtual time until every hold is released, independently of ``pause()``."""
 
 import gc
 import math
@@ -14,7 +14,7 @@ def paces(cluster: Cluster) -> list[float]:
 
 
 @pytest.mark.parametrize("pace", [math.inf, 50.0])
-def test_time_goes_on_after_the_last_hold(pace: float) -> None:
+def test_clock_resumes_only_after_the_last_hold_is_released(pace: float) -> None:
     async def main() -> None:
         cluster = Cluster(3, pace=pace)
         clock = cluster.clock
@@ -39,7 +39,7 @@ def test_time_goes_on_after_the_last_hold(pace: float) -> None:
 
 
 @pytest.mark.parametrize("first", [True, False])
-def test_what_its_user_paused_stays_paused(first: bool) -> None:
+def test_releasing_a_hold_does_not_resume_a_clock_that_the_user_paused(first: bool) -> None:
     async def main() -> None:
         cluster = Cluster(3)
         if first:
@@ -55,7 +55,7 @@ def test_what_its_user_paused_stays_paused(first: bool) -> None:
     run(main, seed=1)
 
 
-def test_resume_ends_the_pause_and_every_hold() -> None:
+def test_clock_resume_ends_the_pause_and_every_hold() -> None:
     async def main() -> None:
         cluster = Cluster(3)
         cluster.clock.pause()
@@ -73,7 +73,7 @@ def test_resume_ends_the_pause_and_every_hold() -> None:
     run(main, seed=1)
 
 
-def test_a_hold_keeps_nothing_alive_and_may_outlive_its_network() -> None:
+def test_clock_hold_keeps_no_cluster_alive_and_can_be_released_after_close() -> None:
     async def main() -> None:
         cluster = Cluster(3)
         hold = cluster.clock.hold()

@@ -1,4 +1,4 @@
-"""An exception inside a simulated event stops the simulation and reaches the cells that wait."""
+"""Tests that an exception in a simulated event stops the simulation, and is raised by the pending waits."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ def broken_function() -> None:
     raise KeyError("no such key")
 
 
-def break_in(cluster: Cluster, seconds: float, event: Any = broken_function) -> None:
-    """Let an event raise after so many virtual seconds, as a fault of groupkit itself would."""
+def schedule_failing_event(cluster: Cluster, seconds: float, event: Any = broken_function) -> None:
+    """Schedule an event that raises after this many virtual seconds, as a bug in groupkit itself would."""
     cluster._world.at(cluster.clock.now + seconds, event)
 
 
@@ -32,11 +32,13 @@ STOPPED = (
 
 
 @pytest.mark.parametrize("pace", [math.inf, 5.0])
-def test_everybody_who_waits_gets_the_exception_and_time_stands(pace: float, caplog: pytest.LogCaptureFixture) -> None:
-    async def main(loop: WallLoop) -> None:  # which fails if the loop gets the exception as well
+def test_exception_in_an_event_is_raised_by_every_wait_and_stops_the_simulation(
+    pace: float, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def main(loop: WallLoop) -> None:  # in_wall_time fails if the loop also receives the exception
         cluster, leader = await led(pace=pace)
         group = cluster[leader].group
-        break_in(cluster, 1.0)
+        schedule_failing_event(cluster, 1.0)
         waits = [cluster.clock.advance(9), cluster.clock.sleep(9), group.when().leader_changed(timeout=60)]
         made_before = group.when().leader_changed()
         began = cluster.clock.now
@@ -67,10 +69,12 @@ def test_everybody_who_waits_gets_the_exception_and_time_stands(pace: float, cap
     in_wall_time(main)
 
 
-def test_without_a_wait_it_is_logged_once_and_the_next_call_raises_it(caplog: pytest.LogCaptureFixture) -> None:
+def test_exception_in_an_event_while_nothing_waits_is_logged_once_and_raised_by_the_next_call(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def main(loop: WallLoop) -> None:
         cluster, _ = await led(pace=1.0)
-        break_in(cluster, 1.0)
+        schedule_failing_event(cluster, 1.0)
         await asyncio.sleep(5)
         assert len(caplog.records) == 1 and "while nobody was waiting" in caplog.text
         assert "in broken_function" in caplog.text
@@ -83,7 +87,7 @@ def test_without_a_wait_it_is_logged_once_and_the_next_call_raises_it(caplog: py
     in_wall_time(main)
 
 
-def test_where_warnings_are_errors_a_predicate_that_raises_is_seen_in_the_traceback() -> None:
+def test_traceback_shows_a_failing_authorize_predicate_if_warnings_are_errors() -> None:
     def only_friends(peer: str) -> bool:
         raise LookupError(f"{peer} is not in my list")
 
@@ -99,24 +103,24 @@ def test_where_warnings_are_errors_a_predicate_that_raises_is_seen_in_the_traceb
     run(main)
 
 
-def test_run_sync_gets_it_too() -> None:
+def test_run_sync_raises_the_exception_of_a_simulated_event() -> None:
     cluster = Cluster(3)
     run_sync(cluster.when().leader_elected())
-    break_in(cluster, 1.0)
+    schedule_failing_event(cluster, 1.0)
     with pytest.raises(KeyError, match="no such key"):
         run_sync(cluster.clock.sleep(2))
     run_sync(cluster.close())
 
 
 @pytest.mark.parametrize("kind", [StopIteration, asyncio.CancelledError, GeneratorExit])
-def test_what_a_task_would_take_for_something_else_is_the_cause_of_an_error(kind: type[BaseException]) -> None:
+def test_stop_iteration_or_cancellation_in_an_event_is_wrapped_in_runtime_error(kind: type[BaseException]) -> None:
     def event() -> None:
         raise kind
 
     @virtual
     async def main() -> None:
         cluster, _ = await led()
-        break_in(cluster, 1.0, event)
+        schedule_failing_event(cluster, 1.0, event)
         with pytest.raises(RuntimeError, match=f"a simulated event raised {kind.__name__}") as caught:
             await cluster.clock.sleep(2)
         assert isinstance(caught.value.__cause__, kind)
@@ -126,19 +130,19 @@ def test_what_a_task_would_take_for_something_else_is_the_cause_of_an_error(kind
 
 
 class Unclosable(MemoryLog):
-    """A disk of somebody's own with a mistake in it."""
+    """A custom disk with a bug in ``close``."""
 
     def close(self) -> None:
         raise OSError("the disk is gone")
 
 
 @virtual
-async def test_close_releases_everything_after_it() -> None:
+async def test_close_frees_the_cluster_after_an_exception_in_an_event() -> None:
     gc.collect()
     gc.disable()
     try:
         cluster, leader = await led()
-        break_in(cluster, 1.0)
+        schedule_failing_event(cluster, 1.0)
         waiting = cluster[leader].group.when().leader_changed()
         with pytest.raises(KeyError):
             await cluster.clock.sleep(2)
@@ -155,7 +159,7 @@ async def test_close_releases_everything_after_it() -> None:
 
 
 @virtual
-async def test_a_disk_that_raises_when_it_is_closed_keeps_nothing_else_open() -> None:
+async def test_cluster_close_closes_everything_else_if_one_disk_raises() -> None:
     closed = []
 
     class Closing(MemoryLog):

@@ -1,4 +1,7 @@
-"""A future in the place of its answer gives a warning. Code that uses a future as a future gives none."""
+"""Tests ``NotAwaitedWarning``, which is issued if code uses a future as though it were the future's result.
+
+Code that deliberately handles the future itself must not get the warning.
+"""
 
 import asyncio
 import inspect
@@ -47,7 +50,7 @@ def execute(code, cluster):
 
 @pytest.mark.parametrize("call", CALLS)
 @virtual
-async def test_only_a_forgotten_await_gives_a_warning(call):
+async def test_not_awaited_warning_is_issued_only_if_a_future_is_used_as_its_result(call):
     cluster, _ = await led()
     for code in FORGOTTEN:
         with pytest.warns(NotAwaitedWarning, match="is a future") as caught:
@@ -58,7 +61,7 @@ async def test_only_a_forgotten_await_gives_a_warning(call):
 
 
 @virtual
-async def test_result_is_still_the_method_of_asyncio():
+async def test_result_method_of_a_wait_behaves_like_that_of_an_asyncio_future():
     cluster, _ = await led()
     wait = cluster["a"].group.execute(INC(4))
     with pytest.raises(asyncio.InvalidStateError):
@@ -69,7 +72,7 @@ async def test_result_is_still_the_method_of_asyncio():
 @pytest.mark.parametrize("how", [lambda wait: wait, asyncio.gather])
 @pytest.mark.parametrize("call", CALLS)
 @virtual
-async def test_a_future_that_was_awaited_has_a_plain_method(call, how):
+async def test_result_attribute_of_an_awaited_future_is_a_plain_method_that_does_not_warn(call, how):
     cluster, _ = await led()
     wait = eval(call, {"cluster": cluster, "group": cluster["a"].group, "INC": INC, "Counter": Counter})
     await how(wait)

@@ -1,4 +1,7 @@
-"""Beginnings and ends: loops that come and go, interrupts, forgotten clusters, memory, one trace everywhere."""
+"""Tests the lifetime of a cluster: changing event loops, interrupts, closing, and garbage collection.
+
+It also tests that a script produces the same digest under other hash seeds and other versions of Python.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ from tests.helpers import INC, led, virtual
 ROOT = Path(__file__).parents[2]
 
 
-def test_run_gives_the_result_and_its_seed_to_every_network() -> None:
+def test_run_returns_the_result_and_sets_the_default_seed_of_clusters() -> None:
     async def main() -> tuple[int, float, int]:
         cluster = Cluster(3)
         return cluster.seed, cluster.clock.pace, Cluster(3, seed=5).seed
@@ -32,7 +35,7 @@ def test_run_gives_the_result_and_its_seed_to_every_network() -> None:
     assert groupkit.run(main, seed=42) == (42, float("inf"), 5)
 
 
-def test_run_works_where_a_loop_is_running_already() -> None:
+def test_run_works_inside_a_running_event_loop() -> None:
     async def inner() -> int:
         cluster = Cluster(3, machine=Counter)
         return int(await cluster["a"].group.execute(INC()))
@@ -48,7 +51,7 @@ def test_run_works_where_a_loop_is_running_already() -> None:
     assert asyncio.run(outer()) == 1
 
 
-def test_a_cluster_built_where_no_loop_runs_starts_at_the_first_await() -> None:
+def test_cluster_created_without_an_event_loop_starts_at_the_first_await() -> None:
     cluster = Cluster(3, machine=Counter)
     cluster.link("a", "b").latency = 0.02
     assert cluster.clock.now == 0 and cluster.leader() is None
@@ -60,7 +63,7 @@ def test_a_cluster_built_where_no_loop_runs_starts_at_the_first_await() -> None:
 
 
 @pytest.mark.parametrize("pace", [float("inf"), 50.0])
-def test_a_second_asyncio_run_goes_on_with_the_same_cluster(pace: float) -> None:
+def test_cluster_can_be_used_in_several_successive_asyncio_run_calls(pace: float) -> None:
     cluster = Cluster(3, machine=Counter, pace=pace)
 
     async def once() -> int:
@@ -72,7 +75,7 @@ def test_a_second_asyncio_run_goes_on_with_the_same_cluster(pace: float) -> None
     assert [asyncio.run(once()) for _ in range(3)] == [1, 2, 3]
 
 
-def test_run_sync_without_a_loop() -> None:
+def test_run_sync_accepts_a_wait_or_a_coroutine_if_no_loop_is_running() -> None:
     cluster = Cluster(3, machine=Counter)
     assert groupkit.run_sync(cluster["a"].group.execute(INC())) == 1
 
@@ -83,8 +86,8 @@ def test_run_sync_without_a_loop() -> None:
     assert asyncio.run(coroutine()) == 3, "and on to a loop of one's own"
 
 
-def test_run_sync_between_the_awaits_of_a_loop_that_rests() -> None:
-    """As in a terminal of IPython, which runs its loop for a line with an await only."""
+def test_run_sync_works_between_calls_of_run_until_complete() -> None:
+    """This imitates the IPython terminal, which runs its loop only for lines that contain ``await``."""
     loop = asyncio.new_event_loop()
     try:
         cluster = Cluster(3, machine=Counter)
@@ -99,8 +102,8 @@ def test_run_sync_between_the_awaits_of_a_loop_that_rests() -> None:
         loop.close()
 
 
-def test_run_sync_inside_a_running_loop() -> None:
-    """In a process of its own, because nesting changes asyncio for good."""
+def test_run_sync_works_inside_a_running_event_loop() -> None:
+    """This needs a separate process, because nesting patches asyncio permanently."""
     code = """
 import asyncio, warnings
 from groupkit import Cluster, Counter, run_sync
@@ -115,7 +118,7 @@ asyncio.run(main())
 
 
 @pytest.mark.slow
-def test_the_turn_that_run_sync_is_first_called_in_finds_what_it_counted_on() -> None:
+def test_first_nested_run_sync_does_not_break_other_callbacks_of_the_same_loop_iteration() -> None:
     code = """
 import asyncio
 from groupkit import Cluster, Counter, run_sync
@@ -132,7 +135,7 @@ asyncio.run(main())
     assert _python(sys.executable, code) == "[1, 20, 21, 22, 23, 24]\n"
 
 
-def test_run_sync_hears_an_interrupt_that_somebody_else_listens_for() -> None:
+def test_run_sync_can_be_interrupted_despite_a_custom_sigint_handler_and_restores_it() -> None:
     code = """
 import asyncio, signal
 from groupkit import Cluster, run_sync
@@ -151,7 +154,7 @@ asyncio.run(main())
     assert _python(sys.executable, code) == "heard\nleft word for the loop\n"
 
 
-def test_two_clusters_live_in_one_loop() -> None:
+def test_two_clusters_run_independently_in_one_event_loop() -> None:
     @virtual
     async def go() -> None:
         one, two = Cluster(3, machine=Counter, seed=1), Cluster(3, machine=Counter, seed=2)
@@ -163,7 +166,7 @@ def test_two_clusters_live_in_one_loop() -> None:
     go()
 
 
-def test_another_thread_is_sent_to_post() -> None:
+def test_call_from_another_thread_raises_an_error_that_suggests_post() -> None:
     @virtual
     async def go() -> None:
         cluster, leader = await led()
@@ -187,10 +190,10 @@ def test_another_thread_is_sent_to_post() -> None:
 
 
 @pytest.mark.parametrize("pace", [float("inf"), 5.0])
-def test_an_interrupted_cell_leaves_the_group_usable(pace: float) -> None:
-    """The loop lives on, as a kernel's does; the cell that awaited is gone."""
+def test_cluster_stays_usable_after_the_awaiting_cell_is_interrupted(pace: float) -> None:
+    """As in a kernel, the event loop continues to exist after the cell has been cancelled."""
     loop = asyncio.new_event_loop()
-    # A process started in the background by a shell ignores interrupts, and hands that on.
+    # A process started in the background by a shell ignores interrupts, and its children inherit that.
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         cluster = Cluster(3, machine=Counter, pace=pace)
@@ -218,7 +221,7 @@ def test_an_interrupted_cell_leaves_the_group_usable(pace: float) -> None:
         loop.close()
 
 
-def test_a_forgotten_cluster_leaves_no_task_and_is_collected() -> None:
+def test_unreferenced_cluster_is_garbage_collected_and_leaves_no_task() -> None:
     async def main(loop: WallLoop) -> None:
         for pace in (float("inf"), 1.0):
             cluster = Cluster(3, machine=Counter, pace=pace)
@@ -235,7 +238,7 @@ def test_a_forgotten_cluster_leaves_no_task_and_is_collected() -> None:
     in_wall_time(main)
 
 
-def test_a_cluster_that_somebody_awaits_is_not_forgotten() -> None:
+def test_cluster_is_kept_alive_by_a_pending_wait_or_one_of_its_groups() -> None:
     @virtual
     async def go() -> None:
         leader = await Cluster(3).when().leader_elected()
@@ -247,7 +250,7 @@ def test_a_cluster_that_somebody_awaits_is_not_forgotten() -> None:
     go()
 
 
-def test_leaving_the_with_block_closes() -> None:
+def test_leaving_async_with_closes_the_cluster() -> None:
     @virtual
     async def go() -> None:
         async with Cluster(3, machine=Counter) as cluster:
@@ -259,7 +262,7 @@ def test_leaving_the_with_block_closes() -> None:
 
 
 @pytest.mark.slow
-def test_a_thousand_clusters_one_after_another_need_flat_memory() -> None:
+def test_memory_stays_flat_over_a_thousand_successive_clusters() -> None:
     async def one(seed: int) -> None:
         cluster = Cluster(3, machine=Counter, seed=seed)
         await cluster["a"].group.execute(INC())
@@ -269,7 +272,7 @@ def test_a_thousand_clusters_one_after_another_need_flat_memory() -> None:
         for seed in range(1000):
             await one(seed)
             if seed == 900:
-                tracemalloc.start(1)  # from here on: to look at every allocation of all the thousand would take long
+                tracemalloc.start(1)  # start late, because tracing all 1,000 clusters would be slow
             if seed in (99, 920, 999):
                 await asyncio.sleep(0)
                 gc.collect()
@@ -329,14 +332,14 @@ def _python(executable: str, code: str, **environment: str) -> str:
 
 
 @pytest.mark.slow
-def test_one_script_has_one_trace_under_every_hash_seed() -> None:
+def test_script_with_faults_has_the_same_digest_under_different_hash_seeds() -> None:
     digests = {_python(sys.executable, SCRIPT, PYTHONHASHSEED=seed) for seed in ("0", "1", "4242")}
     assert len(digests) == 1
     assert int(digests.pop().split()[0]) > 500
 
 
 def _other_python() -> str | None:
-    """An interpreter of another supported version, if there is one that starts."""
+    """Return a working interpreter of another supported Python version, or None."""
     mine = f"python3.{sys.version_info.minor}"
     for name in ("python3.14", "python3.13", "python3.12", "python3.11"):
         found = shutil.which(name)
@@ -345,14 +348,14 @@ def _other_python() -> str | None:
     return None
 
 
-def test_one_script_has_one_trace_in_another_python() -> None:
+def test_script_with_faults_has_the_same_digest_in_another_python_version() -> None:
     other = _other_python()
     if other is None:
         pytest.skip("no other Python from 3.11 to 3.14 is installed here, so versions cannot be compared")
     assert _python(other, SCRIPT) == _python(sys.executable, SCRIPT)
 
 
-def test_a_watcher_more_changes_nothing_in_the_run() -> None:
+def test_additional_waits_do_not_change_the_digest_of_a_run() -> None:
     digests = []
     for watched in (False, True):
 
@@ -373,8 +376,8 @@ def test_a_watcher_more_changes_nothing_in_the_run() -> None:
 
 
 @virtual
-async def test_a_closed_cluster_is_gone_with_its_last_reference() -> None:
-    """A thousand trials must not wait for the garbage collector: memory that is returned at once is used again."""
+async def test_closed_cluster_is_freed_without_the_garbage_collector() -> None:
+    """If memory is freed immediately, a long series of trials can reuse it."""
     gc.collect()
     gc.disable()
     try:
@@ -399,7 +402,7 @@ async def test_a_closed_cluster_is_gone_with_its_last_reference() -> None:
 
 
 @virtual
-async def test_a_group_outlives_its_closed_cluster() -> None:
+async def test_group_of_a_closed_cluster_keeps_its_timeline_but_rejects_commands() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     await group.execute(INC(1))

@@ -1,4 +1,7 @@
-"""Sums of floats are rounded: ten steps of 0.1 s still reach what is due after one second."""
+"""Tests that floating-point errors do not reorder events: ten steps of 0.1 s must reach an event due after 1 s.
+
+Each test repeats its scenario from many starting times, to produce different rounding errors.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +10,8 @@ from tests.helpers import led, virtual
 
 
 @virtual
-async def test_ten_steps_of_a_tenth_reach_what_is_due_after_a_second() -> None:
-    cluster, _ = await led()  # from any moment, not only from 0
+async def test_ten_steps_of_a_tenth_of_a_second_reach_events_due_after_one_second() -> None:
+    cluster, _ = await led()  # start at an arbitrary time, rather than at 0
     for step in (cluster.clock.advance, cluster.clock.sleep):
         for _ in range(20):
             called: list[float] = []
@@ -24,7 +27,7 @@ async def test_ten_steps_of_a_tenth_reach_what_is_due_after_a_second() -> None:
 
 
 @virtual
-async def test_the_other_way_round() -> None:
+async def test_advancing_one_second_runs_ten_chained_events_a_tenth_of_a_second_apart() -> None:
     cluster, _ = await led()
     for _ in range(20):
         steps: list[float] = []
@@ -41,7 +44,7 @@ async def test_the_other_way_round() -> None:
 
 
 class Steps(Node):
-    """Counts how often a timer of one second comes after ten of a tenth that were set later."""
+    """Counts how often a 1 s timer fires after the last of ten successive 0.1 s timers that were set later."""
 
     def __init__(self):
         self.late = self.rounds = 0
@@ -66,7 +69,7 @@ class Steps(Node):
 
 
 @virtual
-async def test_timers_of_one_moment_run_out_in_the_order_in_which_they_were_set() -> None:
+async def test_node_timers_due_at_the_same_time_fire_in_the_order_in_which_they_were_set() -> None:
     async with Cluster(1, node=Steps) as cluster:
         await cluster.clock.advance(21)
         node = cluster["a"].node

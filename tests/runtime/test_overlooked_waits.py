@@ -1,4 +1,7 @@
-"""A marked test is warned of a wait whose timeout has run out, or that was its last step, unless it has looked."""
+"""Tests the report about waits that a marked test has forgotten to await.
+
+A wait is reported if it has timed out, or if it was the test's last step, unless the test has awaited or inspected it.
+"""
 
 from asyncio import InvalidStateError
 from contextlib import suppress
@@ -10,7 +13,7 @@ import groupkit
 from groupkit import Cluster
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 
-WAITS = {  # with whether each happens
+WAITS = {  # a function that creates the wait, and whether its condition becomes true
     "holds": (lambda cluster: cluster.when().holds(lambda nodes: False, timeout=2), False),
     "leader_changed": (lambda cluster: cluster.when().leader_changed(timeout=2), False),
     "changed": (lambda cluster: cluster.when().changed(timeout=0.001), False),
@@ -20,7 +23,7 @@ WAITS = {  # with whether each happens
 
 
 @pytest.mark.parametrize("name", WAITS)
-def test_only_a_wait_that_nobody_has_looked_at_is_reported(name):
+def test_timed_out_wait_is_reported_only_if_the_test_never_awaited_or_inspected_it(name):
     make, happens = WAITS[name]
 
     async def test(look, seconds):
@@ -47,7 +50,7 @@ def test_only_a_wait_that_nobody_has_looked_at_is_reported(name):
 
 @pytest.mark.parametrize("name", WAITS)
 @pytest.mark.parametrize("closes", [False, True])
-def test_a_wait_that_is_the_last_step_of_a_test_is_reported(name, closes):
+def test_unawaited_wait_at_the_end_of_a_test_is_reported_unless_it_is_satisfied(name, closes):
     make, happens = WAITS[name]
 
     async def test():
@@ -65,7 +68,7 @@ def test_a_wait_that_is_the_last_step_of_a_test_is_reported(name, closes):
     assert [name in text and "await it" in text for text in texts] == [True] * (not happens)
 
 
-def test_a_test_may_await_only_one_of_its_last_waits():
+def test_final_waits_are_not_reported_if_the_test_awaits_one_of_them():
     async def test():
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()
@@ -78,7 +81,7 @@ def test_a_test_may_await_only_one_of_its_last_waits():
 
 
 @pytest.mark.parametrize("at_once", [False, True])
-def test_a_test_may_later_choose_one_of_its_waits_but_an_await_excuses_no_line_before_it(at_once):
+def test_awaiting_one_of_several_waits_excuses_the_others_only_after_an_intervening_call(at_once):
     async def test():
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()
@@ -98,7 +101,7 @@ def test_a_test_may_later_choose_one_of_its_waits_but_an_await_excuses_no_line_b
 
 
 @pytest.mark.parametrize("look", ["await", "callback", "done", "result", "exception"])
-def test_a_look_at_once_counts_for_a_wait_that_times_out_later(look):
+def test_wait_that_was_inspected_before_it_timed_out_is_not_reported(look):
     async def test():
         cluster = Cluster(3, seed=1)
         wait = cluster.when().holds(lambda nodes: False, timeout=1)
@@ -116,7 +119,7 @@ def test_a_look_at_once_counts_for_a_wait_that_times_out_later(look):
     assert not list(oversights.report())
 
 
-def test_a_wait_with_a_timeout_needs_no_recording():
+def test_wait_with_a_timeout_works_if_recording_is_disabled():
     async def test():
         return await Cluster(3, record=False).when().leader_elected(timeout=10)
 

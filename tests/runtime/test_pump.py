@@ -1,4 +1,7 @@
-"""The pump at a finite pace: virtual and wall time, busy kernels, slow motion. The wall clock is a number here."""
+"""Tests how virtual time follows the wall clock: the pace, busy kernels, pausing and stepping.
+
+The wall clock is faked by ``tests/fake_time.py``, so the expected times can be calculated from the pace.
+"""
 
 from __future__ import annotations
 
@@ -17,20 +20,22 @@ SHORT = ConsensusConfig(
 )
 
 
-async def paced(count: int = 5, pace: float = 1.0, config: ConsensusConfig | None = SHORT, seed: int = 1) -> Cluster:
+async def converged_cluster(
+    count: int = 5, pace: float = 1.0, config: ConsensusConfig | None = SHORT, seed: int = 1
+) -> Cluster:
     cluster = Cluster(count, machine=Counter, seed=seed, pace=pace, config=config)
     await cluster.when().leader_elected()
     await cluster.when().converged()
     return cluster
 
 
-def elections(cluster: Cluster) -> int:
+def election_count(cluster: Cluster) -> int:
     return sum(row[1] == "election" for row in cluster.recorder.rows)
 
 
-def test_real_time_passes_like_the_wall_clock_without_an_await() -> None:
+def test_virtual_time_follows_the_wall_clock_at_pace_1_without_awaiting_the_cluster() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced()
+        cluster = await converged_cluster()
         began, wall = cluster.clock.now, loop.time()
         await asyncio.sleep(3.0)
         assert cluster.clock.now - began == pytest.approx(loop.time() - wall, abs=0.02)
@@ -41,9 +46,9 @@ def test_real_time_passes_like_the_wall_clock_without_an_await() -> None:
 
 
 @pytest.mark.parametrize("pace", [0.1, 0.5, 2.0, 10.0])
-def test_slow_motion_and_fast_forward(pace: float) -> None:
+def test_clock_sleep_takes_its_duration_divided_by_the_pace_in_real_time(pace: float) -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3)
+        cluster = await converged_cluster(3)
         cluster.clock.pace = pace
         assert cluster.clock.pace == pace
         began, wall = cluster.clock.now, loop.time()
@@ -55,11 +60,11 @@ def test_slow_motion_and_fast_forward(pace: float) -> None:
 
 
 @pytest.mark.parametrize("blocked", [0.2, 0.5, 1.0])
-def test_a_busy_kernel_causes_no_election(blocked: float) -> None:
+def test_busy_kernel_is_recorded_as_a_stall_and_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:
         for seed in range(3):
-            cluster = await paced(5, seed=seed)
-            before = elections(cluster)
+            cluster = await converged_cluster(5, seed=seed)
+            before = election_count(cluster)
             for _ in range(5):
                 now = cluster.clock.now
                 loop.block(blocked)
@@ -67,7 +72,7 @@ def test_a_busy_kernel_causes_no_election(blocked: float) -> None:
                 await asyncio.sleep(0)
                 assert cluster.clock.now - now <= 0.0201 + 1e-6, "at most 20 ms are made up"
                 await cluster.clock.sleep(0.3)
-            assert elections(cluster) == before
+            assert election_count(cluster) == before
             stalls = [row for row in cluster.recorder.rows if row[1] == "stall"]
             assert len(stalls) == 5 and all(row[3] == pytest.approx(blocked, abs=0.06) for row in stalls)
             await cluster.close()
@@ -76,7 +81,7 @@ def test_a_busy_kernel_causes_no_election(blocked: float) -> None:
 
 
 @pytest.mark.parametrize("blocked", [0.06, 0.15, 0.5])
-def test_a_machine_that_is_slow_in_apply_is_a_busy_kernel_too(blocked: float) -> None:
+def test_slow_apply_is_recorded_as_a_stall_and_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:
         class Slow(Counter):
             def apply(self, command: object, ctx: object) -> None:
@@ -84,12 +89,12 @@ def test_a_machine_that_is_slow_in_apply_is_a_busy_kernel_too(blocked: float) ->
 
         cluster = Cluster(3, machine=Slow, seed=1, pace=1.0, config=SHORT)
         await cluster.when().leader_elected()
-        before, began, wall = elections(cluster), cluster.clock.now, loop.time()
+        before, began, wall = election_count(cluster), cluster.clock.now, loop.time()
         await cluster["a"].group.execute(INC())
         await cluster.when().converged()
         await cluster.clock.sleep(1.0)
         stalls = [row[3] for row in cluster.recorder.rows if row[1] == "stall"]
-        assert elections(cluster) == before
+        assert election_count(cluster) == before
         assert sum(stalls) == pytest.approx(3 * blocked, abs=0.07), "each of the three peers applied it once"
         gone = loop.time() - wall - (cluster.clock.now - began)
         assert gone == pytest.approx(sum(stalls), abs=0.05), "what was lost is written down, and nothing else was lost"
@@ -99,7 +104,7 @@ def test_a_machine_that_is_slow_in_apply_is_a_busy_kernel_too(blocked: float) ->
     in_wall_time(main)
 
 
-def test_an_apply_that_is_hardly_slow_is_no_stall() -> None:
+def test_apply_that_takes_15_ms_is_not_recorded_as_a_stall() -> None:
     async def main(loop: WallLoop) -> None:
         class Slow(Counter):
             def apply(self, command: object, ctx: object) -> None:
@@ -117,9 +122,9 @@ def test_an_apply_that_is_hardly_slow_is_no_stall() -> None:
     in_wall_time(main)
 
 
-def test_verbs_of_a_busy_cell_do_not_make_up_for_the_hold_up() -> None:
+def test_calls_from_a_busy_cell_do_not_make_virtual_time_catch_up() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(5)
+        cluster = await converged_cluster(5)
         leader = cluster.leader()
         assert leader
         for act in (
@@ -127,7 +132,7 @@ def test_verbs_of_a_busy_cell_do_not_make_up_for_the_hold_up() -> None:
             lambda: cluster.clock.now,
             lambda: cluster.clock.sleep(1), lambda: cluster["a"].group.when().online(timeout=9),
         ):  # fmt: skip
-            before, elected = cluster.clock.now, elections(cluster)
+            before, elected = cluster.clock.now, election_count(cluster)
             loop.block(0.5)
             act()
             await asyncio.sleep(0)
@@ -136,12 +141,12 @@ def test_verbs_of_a_busy_cell_do_not_make_up_for_the_hold_up() -> None:
             act()
             await asyncio.sleep(0)
             await cluster.clock.sleep(0.2)
-            assert elections(cluster) == elected
+            assert election_count(cluster) == elected
 
     in_wall_time(main)
 
 
-def test_time_goes_on_when_no_event_is_planned() -> None:
+def test_virtual_time_advances_at_the_pace_even_if_no_event_is_scheduled() -> None:
     async def main(loop: WallLoop) -> None:
         cluster = Cluster(2, node=Node, pace=2.0)
         for _ in range(3):
@@ -155,9 +160,9 @@ def test_time_goes_on_when_no_event_is_planned() -> None:
     in_wall_time(main)
 
 
-def test_pause_and_resume() -> None:
+def test_pause_stops_virtual_time_until_resume_but_faults_still_apply() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3)
+        cluster = await converged_cluster(3)
         clock = cluster.clock
         clock.pause()
         clock.pause()
@@ -178,9 +183,9 @@ def test_pause_and_resume() -> None:
     in_wall_time(main)
 
 
-def test_step_runs_the_next_events_while_paused() -> None:
+def test_clock_step_runs_the_given_number_of_events_and_requires_a_paused_clock() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3)
+        cluster = await converged_cluster(3)
         with pytest.raises(RuntimeError, match=r"step\(1\) requires a paused clock: call clock.pause\(\) first"):
             cluster.clock.step()
         cluster.clock.pause()
@@ -201,9 +206,9 @@ def test_step_runs_the_next_events_while_paused() -> None:
 
 @pytest.mark.parametrize("pace", [1.0, math.inf])
 @pytest.mark.parametrize("paused", [False, True])
-def test_advance_goes_as_fast_as_it_can_whatever_the_pace(pace: float, paused: bool) -> None:
+def test_clock_advance_runs_at_full_speed_at_any_pace_even_while_paused(pace: float, paused: bool) -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3, pace)
+        cluster = await converged_cluster(3, pace)
         if paused:
             cluster.clock.pause()
         began, wall = cluster.clock.now, loop.time()
@@ -217,9 +222,9 @@ def test_advance_goes_as_fast_as_it_can_whatever_the_pace(pace: float, paused: b
     in_wall_time(main)
 
 
-def test_from_fast_to_real_time_and_back() -> None:
+def test_pace_can_switch_between_inf_and_real_time_and_rejects_invalid_values() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3, math.inf)
+        cluster = await converged_cluster(3, math.inf)
         cluster.clock.pace = 1.0
         began, wall = cluster.clock.now, loop.time()
         await cluster.clock.sleep(1)
@@ -235,9 +240,9 @@ def test_from_fast_to_real_time_and_back() -> None:
     in_wall_time(main)
 
 
-def test_events_in_real_time_come_when_they_are_due() -> None:
+def test_failover_at_pace_1_takes_as_long_in_real_time_as_in_virtual_time() -> None:
     async def main(loop: WallLoop) -> None:
-        cluster = await paced(3, config=None)
+        cluster = await converged_cluster(3, config=None)
         leader = cluster.leader()
         assert leader
         wall, began = loop.time(), cluster.clock.now
@@ -249,7 +254,7 @@ def test_events_in_real_time_come_when_they_are_due() -> None:
     in_wall_time(main)
 
 
-def test_a_paced_run_and_a_fast_run_are_the_same_run() -> None:
+def test_run_has_the_same_digest_at_a_finite_pace_and_at_pace_inf() -> None:
     rows = []
 
     async def script(pace: float) -> None:
@@ -266,7 +271,7 @@ def test_a_paced_run_and_a_fast_run_are_the_same_run() -> None:
 
 
 @pytest.mark.parametrize("call", ["step", "advance"])
-def test_a_wait_on_a_paused_clock_fails_after_a_request_that_is_not_awaited(call: str) -> None:
+def test_wait_on_a_paused_clock_raises_after_an_unawaited_step_or_advance(call: str) -> None:
     async def main(loop: WallLoop) -> None:
         clock = Cluster(3).clock
         clock.pause()
@@ -278,7 +283,7 @@ def test_a_wait_on_a_paused_clock_fails_after_a_request_that_is_not_awaited(call
     in_wall_time(main)
 
 
-def test_the_clock_keeps_its_pace_after_steps_that_outlast_the_pause() -> None:
+def test_clock_keeps_its_pace_after_steps_that_outlast_a_hold() -> None:
     async def main(loop: WallLoop) -> None:
         clock = Cluster(3, pace=1).clock
         with clock.hold():
@@ -291,7 +296,7 @@ def test_the_clock_keeps_its_pace_after_steps_that_outlast_the_pause() -> None:
     in_wall_time(main)
 
 
-def test_a_cancelled_step_runs_no_event() -> None:
+def test_cancelled_clock_step_runs_no_event() -> None:
     async def main() -> None:
         clock = Cluster(3).clock
         clock.pause()

@@ -1,4 +1,7 @@
-"""Virtual time passes only when no task can run."""
+"""Tests that virtual time advances only when no task is ready to run, unless a task keeps spinning.
+
+``programs.py`` generates random asyncio programs, and calculates how long each must take.
+"""
 
 import asyncio
 import math
@@ -17,13 +20,13 @@ from tests.runtime import programs
 @pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("place", programs.PLACES)
-def test_programs_take_the_time_that_arithmetic_gives(place):
+def test_generated_asyncio_programs_take_their_calculated_virtual_time(place):
     assert run(programs.late, range(100), [place]) == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("pace", [1, 50])
-def test_programs_at_a_finite_pace(pace):
+def test_generated_asyncio_programs_end_on_time_at_a_finite_pace(pace):
     async def main(loop):
         assert await programs.late(range(100, 115), pace=pace) == []
 
@@ -31,19 +34,19 @@ def test_programs_at_a_finite_pace(pace):
 
 
 @pytest.mark.slow
-def test_programs_on_a_loop_that_does_not_show_its_queue(monkeypatch):
+def test_generated_asyncio_programs_end_on_time_if_the_ready_queue_cannot_be_inspected(monkeypatch):
     monkeypatch.setattr(asyncio_internals, "ready_queue", lambda loop: None)
     assert run(programs.late, range(15)) == []
 
 
 @virtual
-async def test_programs_of_several_clusters_at_once():
+async def test_generated_asyncio_programs_end_on_time_in_concurrent_clusters():
     assert all(await asyncio.gather(*[programs.is_on_time(n, place) for n in range(5) for place in programs.PLACES]))
 
 
 @pytest.mark.in_ci
 @pytest.mark.slow
-def test_programs_in_a_kernel_and_under_nest_asyncio():
+def test_generated_asyncio_programs_end_on_time_in_a_kernel_and_under_nest_asyncio():
     from nbclient import NotebookClient
     from nbformat import v4
 
@@ -72,7 +75,7 @@ process.exit();
 
 
 @pytest.mark.registry
-def test_programs_in_pyodide():
+def test_generated_asyncio_programs_end_on_time_in_pyodide():
     import browser  # docs/site/browser.py
 
     if reason := browser.why_no_pyodide():
@@ -83,7 +86,7 @@ def test_programs_in_pyodide():
 
 
 @virtual
-async def test_clients_in_the_background_commit_during_advance():
+async def test_background_tasks_commit_commands_during_clock_advance():
     cluster, leader = await led()
 
     async def client():
@@ -99,7 +102,7 @@ async def test_clients_in_the_background_commit_during_advance():
 
 
 @virtual
-async def test_a_task_that_a_planned_function_wakes_runs_at_that_moment():
+async def test_task_woken_by_a_scheduled_function_runs_at_the_same_virtual_time():
     cluster, event = Cluster(3), asyncio.Event()
     cluster.at(2, lambda _: event.set())
     cluster.clock.advance(100)
@@ -112,7 +115,7 @@ async def test_a_task_that_a_planned_function_wakes_runs_at_that_moment():
 @pytest.mark.parametrize("in_app", [False, True])
 @pytest.mark.parametrize("how", ["sleep", "wait", "gather"])
 @virtual
-async def test_a_spinning_task_does_not_stop_the_world(how, in_app, pace):
+async def test_spinning_task_does_not_stop_virtual_time(how, in_app, pace):
     cluster = Cluster(1, machine=Counter, pace=pace)
     never = cluster.clock.sleep(1e6)
 
@@ -129,7 +132,7 @@ async def test_a_spinning_task_does_not_stop_the_world(how, in_app, pace):
     assert cluster.clock.now == 20
 
 
-def test_a_task_that_computes_in_slices_delays_the_world_only_once():
+def test_task_that_computes_in_short_slices_delays_virtual_time_only_once():
     async def main(loop):
         async with Cluster(3, pace=1) as cluster:
             for _ in range(2000):
@@ -141,7 +144,7 @@ def test_a_task_that_computes_in_slices_delays_the_world_only_once():
 
 
 @virtual
-async def test_a_busy_cluster_does_not_stop_another():
+async def test_busy_cluster_does_not_starve_another_cluster_in_the_same_loop():
     busy, other = Cluster(1), Cluster(1)
 
     async def tick(cluster, count):
@@ -161,7 +164,7 @@ async def spin(times=math.inf):
 
 
 @virtual
-async def test_after_a_spinning_task_long_chains_take_no_time_again():
+async def test_long_chain_of_yields_takes_no_virtual_time_after_a_spinning_task_has_ended():
     cluster = Cluster(1)
     task = asyncio.create_task(spin())
     await cluster.clock.sleep(1)
@@ -176,7 +179,7 @@ async def test_after_a_spinning_task_long_chains_take_no_time_again():
 
 
 @virtual
-async def test_time_waits_again_for_a_task_that_once_spun():
+async def test_virtual_time_waits_again_for_a_task_that_has_stopped_spinning():
     cluster = Cluster(1)
 
     async def spin_and_wait():

@@ -1,5 +1,9 @@
-"""The first interrupt waits for the end of an event, and a second one tears it. Interrupts at any place are drawn in
-``tests/cluster/test_together.py``; ``notebook/test_stop_button.py`` has a real kernel."""
+"""Tests interrupts (presses of the stop button) outside a kernel.
+
+The first interrupt is deferred until the current event has finished, and a second one aborts the event.
+``tests/cluster/test_together.py`` tests interrupts at random points, and ``notebook/test_stop_button.py`` uses a real
+kernel.
+"""
 
 import asyncio
 import gc
@@ -43,7 +47,7 @@ each_way = pytest.mark.parametrize("wait", WAYS.values(), ids=WAYS)
 
 
 class Pressing(Counter):
-    """The button is pressed ``presses`` times inside the next ``apply``."""
+    """A counter whose next ``apply`` presses the stop button ``presses`` times."""
 
     presses = 0
 
@@ -66,7 +70,7 @@ def counters(cluster):
 
 
 @each_way
-def test_one_press_inside_apply_takes_effect_right_after_that_event(wait):
+def test_first_interrupt_inside_apply_takes_effect_right_after_that_event(wait):
     cluster, handler = busy_cluster(1), signal.getsignal(signal.SIGINT)
     with pytest.raises(KeyboardInterrupt):
         wait(lambda: cluster.clock.advance(6))
@@ -79,7 +83,7 @@ def test_one_press_inside_apply_takes_effect_right_after_that_event(wait):
 
 
 @each_way
-def test_after_a_second_press_the_cluster_says_so_and_refuses_to_go_on(wait, caplog, tmp_path):
+def test_second_interrupt_inside_apply_ends_the_cluster_but_its_run_can_be_forked(wait, caplog, tmp_path):
     cluster = busy_cluster(2)
     with pytest.raises(KeyboardInterrupt) as interrupt:
         wait(lambda: cluster.clock.advance(600))
@@ -101,7 +105,7 @@ def test_after_a_second_press_the_cluster_says_so_and_refuses_to_go_on(wait, cap
         assert not again.timeline.diff(whole.timeline)
 
 
-def test_a_handler_that_hangs_inside_a_call_is_named(caplog):
+def test_interrupting_a_hanging_request_handler_logs_its_name_and_ends_the_cluster(caplog):
     class Endless(Node):
         def on_client_request(self, request, value):
             while True:
@@ -118,8 +122,8 @@ def test_a_handler_that_hangs_inside_a_call_is_named(caplog):
 
 
 @pytest.mark.parametrize("presses", [2, 3])
-def test_in_groupkits_own_code_a_double_click_tears_nothing(presses, monkeypatch):
-    """The third press does, since a check of an invariant can take very long."""
+def test_event_in_groupkit_code_is_aborted_only_by_the_third_interrupt(presses, monkeypatch):
+    """A double click must not abort the event. A third press does, because checking an invariant can take very long."""
     cluster = Cluster(3)
     clicks = eval(
         compile("lambda: [raise_signal(SIGINT) for _ in range(presses)]", Recorder.trim.__code__.co_filename, "eval"),
@@ -131,7 +135,7 @@ def test_in_groupkits_own_code_a_double_click_tears_nothing(presses, monkeypatch
     assert bool(cluster.view()["ended"]) == (presses == 3)
 
 
-def test_an_app_that_hangs_fails_and_the_cluster_goes_on(caplog):
+def test_interrupting_a_hanging_app_fails_the_app_but_not_the_cluster(caplog):
     cluster = Cluster(3, machine=Counter)
 
     @cluster.on_leader
@@ -145,7 +149,7 @@ def test_an_app_that_hangs_fails_and_the_cluster_goes_on(caplog):
     assert run_sync(cluster["a"].group.execute(INC())).result == 1
 
 
-def test_run_sync_lets_its_coroutine_clean_up_and_a_second_press_ends_one_that_computes():
+def test_run_sync_cancels_its_coroutine_on_the_first_interrupt_and_aborts_it_on_the_second():
     cleaned = []
 
     async def main(presses):
@@ -163,7 +167,7 @@ def test_run_sync_lets_its_coroutine_clean_up_and_a_second_press_ends_one_that_c
     assert cleaned == [asyncio.CancelledError, KeyboardInterrupt]
 
 
-def test_a_users_own_handler_gets_the_interrupt_between_events():
+def test_custom_sigint_handler_is_called_between_events():
     cluster, seen = busy_cluster(1), []
     before = signal.signal(signal.SIGINT, lambda *_: seen.append(cluster._world.busy))
     try:
@@ -176,7 +180,7 @@ def test_a_users_own_handler_gets_the_interrupt_between_events():
 
 
 @pytest.mark.parametrize("call", ["run_sync", "interruptible", "catch_interrupts"])
-def test_a_handler_that_the_user_installs_meanwhile_stays(call):
+def test_sigint_handler_that_is_installed_during_a_call_is_kept_afterwards(call):
     def own(*_):
         pass
 
@@ -192,7 +196,7 @@ def test_a_handler_that_the_user_installs_meanwhile_stays(call):
         signal.signal(signal.SIGINT, before)
 
 
-def test_a_cluster_on_another_thread_defers_no_interrupt():
+def test_event_on_another_thread_does_not_defer_an_interrupt_of_the_main_thread():
     inside, go_on = threading.Event(), threading.Event()
 
     async def main():
@@ -220,7 +224,7 @@ class PressingModel(check.CounterModel):
 
 
 @pytest.mark.parametrize("wait", [WAYS["run_sync"], in_asyncio_run])
-def test_a_check_inside_an_event_does_not_let_the_first_press_tear_it(wait):
+def test_first_interrupt_in_a_linearizability_check_inside_an_event_does_not_abort_the_event(wait):
     def invariant(nodes, history):
         check.linearizable(history, PressingModel)
 
@@ -236,7 +240,7 @@ def test_a_check_inside_an_event_does_not_let_the_first_press_tear_it(wait):
     "call",
     [fork, replay, lambda timeline: check.linearizable([check.Operation(0, 0, 1, ("inc", 1), 1)], PressingModel)],
 )
-def test_a_computation_is_interrupted_at_once_inside_asyncio_run(call, caplog):
+def test_fork_replay_and_linearizable_are_interrupted_immediately_inside_asyncio_run(call, caplog):
     cluster, reached = busy_cluster(0), []
     run_sync(cluster.clock.advance(3))
 
@@ -249,7 +253,7 @@ def test_a_computation_is_interrupted_at_once_inside_asyncio_run(call, caplog):
     assert not reached and not caplog.messages
 
 
-def test_a_torn_cluster_is_gone_with_its_last_reference():
+def test_cluster_with_an_aborted_event_is_garbage_collected():
     cluster = busy_cluster(2)
     with pytest.raises(KeyboardInterrupt):
         run_sync(cluster.clock.advance(600))
@@ -261,7 +265,7 @@ def test_a_torn_cluster_is_gone_with_its_last_reference():
 
 
 @pytest.mark.parametrize("way", [with_run_sync, with_own_loop])
-def test_a_press_at_each_place_of_a_call_and_its_wait_leaves_the_run_whole(way):
+def test_interrupt_at_any_point_of_execute_and_its_wait_leaves_the_run_intact(way):
     cluster = Cluster(1, machine=Counter)
 
     def write():
@@ -280,7 +284,7 @@ def test_a_press_at_each_place_of_a_call_and_its_wait_leaves_the_run_whole(way):
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
 
 
-def test_a_program_that_ignores_interrupts_goes_on_after_two_of_them():
+def test_interrupts_have_no_effect_on_a_cluster_if_sigint_is_ignored():
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)  # as the workers of a pool do
     try:
         cluster = Cluster(3, machine=Pressing)
@@ -291,7 +295,7 @@ def test_a_program_that_ignores_interrupts_goes_on_after_two_of_them():
         signal.signal(signal.SIGINT, before)
 
 
-def test_the_loop_of_a_cluster_may_go_on_in_another_thread():
+def test_cluster_keeps_working_if_its_event_loop_moves_to_another_thread():
     async def made():
         return Cluster(3, pace=float("inf"))
 

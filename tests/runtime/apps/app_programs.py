@@ -1,7 +1,7 @@
-"""Seeded app programs that raise, drop and read exceptions, with an answer that does not come from groupkit.
+"""Generates app programs that raise, drop and retrieve exceptions, and computes their verdicts without groupkit.
 
-The answer comes from a run on plain asyncio, in which the program notes what its own except clauses and its calls of
-result() and exception() receive. No two delays are equal, so both runs go the same way.
+The expected verdict comes from a run on plain asyncio, in which the program records what its own except clauses and
+its calls of result() and exception() receive. No two delays are equal, so both runs take the same path.
 
     python -m tests.runtime.apps.app_programs 2000     counts the verdicts
     python -m tests.runtime.apps.app_programs show 17  prints one program
@@ -17,7 +17,7 @@ from random import Random
 
 from groupkit import AppFailed, AppFailureWarning, Cluster, run
 
-END = 200  # seconds; by then only waits for ever are left
+END = 200  # seconds; by then, only infinite waits remain
 FOR_EVER = "asyncio.sleep(1e6)"
 STATEMENTS = (
     "task", "task", "forget", "gather", "gather", "collect", "later", "wait", "wait", "wait_for", "shield",
@@ -25,12 +25,12 @@ STATEMENTS = (
 )  # fmt: skip
 
 
-class Writer:
-    """Writes the ``text`` of one program."""
+class ProgramGenerator:
+    """Generates the source code of one program, and stores it in ``text``."""
 
     def __init__(self, seed):
         self.random, self.count, self.functions = Random(seed), 0, []
-        self.care = self.random.choice([0.6, 0.9, 1.0])  # how often it looks at exceptions
+        self.care = self.random.choice([0.6, 0.9, 1.0])  # the probability of retrieving an exception
         self.function(0, "app")
         self.text = "\n\n".join(self.functions)
 
@@ -90,7 +90,7 @@ class Writer:
             wait = f"gathered({group}); got(*await asyncio.gather(*{group}, return_exceptions=True))"
             wait = f"await asyncio.gather(*{group})" if kind == "gather" else wait
             return [several(), *self.tried(["try:", f"    {wait}", "finally:", f"    gathered({group})"])]
-        if kind == "later":  # the future of a gather or shield is looked at later, or never
+        if kind == "later":  # the future of a gather or shield is checked later, or never
             if random.random() < 0.3:
                 task = f"gathered([task := asyncio.create_task({call()})]) and task"
                 made = f"{group} = asyncio.gather({task}, return_exceptions=True); del task"
@@ -152,7 +152,11 @@ def leaves(error):
 
 
 class Notes:
-    """What a program calls. ``unread``: by exception, when it was made and the task that it has left last."""
+    """Provides the functions that a program calls, and tracks the exceptions that it has not retrieved.
+
+    ``unread`` maps each such exception to the last task that raised it, and to the exception or group which that task
+    raised. The value is None if the exception has not passed through a ``noted`` function.
+    """
 
     def __init__(self):
         self.unread, self.in_gathers = {}, set()
@@ -183,9 +187,11 @@ class Notes:
         return call
 
     def lost(self):
-        """The decision on gather: what an awaited one drops, or return_exceptions expects, need not be read.
+        """Return the exceptions that the program should have retrieved, but did not.
 
-        A failed assert always must."""
+        An exception is exempt if an awaited gather dropped it, or if a gather with return_exceptions expected it. A
+        failed assert is never exempt.
+        """
         return [
             error
             for error, (task, whole) in [(error, left or (None, error)) for error, left in self.unread.items()]
@@ -198,7 +204,7 @@ def throw(error):
 
 
 def load(text, notes=None):
-    """The program's app. Without notes, nothing but the program refers to its tasks and exceptions."""
+    """Return the program's app. Without ``notes``, only the program refers to its tasks and exceptions."""
     names = {"new": lambda kind: kind("planted"), "got": lambda *_: None, "gathered": id, "noted": lambda f: f}
     if notes is not None:
         names = {name: getattr(notes, name) for name in names}
@@ -206,7 +212,7 @@ def load(text, notes=None):
     return names["app"]
 
 
-class Hurried(selectors.SelectSelector):
+class InstantSelector(selectors.SelectSelector):
     now = 0.0
 
     def select(self, timeout=None):
@@ -214,9 +220,9 @@ class Hurried(selectors.SelectSelector):
         return []
 
 
-def answer(text, end=END):
-    """The exceptions that the program never receives, on plain asyncio."""
-    selector, notes = Hurried(), Notes()
+def unretrieved_errors(text, end=END):
+    """Run the program on plain asyncio, and return the exceptions that it never retrieves."""
+    selector, notes = InstantSelector(), Notes()
     loop = asyncio.SelectorEventLoop(selector)
     loop.time = lambda: selector.now
     loop.set_exception_handler(lambda *_: None)
@@ -230,12 +236,15 @@ def answer(text, end=END):
     with asyncio.Runner(loop_factory=lambda: loop) as runner:
         lost = runner.run(main())
         known = set(notes.unread)
-    # The end cancels the tasks, which calls their callbacks. Only an assert of these counts.
+    # Closing the runner cancels the tasks, which runs their callbacks. Of their errors, only failed asserts count.
     return lost + [error for error in notes.unread if error not in known and isinstance(error, AssertionError)]
 
 
 def verdict(text, end="return", kill=END):
-    """Whether groupkit "fails" the run, "warns" or "passes" it. ``end``: "return", "close", "stop" or "strict"."""
+    """Run the program in groupkit, and return "fails", "warns" or "passes".
+
+    ``end`` selects how the run ends, and must be "return", "close", "stop" or "strict".
+    """
     program = load(text)
 
     async def main():
@@ -256,7 +265,7 @@ def verdict(text, end="return", kill=END):
             await cluster.close()
 
     with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("ignore")  # of coroutines that a cancelled program never awaits
+        warnings.simplefilter("ignore")  # about coroutines that a cancelled program never awaits
         warnings.simplefilter("always", AppFailureWarning)
         try:
             run(main)
@@ -266,24 +275,32 @@ def verdict(text, end="return", kill=END):
 
 
 def judge(seed, killed=False):
-    """Returns "right" or "wrong" if groupkit agrees with the answer, or else its mistake: "accused" or "silent"."""
-    text, end = Writer(seed).text, ("return", "close", "stop", "strict")[seed % 4]
+    """Compare groupkit's verdict on one program with the expected verdict.
+
+    If they agree, return "right" for a correct program and "wrong" for a faulty one. Otherwise, return "accused" for a
+    false alarm and "silent" for a missed failure.
+    """
+    text, end = ProgramGenerator(seed).text, ("return", "close", "stop", "strict")[seed % 4]
     kill = round(Random(seed).uniform(2, 8), 6) if killed else END
-    lost = [error for error in answer(text) if not killed or getattr(error, "time", 0) < kill]
+    lost = [error for error in unretrieved_errors(text) if not killed or getattr(error, "time", 0) < kill]
     given = verdict(text, end, kill)
     if any(isinstance(error, AssertionError) for error in lost) or (lost and end == "strict" and not killed):
         return "wrong" if given == "fails" else "silent"
     if lost:
         return "silent" if given == "passes" and not killed else "wrong"
-    if killed and given == "fails" and any(isinstance(error, AssertionError) for error in answer(text, kill)):
-        return "wrong"  # it would have read the failed assert later, but a kill is no excuse for that
+    if (
+        killed
+        and given == "fails"
+        and any(isinstance(error, AssertionError) for error in unretrieved_errors(text, kill))
+    ):
+        return "wrong"  # a failed assert counts even if the app would have retrieved it after the kill
     return "right" if given == "passes" else "accused"
 
 
 if __name__ == "__main__":
     logging.disable()
     if sys.argv[1] == "show":
-        print(text := Writer(int(sys.argv[2])).text, answer(text), verdict(text), sep="\n\n")
+        print(text := ProgramGenerator(int(sys.argv[2])).text, unretrieved_errors(text), verdict(text), sep="\n\n")
     else:
         seeds = collections.defaultdict(list)
         for seed in range(int(sys.argv[1])):

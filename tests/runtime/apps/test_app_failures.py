@@ -1,4 +1,8 @@
-"""The failure of an app belongs to the run, however its tasks are made and whoever else catches exceptions."""
+"""Tests that an app's failure fails the run, however the app creates its tasks and whatever other code catches.
+
+Most tests plant one exception. For generated programs, ``app_programs.py`` computes the expected verdict on plain
+asyncio.
+"""
 
 import asyncio
 import gc
@@ -77,7 +81,7 @@ async def careless_client(cluster):
 @pytest.mark.parametrize("start", [*RAISING, forgotten, discarded, never_read])
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @pytest.mark.parametrize("end", ["run", "close"])
-def test_a_client_that_catches_everything_hides_no_failure(start, error, end):
+def test_app_failure_is_raised_even_if_a_client_catches_every_exception(start, error, end):
     async def main():
         cluster = Cluster(1)
 
@@ -94,7 +98,7 @@ def test_a_client_that_catches_everything_hides_no_failure(start, error, end):
 
 
 @pytest.mark.parametrize("where", ["gather", "finally"])
-def test_an_assert_fails_the_run_though_the_app_never_comes_to_it(where):
+def test_failed_assert_in_an_unawaited_gather_or_a_finally_block_of_an_app_fails_the_run(where):
     async def main():
         cluster = Cluster(1)
 
@@ -115,7 +119,7 @@ def test_an_assert_fails_the_run_though_the_app_never_comes_to_it(where):
 
 @pytest.mark.parametrize("later", [0, 1])
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
-def test_a_gather_that_has_failed_already_drops_no_assert(later, error):
+def test_second_exception_in_a_failed_gather_fails_the_app_only_if_it_is_an_assert(later, error):
     async def second(cluster):
         await cluster.clock.sleep(later)
         await fails(cluster, error)
@@ -134,7 +138,7 @@ def test_a_gather_that_has_failed_already_drops_no_assert(later, error):
         run(main)
 
 
-def test_an_app_does_not_end_in_silence_because_it_awaits_a_cancelled_task():
+def test_app_that_awaits_a_cancelled_task_fails_instead_of_ending_silently():
     async def main():
         cluster = Cluster(1)
 
@@ -151,7 +155,7 @@ def test_an_app_does_not_end_in_silence_because_it_awaits_a_cancelled_task():
         run(main)
 
 
-def test_nor_does_it_hide_a_violation():
+def test_strict_violation_is_raised_even_if_a_client_catches_every_exception():
     async def main():
         cluster = Cluster(3, strict=True, invariants=[lambda nodes: len(nodes) == 3])
         cluster.at(1, "kill", "a")
@@ -164,7 +168,7 @@ def test_nor_does_it_hide_a_violation():
 @pytest.mark.parametrize("start", RAISING)
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @virtual
-async def test_an_exception_that_the_app_handles_is_no_failure(start, error):
+async def test_exception_that_the_app_handles_does_not_fail_the_run(start, error):
     cluster, handled = Cluster(1), []
 
     @cluster.on_each_peer
@@ -181,7 +185,7 @@ async def test_an_exception_that_the_app_handles_is_no_failure(start, error):
 @pytest.mark.parametrize("wait", RAISING)
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual
-async def test_a_failure_that_the_main_task_has_received_is_not_raised_again(wait, peers):
+async def test_app_failure_that_the_main_task_has_caught_is_not_raised_again(wait, peers):
     async with Cluster(peers) as cluster:
 
         @cluster.on_each_peer
@@ -215,7 +219,7 @@ class Client:
 
 @pytest.mark.parametrize("make", [lambda key: partial(client, key), closure, lambda key: Client(key).client])
 @virtual
-async def test_an_app_that_replaces_another_one_says_so(make):
+async def test_replacing_an_app_with_a_different_one_of_the_same_default_name_warns(make):
     cluster = Cluster(1)
     for _ in range(2):  # as a cell that runs twice
         cluster.on_each_peer(make("x"))
@@ -228,7 +232,7 @@ async def test_an_app_that_replaces_another_one_says_so(make):
     assert list(cluster.apps) == ["client", "x", "z"]
 
 
-def test_reading_the_failure_of_a_second_cluster_hides_no_first():
+def test_catching_the_app_failure_of_one_cluster_does_not_hide_that_of_another():
     async def failed_wait():
         cluster = Cluster(1)
 
@@ -248,7 +252,7 @@ def test_reading_the_failure_of_a_second_cluster_hides_no_first():
         run(main)
 
 
-def test_reading_the_violations_of_one_cluster_hides_no_others():
+def test_reading_the_violations_of_one_cluster_leaves_those_of_another_unread():
     unread, of_first, of_second = UnreadViolations(), [Mock(property="x")], [Mock(property="y")]
     unread.begin()
     unread.added(of_first)
@@ -260,14 +264,14 @@ def test_reading_the_violations_of_one_cluster_hides_no_others():
 @pytest.mark.slow
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.parametrize("seeds", [range(60), pytest.param(seeds(300, first=60), marks=pytest.mark.long)], ids=str)
-def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, caplog):
+def test_verdict_on_generated_app_programs_matches_a_run_on_plain_asyncio(seeds, killed, caplog):
     caplog.set_level(logging.CRITICAL, "groupkit")
     verdicts = {seed: judge(seed, killed) for seed in seeds}
     assert not {seed: verdict for seed, verdict in verdicts.items() if verdict not in ("right", "wrong")}
     assert min(Counter(verdicts.values())[kind] for kind in ("right", "wrong")) >= len(seeds) / 20
 
 
-def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
+def test_unretrieved_task_exception_warns_unless_the_peer_is_killed_and_an_assert_always_fails():
     def kill(cluster):
         cluster.kill("a")
 
@@ -286,7 +290,7 @@ def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
 @pytest.mark.parametrize("failed_before", [False, True])
 @pytest.mark.parametrize("sibling", [0.1, 3, 1000])
 @pytest.mark.parametrize("use", ["drop", "keep", "wait", "shield"])
-def test_return_exceptions_says_that_exceptions_are_expected_but_no_failed_assert(use, sibling, failed_before):
+def test_gather_with_return_exceptions_in_an_app_excuses_errors_but_not_failed_asserts(use, sibling, failed_before):
     async def body(error, cluster):
         task = asyncio.create_task(fails(cluster, error))
         if failed_before:
@@ -302,7 +306,7 @@ def test_return_exceptions_says_that_exceptions_are_expected_but_no_failed_asser
         with_app(partial(body, AssertionError))
 
 
-def test_a_gather_that_a_timeout_cancels_drops_no_assert():
+def test_failed_assert_in_a_gather_that_times_out_still_fails_the_app():
     async def body(error, cluster):
         with suppress(TimeoutError):
             await asyncio.wait_for(asyncio.gather(fails(cluster, error), asyncio.sleep(9), return_exceptions=True), 2)
@@ -313,7 +317,7 @@ def test_a_gather_that_a_timeout_cancels_drops_no_assert():
 
 
 @pytest.mark.parametrize("awaits", [False, True])
-def test_the_work_of_a_thread_counts_as_a_task(awaits):
+def test_failed_assert_in_run_in_executor_fails_the_app_unless_it_is_retrieved(awaits):
     def work():
         raise AssertionError("in a thread")
 
@@ -326,7 +330,7 @@ def test_the_work_of_a_thread_counts_as_a_task(awaits):
         with_app(body)
 
 
-def test_a_forgotten_task_that_times_out_fails_at_once():
+def test_forgotten_task_that_times_out_fails_the_app_immediately():
     async def waits():
         async with asyncio.timeout(1):
             await asyncio.sleep(2)
@@ -339,7 +343,7 @@ def test_a_forgotten_task_that_times_out_fails_at_once():
 
 
 @pytest.mark.parametrize("collects", [False, True])
-def test_the_garbage_collector_changes_no_verdict(collects):
+def test_unretrieved_exception_in_a_reference_cycle_warns_with_or_without_garbage_collection(collects):
     async def body(cluster):
         cycle = [asyncio.create_task(fails(cluster, KeyError))]
         cycle.append(cycle)
@@ -359,7 +363,7 @@ async def exits():
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
 @pytest.mark.parametrize("where", ["app", "task", "call_soon", "call_later", "done_callback"])
 @virtual
-async def test_sys_exit_is_a_failure_of_the_app(where, app_time):
+async def test_sys_exit_in_an_app_or_its_tasks_and_callbacks_raises_app_failed(where, app_time):
     cluster = Cluster(1, app_time=app_time)
 
     @cluster.on_each_peer
@@ -378,11 +382,11 @@ async def test_sys_exit_is_a_failure_of_the_app(where, app_time):
                 cluster.clock.sleep(1).add_done_callback(lambda _: sys.exit(3))
 
     with pytest.raises(AppFailed, match="it raised SystemExit: 3"):
-        for _ in range(5):  # a timer of the wall clock is late at pace inf
+        for _ in range(5):  # at pace inf, a real-time timer fires late in virtual time
             await cluster.clock.sleep(1)
 
 
-def test_create_task_refuses_a_future_as_it_does_outside():
+def test_create_task_in_an_app_rejects_a_future_as_asyncio_does():
     async def body(cluster):
         await asyncio.create_task(cluster["a"].group.execute(1))
 
@@ -415,7 +419,7 @@ groupkit.run_sync(cluster.clock.sleep(1))
 
 
 @pytest.mark.slow
-def test_the_rule_holds_with_nest_asyncio_and_with_run_sync(pytestconfig):
+def test_app_failures_are_detected_under_nest_asyncio_and_run_sync(pytestconfig):
     def python(code):
         return subprocess.run([sys.executable, "-c", code], cwd=pytestconfig.rootpath, capture_output=True, text=True)
 
@@ -432,7 +436,7 @@ async def app(group):
 
 
 @pytest.mark.slow
-def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
+def test_notebook_reports_unretrieved_app_exceptions_sys_exit_and_replaced_apps(tmp_path):
     with front_end(tmp_path) as page:
         page.run("import asyncio, sys, functools, groupkit; cluster = groupkit.Cluster(1, pace=float('inf'))")
         page.run("async def work(): raise KeyError('lost')")

@@ -1,4 +1,7 @@
-"""``app_time="virtual"``: asyncio's timers, ``time`` and ``random`` inside apps are those of the peer."""
+"""Tests ``app_time="virtual"``, with which asyncio's timers, ``time`` and ``random`` in an app follow its peer.
+
+The expected times are calculated in the tests, from the delays and the clock drift.
+"""
 
 import asyncio
 import logging
@@ -22,7 +25,7 @@ from tests.helpers import INC, virtual
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(20))
 @virtual
-async def test_a_sleep_follows_drift_freeze_and_kill(seed):
+async def test_asyncio_sleep_in_an_app_follows_clock_drift_freezes_and_kills(seed):
     cluster, random, ticks = Cluster(1, app_time="virtual"), Random(seed), []
 
     @cluster.on_each_peer
@@ -66,7 +69,7 @@ async def with_a_thread():
 
 @pytest.mark.parametrize("body", [with_tenacity, with_anyio, with_a_thread])
 @virtual
-async def test_libraries_work_unchanged(body):
+async def test_tenacity_anyio_and_to_thread_work_in_an_app_with_virtual_time(body):
     cluster, ends = Cluster(1, app_time="virtual"), []
 
     @cluster.on_each_peer
@@ -81,7 +84,7 @@ async def test_libraries_work_unchanged(body):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
-def test_a_run_with_apps_is_the_same_at_every_pace(app_time):
+def test_run_with_apps_has_the_same_digest_at_every_pace(app_time):
     digests = set()
 
     async def main(loop):
@@ -110,7 +113,7 @@ def test_a_run_with_apps_is_the_same_at_every_pace(app_time):
 
 
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
-def test_other_code_keeps_the_wall_clock(app_time):
+def test_asyncio_sleep_outside_an_app_still_uses_the_wall_clock(app_time):
     async def app(group):
         pass
 
@@ -125,7 +128,7 @@ def test_other_code_keeps_the_wall_clock(app_time):
 
 
 @virtual
-async def test_a_callback_of_a_timer_is_a_part_of_the_app():
+async def test_call_later_callback_of_an_app_is_cancelled_by_a_kill_and_can_fail_the_app():
     cluster = Cluster(2, app_time="virtual")
 
     @cluster.on_each_peer
@@ -141,7 +144,7 @@ async def test_a_callback_of_a_timer_is_a_part_of_the_app():
 
 @pytest.mark.parametrize("what", ["a thread", "a real connection"])
 @virtual
-async def test_what_cannot_be_simulated_is_named(what, monkeypatch):
+async def test_app_with_virtual_time_warns_about_blocking_threads_and_real_connections(what, monkeypatch):
     monkeypatch.setattr(timers, "THREAD_WAIT", 0)
     cluster, event = Cluster(1, app_time="virtual"), threading.Event()
 
@@ -160,7 +163,7 @@ async def test_what_cannot_be_simulated_is_named(what, monkeypatch):
 
 
 @virtual
-async def test_a_drift_changes_only_the_clock_of_its_peer():
+async def test_clock_drift_changes_the_loop_time_only_for_apps_on_that_peer():
     cluster, seen = Cluster(2, app_time="virtual"), {}
     cluster.drift("a", 3)
 
@@ -175,7 +178,7 @@ async def test_a_drift_changes_only_the_clock_of_its_peer():
 
 @pytest.mark.parametrize("delay", [1e-300, 1e-18, 1e-12])
 @virtual
-async def test_a_very_short_sleep_takes_some_time(delay):
+async def test_tiny_sleep_in_an_app_advances_virtual_time_by_the_minimum_delay(delay):
     cluster, times = Cluster(1, app_time="virtual"), []
 
     @cluster.on_each_peer
@@ -189,8 +192,8 @@ async def test_a_very_short_sleep_takes_some_time(delay):
     assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.MIN_DELAY, abs=1e-9)
 
 
-def in_an_app(body, seed=0, peers=1):
-    """What ``body()`` returns on each peer."""
+def run_in_app(body, seed=0, peers=1):
+    """Run ``body()`` in an app on each peer, and return the results."""
 
     async def main():
         cluster, results = Cluster(peers, app_time="virtual"), []
@@ -208,7 +211,7 @@ def in_an_app(body, seed=0, peers=1):
 @pytest.mark.parametrize(("name", "second"), [("time", 1), ("monotonic", 1), ("time_ns", 1e9), ("monotonic_ns", 1e9)])
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_the_module_time_follows_drift_freeze_and_restart(name, second, seed):
+async def test_time_module_in_an_app_follows_clock_drift_freezes_and_restarts(name, second, seed):
     cluster, draws, readings = Cluster(1, app_time="virtual"), Random(seed), []
 
     @cluster.on_each_peer
@@ -228,20 +231,20 @@ async def test_the_module_time_follows_drift_freeze_and_restart(name, second, se
     assert [shown - first for _, shown in readings] == pytest.approx([own for own, _ in readings], abs=1e-3)
 
 
-def test_random_numbers_come_from_the_seed_and_the_peer():
+def test_random_module_in_an_app_depends_only_on_the_seed_and_the_peer():
     async def draws():
         await asyncio.sleep(random.uniform(0, 1))
         return random.random(), random.choice(range(10**6)), time.time() % 1
 
     functions, state = (dict(vars(random)), dict(vars(time))), random.getstate()
-    first = in_an_app(draws, 1, peers=2)
-    assert first == in_an_app(draws, 1, peers=2) != in_an_app(draws, 2, peers=2) and first[0] != first[1]
+    first = run_in_app(draws, 1, peers=2)
+    assert first == run_in_app(draws, 1, peers=2) != run_in_app(draws, 2, peers=2) and first[0] != first[1]
     assert (vars(random), vars(time)) == functions and random.getstate() == state
 
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_each_peer_draws_other_numbers_whatever_the_other_peers_draw(seed):
+async def test_apps_on_different_peers_draw_independent_random_numbers(seed):
     async def drawn(peers):
         cluster, numbers = Cluster(peers, app_time="virtual", seed=seed), set()
 
@@ -259,19 +262,19 @@ async def test_each_peer_draws_other_numbers_whatever_the_other_peers_draw(seed)
     assert one < two < three and len({number for _, number in three}) == 9
 
 
-def test_logging_threads_and_perf_counter_keep_the_real_clock(caplog):
+def test_logging_threads_and_perf_counter_in_an_app_use_the_real_clock(caplog):
     async def body():
         await asyncio.sleep(900)
         logging.getLogger("jobs").warning("late")
         return time.time(), await asyncio.to_thread(lambda: time.time()), time.perf_counter()
 
-    ((own, of_thread, counted),) = in_an_app(body)
+    ((own, of_thread, counted),) = run_in_app(body)
     assert max(of_thread, caplog.records[0].created) < own - 800 and counted <= time.perf_counter()
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("turn", ["nothing", "time.sleep", "yield", "slow work"])
-def test_a_busy_wait_ends(turn, monkeypatch):
+def test_busy_wait_on_the_virtual_clock_in_an_app_terminates(turn, monkeypatch):
     monkeypatch.setattr(time_and_random, "MANY_READINGS", 1000 if turn == "nothing" else math.inf)
     monkeypatch.setattr(time_and_random, "LONG_STEP", 0 if turn == "slow work" else math.inf)
 
@@ -287,19 +290,19 @@ def test_a_busy_wait_ends(turn, monkeypatch):
                 sum(range(30_000))
         return turns
 
-    (turns,) = in_an_app(body)
+    (turns,) = run_in_app(body)
     assert 0 < turns < {"nothing": 3100, "time.sleep": 3, "yield": 2100, "slow work": 500}[turn]
 
 
-def test_a_mock_of_the_user_stays(monkeypatch):
+def test_mock_of_random_random_stays_in_effect_inside_an_app(monkeypatch):
     async def body():
         return random.random()
 
     monkeypatch.setattr(random, "random", lambda: 0.25)
-    assert in_an_app(body) == [0.25]
+    assert run_in_app(body) == [0.25]
 
 
-def test_a_delay_of_numpy_leaves_the_virtual_time_a_float():
+def test_virtual_time_stays_a_python_float_after_a_numpy_delay_in_an_app():
     import numpy as np
 
     async def main():

@@ -1,4 +1,4 @@
-"""Which exception of a task may stay unread: no failed assert, however deep it lies in groups."""
+"""Tests that an app's task may leave an exception group unretrieved at a kill, unless it contains a failed assert."""
 
 from functools import partial
 from random import Random
@@ -10,7 +10,7 @@ from tests.runtime.apps.failing_apps import waits_and_cancels, with_app
 
 
 def grouped(errors, random):
-    """The errors in groups of any depth."""
+    """Return the errors, nested in exception groups of random depth."""
     errors = list(errors)
     while len(errors) > 1 or random.random() < 0.5:
         first = random.randrange(len(errors))
@@ -19,7 +19,7 @@ def grouped(errors, random):
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_a_kill_excuses_a_group_of_exceptions_unless_one_of_them_is_a_failed_assert(seed):
+def test_unretrieved_exception_group_fails_a_killed_app_only_if_it_contains_an_assert(seed):
     random = Random(seed)
     errors = [random.choice([KeyError, OSError])() for _ in range(random.randint(1, 3))]
     killed = partial(with_app, end=lambda cluster: cluster.kill("a"))

@@ -1,4 +1,7 @@
-"""An interrupt as a step begins or ends, such as that of pytest-timeout, leaves later steps their time and numbers."""
+"""Tests an interrupt, such as pytest-timeout's, that arrives while an app's step swaps ``time`` and ``random``.
+
+Later steps must get the same values as a step that was never interrupted.
+"""
 
 import itertools
 import linecache
@@ -17,7 +20,10 @@ def step():
 
 
 def interrupted_step(line):
-    """Interrupts a step at that line of its loops over the stand-ins. Returns False if there are fewer lines."""
+    """Interrupt a step at the given line of the loops that swap the functions.
+
+    Return False if the loops execute fewer lines than that.
+    """
     lines = itertools.count()
 
     def trace(frame, event, value):
@@ -37,7 +43,7 @@ def interrupted_step(line):
     return True
 
 
-def test_later_steps_are_simulated_and_other_code_gets_the_real_functions_back():
+def test_interrupt_while_swapping_time_and_random_affects_neither_later_steps_nor_other_code():
     expected, real = step(), (time.time, random.random)
     for line in itertools.count():
         if not interrupted_step(line):

@@ -1,4 +1,4 @@
-"""What an app plans from a thread belongs to the app: ``run_coroutine_threadsafe`` and ``call_soon_threadsafe``."""
+"""Tests that work scheduled with ``run_coroutine_threadsafe`` or ``call_soon_threadsafe`` belongs to the app."""
 
 import asyncio
 import threading
@@ -31,7 +31,7 @@ WAYS = {
 @pytest.mark.parametrize("error", [AssertionError, KeyError, TimeoutError])
 @pytest.mark.parametrize("use", ["drops", "keeps", "result", "exception", "awaits"])
 @pytest.mark.parametrize("way", WAYS)
-def test_an_exception_fails_the_storm_unless_it_is_read(way, use, error):
+def test_unretrieved_error_of_run_coroutine_threadsafe_fails_a_storm_unless_it_is_a_timeout(way, use, error):
     async def raises():
         await asyncio.sleep(0.1)
         raise error("job 7")
@@ -57,7 +57,7 @@ def test_an_exception_fails_the_storm_unless_it_is_read(way, use, error):
 
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
 @virtual
-async def test_a_callback_from_a_thread_is_a_step(app_time):
+async def test_exception_in_a_call_soon_threadsafe_callback_fails_the_app(app_time):
     cluster = Cluster(1, app_time=app_time)
 
     @cluster.on_each_peer

@@ -1,4 +1,8 @@
-"""Scripts that wait while virtual time stands still: an error where nothing else can happen, else a hint in the log."""
+"""Tests scripts that wait while virtual time is not advancing.
+
+A wait raises an error if nothing can resume the clock. A script that sleeps on the wall clock at pace inf gets a hint
+in the log.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ PAUSED = (
 )
 
 
-def test_a_command_after_replay_ends_with_the_way_out() -> None:
+def test_wait_on_the_paused_cluster_of_a_replay_raises_and_suggests_resume() -> None:
     async def main() -> None:
         cluster, leader = await led()
         await cluster[leader].group.execute(INC())
@@ -33,7 +37,7 @@ def test_a_command_after_replay_ends_with_the_way_out() -> None:
     run(main)
 
 
-def test_run_sync_ends_too() -> None:
+def test_run_sync_raises_if_the_clock_is_paused() -> None:
     cluster = Cluster(3)
     run_sync(cluster.when().leader_elected())
     cluster.clock.pause()
@@ -43,7 +47,7 @@ def test_run_sync_ends_too() -> None:
 
 
 @pytest.mark.parametrize("pace", [math.inf, 1.0])
-def test_a_wait_continues_if_the_clock_may_resume_later(pace: float) -> None:
+def test_wait_on_a_paused_clock_continues_if_a_task_or_timer_will_resume_it(pace: float) -> None:
     async def main(loop: WallLoop) -> None:
         cluster, leader = await led(pace=pace)
 
@@ -63,7 +67,7 @@ def test_a_wait_continues_if_the_clock_may_resume_later(pace: float) -> None:
     in_wall_time(main)
 
 
-def test_another_thread_may_resume(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_on_a_paused_clock_continues_if_another_thread_resumes_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
 
     async def main() -> None:
@@ -82,14 +86,14 @@ def hints(caplog: pytest.LogCaptureFixture) -> list[str]:
 
 
 @pytest.mark.parametrize("pause", [0, 0.01, 60])
-def test_who_sleeps_on_the_wall_clock_at_pace_inf_gets_one_hint(pause: float, caplog: pytest.LogCaptureFixture) -> None:
+def test_polling_with_asyncio_sleep_at_pace_inf_logs_one_hint(pause: float, caplog: pytest.LogCaptureFixture) -> None:
     async def main(loop: WallLoop) -> None:
         cluster = Cluster(3, machine=Counter)
         began = loop.time()
         while cluster.leader() is None and loop.time() < began + 10:
             await asyncio.sleep(pause)
             if not pause:
-                loop.block(0.01)  # such a loop computes all the time
+                loop.block(0.01)  # a loop without a delay keeps the CPU busy
         assert hints(caplog) == [
             "virtual time is stuck at 0.000 s: at pace inf, it advances only while your code awaits a cluster "
             "operation, and asyncio.sleep(...) does not count. Use await cluster.clock.sleep(seconds) instead"
@@ -99,17 +103,19 @@ def test_who_sleeps_on_the_wall_clock_at_pace_inf_gets_one_hint(pause: float, ca
     in_wall_time(main)
 
 
-def test_no_hint_where_time_passes_or_nothing_sleeps(caplog: pytest.LogCaptureFixture) -> None:
+def test_asyncio_sleep_hint_is_not_logged_if_virtual_time_advances_or_no_task_sleeps(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def main(loop: WallLoop) -> None:
         finished, _ = await led()
         paced = Cluster(3, pace=1.0)
-        await paced.clock.sleep(10)  # meanwhile nobody waits for the other one
+        await paced.clock.sleep(10)  # meanwhile, nothing waits for the first cluster
         await asyncio.sleep(1)
         await paced.close()
         for _ in range(20):
             await asyncio.sleep(0.9)
             await finished.clock.sleep(1)
-        answer = loop.create_future()  # of a server, say
+        answer = loop.create_future()  # imitates the response of a server
         loop.call_later(10, answer.set_result, None)
         await answer
         assert hints(caplog) == []
@@ -118,7 +124,7 @@ def test_no_hint_where_time_passes_or_nothing_sleeps(caplog: pytest.LogCaptureFi
     in_wall_time(main)
 
 
-def test_a_task_group_says_that_a_command_needs_no_task() -> None:
+def test_create_task_on_a_command_raises_an_error_that_says_to_await_it_directly() -> None:
     async def main() -> None:
         cluster, leader = await led()
         with pytest.raises(ExceptionGroup) as caught:

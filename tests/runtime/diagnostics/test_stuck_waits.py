@@ -1,4 +1,8 @@
-"""A wait that cannot end while the group is as it is: an error in a script, a hint where somebody may still act."""
+"""Tests the diagnosis of waits that cannot end in the group's current state.
+
+In a script, such a wait raises an error. If the user can still intervene, groupkit logs a hint instead. The expected
+reasons follow from the faults that each test injects.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ def cut_all(cluster: Cluster) -> None:
         cluster.isolate(peer)
 
 
-# what happens to five peers and their leader, what is awaited then, and the reason
+# Each case has a fault for a cluster of five peers, the wait that follows it, and the expected reason.
 CASES: dict[str, tuple[Any, Any, str]] = {
     "three down": (
         lambda c, leader, rest: [c.kill(peer) for peer in rest[:3]],
@@ -77,7 +81,7 @@ CASES: dict[str, tuple[Any, Any, str]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_in_a_script_it_is_an_error_with_the_reason(case: str) -> None:
+def test_stuck_wait_in_a_script_raises_an_error_that_states_the_reason(case: str) -> None:
     fault, awaited, why = CASES[case]
 
     async def main() -> None:
@@ -92,7 +96,7 @@ def test_in_a_script_it_is_an_error_with_the_reason(case: str) -> None:
     run(main)
 
 
-def test_nothing_is_claimed_while_something_is_planned_or_may_help() -> None:
+def test_wait_is_not_reported_as_stuck_while_a_scheduled_fault_task_or_timeout_can_end_it() -> None:
     async def main() -> None:
         cluster, leader = await led(5)
         rest = others(cluster, leader)
@@ -126,7 +130,7 @@ def test_nothing_is_claimed_while_something_is_planned_or_may_help() -> None:
     run(main)
 
 
-def test_of_a_protocol_of_ones_own_only_what_is_certain() -> None:
+def test_wait_on_custom_nodes_is_reported_as_stuck_only_if_that_is_certain() -> None:
     class Ticking(Node):
         def on_start(self): self.after(1, self.on_start)  # fmt: skip
 
@@ -148,7 +152,7 @@ def test_of_a_protocol_of_ones_own_only_what_is_certain() -> None:
 
 
 @pytest.mark.parametrize("pace", [1.0, 0.1, 20.0])
-def test_where_somebody_may_act_it_is_one_hint_after_seconds_that_the_reader_feels(
+def test_stuck_wait_at_a_finite_pace_logs_one_hint_after_a_few_real_seconds(
     pace: float, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def main(loop: WallLoop) -> None:
@@ -179,7 +183,7 @@ def test_where_somebody_may_act_it_is_one_hint_after_seconds_that_the_reader_fee
 
 
 @pytest.mark.slow
-def test_a_notebook_at_pace_inf_gets_a_hint_and_no_error(
+def test_stuck_wait_in_a_notebook_at_pace_inf_logs_a_hint_instead_of_raising(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(interrupts, "in_notebook", lambda: True)
@@ -205,7 +209,9 @@ def test_a_notebook_at_pace_inf_gets_a_hint_and_no_error(
 # -- real time in place of virtual time
 
 
-def test_timeouts_of_asyncio_count_real_seconds_and_a_hint_says_so(caplog: pytest.LogCaptureFixture) -> None:
+def test_wait_cancelled_by_an_asyncio_timeout_logs_one_hint_about_real_seconds(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def with_wait_for(cluster: Cluster) -> None:
         await asyncio.wait_for(cluster.clock.sleep(1e9), 0.01)
 
@@ -228,7 +234,7 @@ def test_timeouts_of_asyncio_count_real_seconds_and_a_hint_says_so(caplog: pytes
         ]
 
 
-def test_no_hint_for_who_cancels_on_purpose(caplog: pytest.LogCaptureFixture) -> None:
+def test_deliberately_cancelled_wait_logs_no_hint(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         async with Cluster(3) as cluster:
             task = asyncio.create_task(asyncio.wait([cluster.when().leader_elected()]))
@@ -247,7 +253,7 @@ def test_no_hint_for_who_cancels_on_purpose(caplog: pytest.LogCaptureFixture) ->
 
 
 class _Proactor:
-    """What asyncio's event loop on Windows has in place of a selector."""
+    """Imitates the proactor that asyncio's event loop uses on Windows instead of a selector."""
 
     def __init__(self) -> None:
         self._cache: dict[int, Any] = {1: "the loop's own"}
@@ -259,7 +265,7 @@ class _Proactor:
 
 
 class _WindowsLoop(asyncio.BaseEventLoop):
-    """It has neither ``_signal_handlers`` nor a selector with a ``get_map``."""
+    """Imitates the Windows event loop, which has neither ``_signal_handlers`` nor a selector with ``get_map``."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -270,7 +276,7 @@ class _WindowsLoop(asyncio.BaseEventLoop):
     def _write_to_self(self) -> None: ...
 
 
-def test_a_wait_that_cannot_end_is_noticed_on_windows() -> None:
+def test_stuck_wait_is_detected_on_the_windows_event_loop() -> None:
     async def main() -> None:
         cluster, _ = await led()
         cluster.clock.pause()

@@ -1,4 +1,7 @@
-"""Without threads, as in a browser (Pyodide), run and sweep use an event loop inside the running one."""
+"""Tests ``run`` and ``sweep`` without threads, as in Pyodide, where they nest an event loop inside the running one.
+
+The tests imitate Pyodide by making ``Thread.start`` fail.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ def no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
         raise RuntimeError("can't start new thread")
 
     monkeypatch.setattr(pyodide, "IN_BROWSER", True)
-    monkeypatch.setattr("tqdm.auto.tqdm.monitor_interval", 0)  # ``progress_bar`` does that by ``sys.platform``
+    monkeypatch.setattr("tqdm.auto.tqdm.monitor_interval", 0)  # ``progress_bar`` does this based on ``sys.platform``
     monkeypatch.setattr("threading.Thread.start", refuse)
 
 
@@ -29,7 +32,7 @@ async def election(seed: int = 7) -> dict[str, object]:
 
 
 def in_a_cell(call: object) -> object:
-    """The result of ``call()``, from a task of a running event loop that goes on afterwards."""
+    """Return the result of ``call()`` from within a task, and check that the outer event loop still works."""
 
     async def cell() -> object:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
@@ -43,17 +46,17 @@ def in_a_cell(call: object) -> object:
         return runner.run(cell())
 
 
-def test_a_cell_runs_a_simulation_and_goes_on() -> None:
+def test_run_and_storm_give_the_same_results_in_a_pyodide_cell() -> None:
     assert in_a_cell(lambda: run(election, seed=3)) == run(election, seed=3)
     assert in_a_cell(lambda: storm(1)) == storm(1)
 
 
-def test_a_cell_sweeps() -> None:
+def test_sweep_works_in_a_pyodide_cell() -> None:
     frame = in_a_cell(lambda: sweep(election, {}, 3, progress=False))
     assert frame["error"].isna().all() and len(frame) == 3  # type: ignore[index, arg-type]
 
 
-def test_a_simulation_may_sleep_in_wall_time(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_in_pyodide_can_sleep_in_real_time_without_running_the_outer_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     @wraps(time.sleep)
     def sleep_of_pyodide(seconds: float) -> None:
         raise AssertionError("it would let the outer loop run")
@@ -67,8 +70,8 @@ def test_a_simulation_may_sleep_in_wall_time(monkeypatch: pytest.MonkeyPatch) ->
     assert time.sleep is sleep_of_pyodide
 
 
-def test_a_wait_for_nothing_is_reported() -> None:
-    """Nobody could interrupt it."""
+def test_run_in_pyodide_raises_if_it_would_wait_for_ever() -> None:
+    """In a browser, the user could not interrupt such a run."""
 
     async def forgotten() -> None:
         await asyncio.Event().wait()
@@ -84,6 +87,6 @@ def test_a_wait_for_nothing_is_reported() -> None:
         in_a_cell(lambda: run(paused))
 
 
-def test_run_sync_names_the_way_out() -> None:
+def test_run_sync_in_pyodide_raises_and_suggests_await() -> None:
     with pytest.raises(RuntimeError, match="run_sync cannot wait inside a browser: use await instead"):
         in_a_cell(lambda: run_sync(Cluster(3).when().leader_elected()))

@@ -1,4 +1,4 @@
-"""Who is woken runs before the next event, and so does who waits by ``run_sync``."""
+"""Tests that ``run_sync`` returns at the virtual time at which its wait ends, just as ``await`` does."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ awaited = run(lambda: main(False))
 print([run(lambda: main(True)) == awaited for again in range(3)])
 """
 
-INSIDE_EACH_OTHER = """
+DOUBLY_NESTED = """
 import asyncio
 from groupkit import Cluster, Counter, run, run_sync
 
@@ -61,20 +61,20 @@ print(run(main))
 
 
 def _python(code: str) -> str:
-    """In a process of its own, because nesting changes asyncio for good."""
+    """Run code in a separate process, because nesting patches asyncio permanently."""
     return subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
 
 
-def test_a_callback_gets_its_answer_at_the_instant_at_which_a_task_would() -> None:
-    """Also in the turn in which nesting begins, and though somebody else waits for something far later."""
+def test_run_sync_in_a_callback_returns_at_the_same_virtual_time_as_await() -> None:
+    """This also holds for the call that first enables nesting, and while another task waits for a later time."""
     assert _python(NESTED) == "[True, True, True]\n"
 
 
-def test_of_waits_inside_each_other_the_innermost_runs_first() -> None:
-    assert _python(INSIDE_EACH_OTHER) == "[('inner', 3.0), ('outer', 3.0)]\n"
+def test_outer_run_sync_returns_only_after_a_nested_run_sync_has_finished() -> None:
+    assert _python(DOUBLY_NESTED) == "[('inner', 3.0), ('outer', 3.0)]\n"
 
 
-def test_without_a_loop_time_ends_where_the_wait_does() -> None:
+def test_run_sync_without_a_running_loop_stops_virtual_time_when_its_wait_ends() -> None:
     cluster = Cluster(3, machine=Counter, seed=5)
 
     async def begin() -> asyncio.Task[None]:

@@ -1,4 +1,7 @@
-"""Code counts as the running cell exactly if that cell has started it. Tasks outlive their cell."""
+"""Tests ``calling_cell``, which attributes code to the running cell only if that cell started it.
+
+Tasks can outlive their cell. The test imitates them with contexts, and keeps track of where each one came from.
+"""
 
 from contextvars import copy_context
 from random import Random
@@ -22,7 +25,7 @@ def test_a_task_counts_as_the_running_cell_only_until_its_own_cell_ends(seed, mo
     monkeypatch.setattr(cells, "_running", None)
     shell, random, kernel = Shell(), Random(seed), copy_context()
     cells.follow_cells(shell)
-    tasks = [(kernel.copy(), None)]  # the context of each, and the number of the cell that it comes from
+    tasks = [(kernel.copy(), None)]  # each task's context, and the number of the cell that started it
     for number in range(5):
         kernel.run(shell.events.trigger, "pre_run_cell", None)
         tasks.append((kernel.copy(), number))

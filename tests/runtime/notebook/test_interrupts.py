@@ -1,4 +1,7 @@
-"""A signal reaches who blocks a running loop: a cell with an await in it, and asyncio.run, leave it to the loop."""
+"""Tests that SIGINT reaches code that blocks a running event loop.
+
+This needs special handling, because both ``asyncio.run`` and a cell with ``await`` leave the signal to the loop.
+"""
 
 import asyncio
 import math
@@ -13,7 +16,7 @@ from groupkit import Cluster, run
 from groupkit.runtime.notebook.interrupts import catch_interrupts
 
 
-def test_run_is_ended_though_the_cell_awaits_too():
+def test_sigint_interrupts_run_inside_a_running_event_loop():
     async def interrupted():
         signal.raise_signal(signal.SIGINT)
         await asyncio.Event().wait()
@@ -28,7 +31,7 @@ def test_run_is_ended_though_the_cell_awaits_too():
     assert asyncio.run(cell()) == "went on"
 
 
-def test_who_ignores_the_signal_goes_on_ignoring_it():
+def test_catch_interrupts_keeps_ignoring_sigint_if_it_was_ignored():
     async def cell():
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
         try:
@@ -41,7 +44,7 @@ def test_who_ignores_the_signal_goes_on_ignoring_it():
     asyncio.run(cell())
 
 
-def test_on_another_thread_nothing_is_touched():
+def test_catch_interrupts_on_another_thread_leaves_the_signal_handler_unchanged():
     before = signal.getsignal(signal.SIGINT)
     seen = []
 
@@ -55,7 +58,7 @@ def test_on_another_thread_nothing_is_touched():
     assert seen == [before]
 
 
-def test_the_first_press_waits_for_who_looks_and_the_second_is_raised_at_once():
+def test_catch_interrupts_defers_the_first_interrupt_until_check_and_raises_the_second():
     def press():
         signal.raise_signal(signal.SIGINT)
 
@@ -70,8 +73,7 @@ def test_the_first_press_waits_for_who_looks_and_the_second_is_raised_at_once():
         press()
 
 
-def test_marimo_is_a_notebook_too(monkeypatch):
-    """So the clock of a cluster runs at real time there."""
+def test_cluster_in_marimo_runs_in_real_time_by_default(monkeypatch):
     assert Cluster(3).clock.pace == math.inf
     monkeypatch.setitem(sys.modules, "marimo", SimpleNamespace(running_in_notebook=lambda: True))
     assert Cluster(3).clock.pace == 1

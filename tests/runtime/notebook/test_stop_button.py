@@ -1,4 +1,8 @@
-"""The stop button of a real kernel, in each kind of cell."""
+"""Tests the stop button in a real kernel, for cells that await, call ``run_sync`` or use nest-asyncio.
+
+After an interrupt, the tests check that the cluster still works and that a replay has the same digest, or that the
+cluster refuses to continue.
+"""
 
 import os
 from pathlib import Path
@@ -49,7 +53,7 @@ async def endless(seed=0):
 
 reads, one_call = {}, [check.Operation(0, 0, 1, ("inc", 1), 1)]
 """
-WHOLE = """
+ASSERT_RUN_IS_INTACT = """
 stopped_at, index = cluster.clock.now, cluster["a"].group.committed()
 await asyncio.sleep(0)
 assert cluster.clock.now == stopped_at, "the interrupt has ended the wait"
@@ -68,7 +72,7 @@ def front(request, tmp_path_factory):
         yield front
 
 
-def stop(front, code):
+def interrupt_when_busy(front, code):
     """Runs a cell, presses the button once when it prints "busy", and returns the name of its error."""
     request = front.start(code)
     front.wait_text(request, "busy")
@@ -88,15 +92,15 @@ def stop(front, code):
         (NESTED + "await asyncio.sleep(0)\nasyncio.run(cluster.clock.sleep(1e6))", "KeyboardInterrupt"),
     ],
 )
-def test_one_press_leaves_the_run_whole(front, cell, error):
+def test_one_kernel_interrupt_ends_the_wait_and_leaves_the_run_intact(front, cell, error):
     for _ in range(PRESSES):
         front.run("cluster = busy_cluster()")
-        assert stop(front, cell) == error
-        front.run(WHOLE)
+        assert interrupt_when_busy(front, cell) == error
+        front.run(ASSERT_RUN_IS_INTACT)
 
 
 @pytest.mark.parametrize("cell", ["await cluster.clock.advance(9)", "run_sync(cluster.clock.advance(9))"])
-def test_a_second_press_ends_an_apply_that_hangs(front, cell):
+def test_repeated_kernel_interrupt_ends_a_hanging_apply_and_the_run_can_be_forked(front, cell):
     front.run("cluster = busy_cluster()\nawait cluster.clock.advance(6)\nOwn.hangs = True")
     request = front.start(cell)
     front.wait_text(request, "busy")
@@ -121,9 +125,9 @@ def test_a_second_press_ends_an_apply_that_hangs(front, cell):
         ("await asyncio.create_task(in_task(lambda: run(endless)))", "CancelledError"),
     ],
 )
-def test_one_press_ends_a_computation_in_a_cell_with_await(front, call, error):
+def test_one_kernel_interrupt_ends_a_blocking_computation_in_a_cell_with_await(front, call, error):
     front.run("Own.hangs = False\ncluster = busy_cluster()\nawait cluster.clock.advance(3)\nOwn.hangs = True")
-    assert stop(front, f"await asyncio.sleep(0)\n{call}") == error
+    assert interrupt_when_busy(front, f"await asyncio.sleep(0)\n{call}") == error
     front.run("Own.hangs = False\nawait cluster.clock.advance(1)")
 
 
@@ -175,19 +179,19 @@ def error_of(front, code):
 
 @pytest.mark.parametrize("wait", ["await asyncio.sleep(50)", "run_sync(asyncio.sleep(50))"])
 @pytest.mark.parametrize("call", COMPUTATIONS)
-def test_a_press_ends_the_cell_and_no_task_of_an_earlier_cell(front, call, wait):
+def test_kernel_interrupt_ends_the_cell_but_not_a_task_of_an_earlier_cell(front, call, wait):
     front.run(f"{PRESSED}task = asyncio.create_task(later(lambda: {call}))")
     assert error_of(front, f"go.set()\n{wait}") in ("CancelledError", "KeyboardInterrupt")
     front.run("assert await task")
 
 
-def test_a_press_spares_a_task_of_the_same_cell_that_it_does_not_wait_for(front):
+def test_kernel_interrupt_spares_a_task_of_the_same_cell_that_the_cell_does_not_await(front):
     start = f"{PRESSED}task = asyncio.create_task(later(lambda: {COMPUTATIONS[0]}))"
     assert error_of(front, f"{start}\ngo.set()\nawait asyncio.sleep(50)") == "CancelledError"
     front.run("assert await task")
 
 
-def test_a_second_press_ends_a_computation_in_the_background(front):
+def test_second_kernel_interrupt_cancels_a_computation_in_a_background_task(front):
     front.run(f"{PRESSED}task = asyncio.create_task(later(lambda: check.linearizable(one_call, Twice)))")
     assert error_of(front, "go.set()\nawait asyncio.sleep(50)") == "CancelledError"
     front.run("assert task.cancelled()")
@@ -203,14 +207,14 @@ def test_a_second_press_ends_a_computation_in_the_background(front):
         "async with asyncio.TaskGroup() as tasks: tasks.create_task(asyncio.wait_for(task, 50))",
     ],
 )
-def test_a_press_ends_the_task_that_the_cell_waits_for(front, wait):
+def test_kernel_interrupt_cancels_the_task_that_the_cell_awaits(front, wait):
     front.run(f"{PRESSED}task = asyncio.create_task(later(lambda: {COMPUTATIONS[0]}))")
     assert error_of(front, f"asyncio.get_running_loop().call_later(0.05, go.set)\n{wait}") == "CancelledError"
     front.run("assert task.cancelled()")
 
 
 @pytest.mark.parametrize("switch", ["0", "1"])
-def test_the_kernel_survives_a_press_during_gather_before_any_cluster(tmp_path, switch):
+def test_kernel_survives_an_interrupt_during_gather_before_any_cluster_exists(tmp_path, switch):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL=switch) as front:
         front.run(SETUP + PRESSED)
         for call in [*COMPUTATIONS[:3], "rerun(row, scenario=pressing)"]:
@@ -220,7 +224,7 @@ def test_the_kernel_survives_a_press_during_gather_before_any_cluster(tmp_path, 
 
 
 @pytest.mark.slow
-def test_under_nest_asyncio_a_press_at_any_place_leaves_the_run_whole(front):
+def test_interrupt_at_any_point_leaves_the_run_intact_under_nest_asyncio(front):
     front.run(f"import sys\nsys.path.append({str(Path(__file__).parents[3])!r})\nfrom tests.interrupts import Finger")
     front.run(
         f"""{NESTED}

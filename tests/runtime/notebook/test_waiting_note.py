@@ -40,7 +40,7 @@ def versions(front, request):
     return [output["data"]["text/plain"] for output in outputs]
 
 
-def test_note_follows_the_reason_and_ends_as_one_line_when_the_wait_succeeds(front):
+def test_waiting_note_follows_the_reason_and_shrinks_to_one_line_when_the_wait_succeeds(front):
     play, recover = front.id_of("play"), front.id_of("recover")
     request = front.start("cluster.kill('a', 'b'); cluster.clock.pause(); await cluster.when().leader_elected()")
     front.wait_text(request, "the clock is paused.\nPress Play")
@@ -51,7 +51,7 @@ def test_note_follows_the_reason_and_ends_as_one_line_when_the_wait_succeeds(fro
     assert versions(front, request)[-1] == "Finished waiting for leader_elected() of the cluster."
 
 
-def test_note_about_a_dead_peer_gives_advice_that_works_and_keeps_the_reason_after_an_interrupt(front):
+def test_waiting_note_about_a_dead_peer_gives_working_advice_and_survives_an_interrupt(front):
     # The wait has also missed a change of leader, but the note reports only the more important cause.
     front.run("await cluster['a'].group.transfer_leadership('b'); await cluster.clock.advance(1)")
     request = front.start("cluster.kill('b'); await cluster['b'].group.when().leader_changed()")
@@ -65,7 +65,7 @@ def test_note_about_a_dead_peer_gives_advice_that_works_and_keeps_the_reason_aft
     assert front.run(f"print(await {advised_call})") in ("a", "c")
 
 
-def test_note_ends_before_the_cell_does_if_the_cell_stops_awaiting(front):
+def test_waiting_note_ends_before_the_cell_does_if_the_cell_stops_awaiting(front):
     recover = front.id_of("recover")
     request = front.start("""
 clicked, task = asyncio.Event(), asyncio.current_task()
@@ -80,7 +80,7 @@ await asyncio.Event().wait()""")
     front.finish(request)
 
 
-def test_a_logging_handler_still_receives_the_record_instead_of_a_note(front):
+def test_logging_handler_receives_the_stuck_wait_hint_instead_of_a_waiting_note(front):
     text = front.run("""
 class Repair(logging.Handler):
     def emit(self, record):

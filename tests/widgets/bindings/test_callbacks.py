@@ -1,4 +1,7 @@
-"""Callbacks of ordinary ipywidgets, and the displays that they make, in real kernels."""
+"""Tests the callbacks of ordinary ipywidgets, and the output that they display, in real kernels.
+
+``tests/front_end.py`` acts as the browser: it sends clicks and slider moves, and collects each cell's output.
+"""
 
 import random
 import sys
@@ -52,7 +55,7 @@ def front(kernel):
     kernel.run("cluster.close()")
 
 
-def waiting(front, code=WAIT):
+def start_waiting_cell(front, code=WAIT):
     cell = front.start(code)
     front.wait_text(cell, "waiting")
     return cell
@@ -64,31 +67,31 @@ def release(front, cell):
 
 
 def button(front, action):
-    """A button's cell, and its id."""
+    """Create a button that runs ``action``, and return its cell and its id."""
     cell = front.start(f"button = Button(); button.on_click(lambda _: {action})")
     return cell, front.id_of("button")
 
 
 @pytest.mark.parametrize("way", CONNECT)
-def test_every_move_arrives_between_cells_and_while_one_awaits(front, way):
+def test_every_slider_move_is_handled_between_cells_and_while_a_cell_awaits(front, way):
     front.run("def act(value): writes.append(group.execute(Counter.Increment(value))); print(value)")
     front.run(f"slider, writes = IntSlider(), []; {CONNECT[way]}")
-    slider, chance, cell = front.id_of("slider"), random.Random(way), waiting(front)
+    slider, chance, cell = front.id_of("slider"), random.Random(way), start_waiting_cell(front)
     values = chance.sample(range(1, 100), 12)
     for value in values:
         move = front.move(slider, value)
         assert (front.text(move), front.states(move).count("idle")) == (str(value), 1)
         if chance.random() < 0.3:
             assert cell is None or release(front, cell) == "waiting"
-            cell = None if cell else waiting(front)
+            cell = None if cell else start_waiting_cell(front)
     assert cell is None or release(front, cell) == "waiting"
     assert front.run("(await writes[-1]).result") == str(sum(values))
 
 
-def test_the_figure_of_a_cell_that_awaits_stays_in_that_cell(front):
+def test_figure_of_an_awaiting_cell_stays_in_that_cell_when_a_callback_draws(front):
     front.run("import matplotlib.pyplot as plt")
     _, id = button(front, "plt.subplots(figsize=(2, 1), dpi=10)")
-    cell = waiting(front, f"_, ax = plt.subplots(figsize=(1, 1), dpi=10); {WAIT}; assert plt.gca() is ax")
+    cell = start_waiting_cell(front, f"_, ax = plt.subplots(figsize=(1, 1), dpi=10); {WAIT}; assert plt.gca() is ax")
     assert front.text(front.finish(front.click(id))) == "<Figure size 20x10 with 1 Axes>"
     assert release(front, cell) == "waiting\n<Figure size 10x10 with 1 Axes>"
 
@@ -104,17 +107,17 @@ def test_the_figure_of_a_cell_that_awaits_stays_in_that_cell(front):
         ("cluster.kill('z')", "there is no peer 'z'"),
     ],
 )
-def test_a_failure_stands_below_the_cell_of_the_widget(front, action, text):
+def test_callback_failure_is_shown_below_the_widgets_cell(front, action, text):
     front.run("cluster.kill('a')\nasync def write(): await cluster['a'].group.execute(ONE)")
     home, id = button(front, action)
-    cell = waiting(front)
+    cell = start_waiting_cell(front)
     front.click(id)
     front.wait_text(home, text)
     assert release(front, cell) == "waiting" or not KEEPS_CELLS
     assert front.text_of_tasks(home).count("has failed") == 1
 
 
-def test_a_failure_that_the_user_handles_is_not_shown(front):
+def test_callback_failure_is_not_shown_if_it_is_handled(front):
     front.run("cluster.kill('b')\nasync def careful(write):\n try: await write\n except Exception: pass")
     handled = "asyncio.create_task(careful(group.execute(ONE)))"
     home, id = button(front, f"({handled}, group.feed(ONE))")
@@ -123,9 +126,9 @@ def test_a_failure_that_the_user_handles_is_not_shown(front):
     assert "execute()" not in front.text_of_tasks(home)
 
 
-def test_the_stop_button_ends_a_callback_and_the_cell(front):
+def test_stop_button_ends_a_running_callback_and_the_awaiting_cell(front):
     _, id = button(front, "(print('begun', flush=True), time.sleep(600))")
-    cell = waiting(front)
+    cell = start_waiting_cell(front)
     front.wait_text(click := front.click(id), "begun")
     front.interrupt()
     front.finish(click)
@@ -133,7 +136,7 @@ def test_the_stop_button_ends_a_callback_and_the_cell(front):
 
 
 @pytest.mark.parametrize("way", CONNECT)
-def test_displays_end_when_their_output_or_their_cell_replaces_them(front, way):
+def test_bindings_end_when_their_output_is_replaced_or_their_cell_is_run_again(front, way):
     front.run("log, outside = Output(), bind(Label(), cluster)")
     front.run("def act(value): display(outside, VBox([bind(Label(), cluster, lambda _: value)])); log.clear_output()")
     front.run(f"slider = IntSlider(); {CONNECT[way]}", cellId=way)
@@ -145,20 +148,20 @@ def test_displays_end_when_their_output_or_their_cell_replaces_them(front, way):
     assert front.run(active) == "[True]"
 
 
-def test_a_binding_that_an_output_does_not_show_stays_when_that_is_cleared(front):
+def test_clearing_an_output_keeps_a_binding_that_it_did_not_display(front):
     code = "log = Output()\nwith log: bind(Label(), cluster)\nlog.clear_output()\nlen(WidgetUpdater.active)"
     assert front.run(code) == "1"
 
 
 @pytest.mark.parametrize("name", [{"cellId": "lab"}, {"colab": {"cell_id": "colab"}}], ids=["lab", "colab"])
-def test_an_edited_cell_ends_its_former_cluster_and_bindings(front, name):
+def test_rerunning_an_edited_cell_closes_its_previous_cluster_and_bindings(front, name):
     front.run("former = Cluster(1); bind(Label(), cluster)", **name)
     front.run("first, second = Cluster(1), Cluster(1)", **name)
     ended = "[one.view()['ended'] for one in (former, first, second)], len(WidgetUpdater.active)"
     assert front.run(ended) == "(['the cell that made it was run again', '', ''], 0)"
 
 
-def test_a_task_of_an_earlier_execution_does_not_end_the_newer_cluster_of_its_cell(front):
+def test_task_from_an_earlier_execution_of_a_cell_does_not_close_its_newer_cluster(front):
     front.run("go, tasks = asyncio.Event(), []")
     cell = "async def later():\n    await go.wait()\n    Cluster(1).close()\ntasks.append(asyncio.create_task(later()))"
     front.run(cell, cellId="twice")
@@ -166,7 +169,7 @@ def test_a_task_of_an_earlier_execution_does_not_end_the_newer_cluster_of_its_ce
     assert front.run("go.set()\nawait asyncio.gather(*tasks)\nnewer.view()['ended']") == "''"
 
 
-def test_a_plot_rests_until_a_page_shows_it(front):
+def test_live_plot_stops_redrawing_until_a_page_shows_it(front):
     front.run("""
 from unittest.mock import Mock, patch
 quick = patch("groupkit_widgets.bindings.live_plot._render", lambda draw, size: draw(Mock()) or b"")
@@ -178,13 +181,15 @@ label.observe(shown.put_nowait, "value")
 """)
     plot = front.id_of("plot")
     writes = "for _ in range(6): await group.execute(ONE); await shown.get()"
-    cell = waiting(front, f"{writes}\nprint(len(drawn), 'waiting'); more.clear(); await more.wait(); drawn[2:]")
+    cell = start_waiting_cell(
+        front, f"{writes}\nprint(len(drawn), 'waiting'); more.clear(); await more.wait(); drawn[2:]"
+    )
     front.tell(plot, do="seen")
     assert front.text(front.finish(cell)) == "2 waiting\n[6]"
     front.run("quick.stop()")
 
 
-def test_a_widget_gets_its_clicks_in_the_shell_that_made_it(front):
+def test_click_callback_runs_in_the_subshell_that_created_the_widget(front):
     if front.run("import ipykernel, threading; ipykernel.version_info[0]") == "6":
         pytest.skip("ipykernel 6 has no subshells")
     where = "print(threading.current_thread().name)"
@@ -198,9 +203,9 @@ def test_a_widget_gets_its_clicks_in_the_shell_that_made_it(front):
     assert front.text(front.finish(front.click(of_subshell))) == main
 
 
-def test_a_cell_may_end_while_a_callback_is_in_run_sync(front):  # the last: nest-asyncio stays
+def test_cell_can_finish_while_a_callback_is_in_run_sync(front):  # must come last: nest-asyncio cannot be undone
     _, id = button(front, "print(go.set(), run_sync(cluster.clock.sleep(4)), run_sync(group.execute(ONE)).result)")
-    cell = waiting(front, f"{WAIT}; 42")
+    cell = start_waiting_cell(front, f"{WAIT}; 42")
     texts = front.text(front.finish(front.click(id))), front.text(front.finish(cell))
     if KEEPS_CELLS:
         assert texts == ("None None 1", "waiting\n42")
@@ -218,12 +223,12 @@ kernel.dispatch_shell = dispatch
 
 
 @pytest.mark.slow
-def test_the_switch_leaves_the_kernel_alone_and_one_that_confirms_by_itself_does_so_once(tmp_path):
+def test_kernel_adaptation_can_be_disabled_and_does_not_duplicate_the_idle_status(tmp_path):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL="0") as front:
         front.run(f"{CONFIRMS_ITSELF}names = set(vars(kernel))\nimport groupkit\nassert names == set(vars(kernel))")
         front.run("%env GROUPKIT_ADAPT_KERNEL=1\nimport importlib; importlib.reload(groupkit)")
         front.run(f"{IMPORTS}{SETUP}assert names != set(vars(kernel))")
-        end, cell = front.id_of("end"), waiting(front)
+        end, cell = front.id_of("end"), start_waiting_cell(front)
         click = front.click(end)
         front.finish(cell)
         assert (front.states(click), front.states(cell)) == (["idle"], ["busy", "idle"])
@@ -231,12 +236,12 @@ def test_the_switch_leaves_the_kernel_alone_and_one_that_confirms_by_itself_does
 
 @pytest.mark.registry
 @pytest.mark.parametrize("older", [[], ["ipykernel==6.29.5"]], ids=["installed", "6.29.5"])
-def test_the_figure_of_ipympl_stays_in_a_cell_that_awaits(tmp_path, older):
+def test_ipympl_figure_of_an_awaiting_cell_stays_in_that_cell_when_a_callback_draws(tmp_path, older):
     with front_end(tmp_path, **with_packages(tmp_path / "packages", "ipympl==0.10.0", *older)) as front:
         front.run(f"%matplotlib widget\nimport matplotlib.pyplot as plt{IMPORTS}{SETUP}")
         front.end = front.id_of("end")
         _, id = button(front, "plt.figure(figsize=(2, 1), dpi=10)")
-        cell = waiting(front, f"plt.figure(figsize=(1, 1), dpi=10); {WAIT}")
+        cell = start_waiting_cell(front, f"plt.figure(figsize=(1, 1), dpi=10); {WAIT}")
         click = front.finish(front.click(id))
         release(front, cell)
         assert [len(front.answers(request, "display_data")) for request in (click, cell)] == [1, 1]
@@ -244,7 +249,7 @@ def test_the_figure_of_ipympl_stays_in_a_cell_that_awaits(tmp_path, older):
 
 @pytest.mark.central
 @pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
-def test_an_unknown_kernel_stays_as_it_is(monkeypatch, version):
+def test_unsupported_ipykernel_version_is_not_adapted(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))
     comms = SimpleNamespace(comms={}, register_comm=print)
     kernel = SimpleNamespace(comm_manager=comms, shell_handlers={"comm_msg": print}, _publish_status=print)
