@@ -1,4 +1,4 @@
-"""Every public call, found by looking: what is called, and for each parameter a value that is welcome."""
+"""Finds the public calls by introspection, and provides a valid value for each required parameter."""
 
 from __future__ import annotations
 
@@ -22,27 +22,27 @@ KEY = GroupKey.from_secret("doors")
 
 
 def never(_: Any) -> bool:
-    """Drops nothing, authorizes nobody."""
+    """A predicate that drops no message and authorizes no peer."""
     return False
 
 
 async def scenario(seed: int) -> dict[str, Any]:
-    """The shortest run."""
+    """A minimal scenario for ``sweep``."""
     async with Cluster(1) as cluster:
         await cluster.when().leader_elected()
     return {"peers": 1}
 
 
 async def nothing() -> None:
-    """What ``run`` runs."""
+    """An empty main function for ``run``."""
 
 
 async def app(group: Any) -> None:
-    """What runs on each peer."""
+    """An empty app."""
 
 
 class Bench:
-    """A small healthy group with a leader, and everything of it that has public calls."""
+    """A small, healthy cluster that provides the objects whose public methods are called."""
 
     def __init__(self, folder: Any) -> None:
         self.cluster = Cluster(4, machine=NoOp, seed=5, config=ConsensusConfig(voters=("a", "b", "c")))
@@ -50,12 +50,12 @@ class Bench:
         self.folder = folder
 
     async def ready(self) -> Bench:
-        """Let it have its leader and a first command."""
+        """Waits until a first command has been committed."""
         await self.cluster["a"].group.execute("first", timeout=5.0)
         return self
 
     async def works(self) -> None:
-        """It commits, is watched, and nothing fell."""
+        """Asserts that the cluster still commits commands and has no violations."""
         await self.cluster["a"].group.execute("again", timeout=20.0)
         assert not self.cluster.violations
 
@@ -79,7 +79,7 @@ BENCH: dict[type, Callable[[Bench], Any]] = {
     Link: lambda b: b.cluster.link("a", "b"),
     Dropping: lambda b: b.cluster.drop(never),
 }
-ALONE: dict[type, Callable[[], Any]] = {  # what needs no running group
+ALONE: dict[type, Callable[[], Any]] = {  # objects that need no running group
     groupkit.Network: lambda: Network(seed=1),
     GroupBuilder: lambda: Network(seed=1).peer("a").groups().with_key(KEY),
     groupkit.ConsensusConfig: groupkit.ConsensusConfig,
@@ -97,7 +97,7 @@ MADE = (
     groupkit.Cluster, groupkit.Network, groupkit.ConsensusConfig, groupkit.Rules, groupkit.GroupKey, groupkit.Index,
     groupkit.Term, groupkit.Cursor, groupkit.IndexRange, groupkit.SqliteLog, check.Operation, check.Linearizable,
     groupkit.VirtualTime,
-)  # fmt: skip  # by their users; all others come out of calls
+)  # fmt: skip  # classes that users instantiate themselves
 NOT_MADE = "made by groupkit, not by its users"
 INSIDE = "called by the group, with what the group itself made"
 LEFT_OUT: dict[Any, str] = {
@@ -123,7 +123,7 @@ LEFT_OUT: dict[Any, str] = {
     "Peer.request": "for protocols of users, and the bench runs groupkit's own",
 }
 
-# A welcome value for every parameter, by its name; where a name means several things, by "where.name".
+# A valid value for each parameter name. SPECIAL overrides it where a name has another meaning in one call.
 WELCOME: dict[str, Callable[[Bench], Any]] = {
     "peer": lambda b: "b", "a": lambda b: "a", "b": lambda b: "b", "sides": lambda b: ({"a", "b"},),
     "duration": lambda b: 0.1, "writes": lambda b: 3, "function": lambda b: app,
@@ -145,7 +145,7 @@ WELCOME: dict[str, Callable[[Bench], Any]] = {
     "seconds": lambda b: 0.2, "shrink": lambda b: False, "progress": lambda b: False,
     "row": lambda b: groupkit.sweep(scenario, {}, 1, progress=False).iloc[0],
 }  # fmt: skip
-# So that these calls stay short:
+# Optional arguments that are passed too, mostly to keep these calls short.
 ALSO = {"explore": ("seconds",), "storm": ("seconds", "shrink"), "sweep": ("progress",), "rerun": ("scenario",)}
 SPECIAL: dict[str, Callable[[Bench], Any]] = {
     "Timeline.diff.other": lambda b: b.cluster.timeline,
@@ -161,20 +161,20 @@ SPECIAL: dict[str, Callable[[Bench], Any]] = {
 
 @dataclass(frozen=True)
 class Door:
-    """One public call. ``find(bench)`` gives what is called, ``names`` are its parameters."""
+    """One public call. ``find(bench)`` returns the callable, and ``names`` lists its parameters."""
 
     label: str
     find: Callable[[Bench], Callable[..., Any]]
     names: tuple[str, ...]
     required: tuple[str, ...]
-    starred: str = ""  # the one that takes any number
+    starred: str = ""  # the name of the *args parameter, if any
 
     def welcome(self, name: str) -> Callable[[Bench], Any] | None:
-        """What makes a good value for a parameter; None: nobody said."""
+        """Returns a function that creates a valid value for a parameter, or None if the tables have none."""
         return SPECIAL.get(f"{self.label}.{name}") or WELCOME.get(name)
 
     def call(self, bench: Bench, name: str, junk: Any) -> Any:
-        """Call it with ``junk`` for ``name`` and welcome values for whatever else it needs."""
+        """Makes the call with ``junk`` as the argument ``name``, and valid values for the other arguments."""
         found = self.find(bench)
         if self.label.endswith("="):
             return found(junk)
@@ -189,7 +189,7 @@ class Door:
 
 def _door(label: str, find: Callable[[Bench], Any], function: Any, *, bound: bool) -> Door:
     parameters = list(inspect.signature(function).parameters.values())[1 if bound else 0 :]
-    parameters = [p for p in parameters if p.annotation != "Never"]  # it is there for a better error
+    parameters = [p for p in parameters if p.annotation != "Never"]  # such parameters only improve an error
     starred = "".join(p.name for p in parameters if p.kind is p.VAR_POSITIONAL)
     required = tuple(p.name for p in parameters if p.default is p.empty)
     return Door(label, find, tuple(p.name for p in parameters), required, starred)
@@ -199,7 +199,7 @@ def _methods(kind: type, get: Callable[[Bench], Any]) -> Iterator[Door]:
     for name in dir(kind):
         member = inspect.getattr_static(kind, name)
         if kind is Network and getattr(Cluster, name) is getattr(Network, name):
-            continue  # tried on a cluster
+            continue  # tested on a Cluster instead
         if name.startswith("_") or (issubclass(kind, int | str) and hasattr(int, name) | hasattr(str, name)):
             continue
         label = f"{kind.__name__}.{name}"
@@ -212,7 +212,7 @@ def _methods(kind: type, get: Callable[[Bench], Any]) -> Iterator[Door]:
 
 
 def doors() -> list[Door]:
-    """All of them: what groupkit names, what its modules name, and what one gets from those."""
+    """Returns the public functions, constructors, methods and property setters that have parameters."""
     found: list[Door] = []
     for kind, get in BENCH.items():
         found += _methods(kind, get)
@@ -242,7 +242,7 @@ def _named() -> Iterator[tuple[str, Any]]:
 
 
 def unknown_classes() -> list[str]:
-    """Public classes of which nobody said whether and how they are called."""
+    """Returns the public classes that none of the tables in this module mentions."""
     said = {*BENCH, *ALONE, *MADE, *LEFT_OUT}
     return [
         name

@@ -1,8 +1,10 @@
-"""State machines, callbacks and commands that do what they should not: refused with the way out, or simply borne.
+"""Tests state machines, callbacks and commands that misbehave. groupkit either tolerates them or refuses them with a
+hint.
 
-Elsewhere: a machine that changes its command or hands out its insides (tests/cluster/test_arguments.py), calls
-``execute`` from ``apply`` or raises there (test_commands.py), raises in ``snapshot`` or depends on more than its
-command (test_machines.py); ten thousand watchers (test_futures.py); calls from another thread (test_lifetime.py).
+Related cases are tested elsewhere: state machines that mutate a command or expose their state
+(tests/cluster/test_arguments.py), that call ``execute`` or raise in ``apply`` (test_commands.py), or that raise in
+``snapshot`` or are nondeterministic (test_machines.py); very many watchers (test_futures.py); and calls from another
+thread (test_lifetime.py).
 """
 
 from __future__ import annotations
@@ -21,13 +23,13 @@ SHORT = ConsensusConfig(
 )
 
 
-def test_a_machine_that_takes_its_time_causes_no_election() -> None:
+def test_apply_that_blocks_in_real_time_causes_no_election() -> None:
     async def main(loop: WallLoop) -> None:
         class Slow(Counter):
             signature = "Slow"
 
             def apply(self, command: Any, ctx: Any) -> None:
-                loop.block(0.4)  # of wall time: more than the longest election timeout
+                loop.block(0.4)  # real time, and longer than the longest election timeout
                 super().apply(command, ctx)
 
         cluster = Cluster(5, machine=Slow, seed=3, pace=1.0, config=SHORT)
@@ -62,7 +64,7 @@ CALLS: dict[str, Callable[[Cluster], Any]] = {
 
 
 @pytest.mark.parametrize("what", CALLS)
-def test_a_machine_that_calls_back_into_the_group_is_refused_with_the_hint(what: str) -> None:
+def test_cluster_calls_from_inside_apply_are_refused_with_a_hint(what: str) -> None:
     said: list[str] = []
     clusters: list[Cluster] = []
 
@@ -91,7 +93,7 @@ def test_a_machine_that_calls_back_into_the_group_is_refused_with_the_hint(what:
 
 
 @virtual
-async def test_a_callback_of_a_future_may_do_everything() -> None:
+async def test_done_callback_of_a_future_may_inject_faults_and_execute_commands() -> None:
     cluster, leader = await led(5)
     done: list[Any] = []
     group = cluster[leader].group
@@ -107,7 +109,7 @@ async def test_a_callback_of_a_future_may_do_everything() -> None:
 
 
 @virtual
-async def test_a_query_that_raises_fails_for_its_caller_only() -> None:
+async def test_exception_in_a_query_fails_only_that_request() -> None:
     class Shy(Counter):
         signature = "Shy"
 
@@ -128,7 +130,7 @@ async def test_a_query_that_raises_fails_for_its_caller_only() -> None:
 
 @pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
-async def test_a_machine_that_cannot_restore_stops_its_own_peer() -> None:
+async def test_exception_in_restore_stops_only_the_peer_that_installs_the_snapshot() -> None:
     class Stiff(Counter):
         signature = "Stiff"
         broken = False
@@ -155,7 +157,7 @@ async def test_a_machine_that_cannot_restore_stops_its_own_peer() -> None:
 
 @pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
-async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> None:
+async def test_exception_in_restore_at_a_restart_is_reported_as_apply_failed() -> None:
     class Stiff(Counter):
         signature = "Stiff"
         broken = False
@@ -187,7 +189,7 @@ async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> N
 
 @pytest.mark.slow
 @virtual
-async def test_ten_megabytes_on_twenty_five_peers() -> None:
+async def test_ten_megabyte_command_is_replicated_to_twenty_five_peers() -> None:
     from groupkit import Register
 
     cluster = Cluster(25, machine=Register, seed=1)

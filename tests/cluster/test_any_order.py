@@ -1,4 +1,7 @@
-"""The verbs in any order, the safety properties watched all along; then all is mended, and the group is one again."""
+"""Tests random sequences of faults and writes, which a Hypothesis state machine generates.
+
+Safety is checked after each step. At the end all faults are repaired, and the peers must converge on the same data.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``on_each_peer`` and ``on_leader``: code that lives and dies with its server."""
+"""Tests ``on_each_peer`` and ``on_leader``, which run application code that starts and stops with its peer."""
 
 import asyncio
 import io
@@ -31,7 +31,7 @@ def ticking(cluster, ticks):
 
 
 @virtual
-async def test_an_app_and_its_tasks_follow_the_life_of_their_peer():
+async def test_app_and_its_tasks_start_pause_and_stop_with_their_peer():
     cluster, ticks = Cluster(3), []
 
     async def seen():
@@ -51,7 +51,7 @@ async def test_an_app_and_its_tasks_follow_the_life_of_their_peer():
 
 
 @virtual
-async def test_finally_has_no_effect_though_the_peer_restarts_at_once():
+async def test_finally_block_of_a_killed_app_has_no_effect_even_if_the_peer_restarts_immediately():
     cluster, leader = await led()
     ends = []
 
@@ -72,11 +72,11 @@ async def test_finally_has_no_effect_though_the_peer_restarts_at_once():
     await cluster.clock.sleep(20)
     assert ends == [peer] and app.peers == ("a", "b", "c")
     assert cluster.timeline.commands().empty
-    cluster.freeze(peer)  # run() has to end all the same
+    cluster.freeze(peer)  # run() must return even though a peer is frozen
 
 
 @pytest.mark.parametrize(("fault", "repair", "stale"), [("kill", "restart", False), ("freeze", "thaw", True)])
-def test_only_a_frozen_leader_works_after_the_next_one(fault, repair, stale):
+def test_on_leader_app_of_a_deposed_leader_runs_again_after_a_thaw_but_not_a_restart(fault, repair, stale):
     async def main():
         (cluster, old), terms = await led(), []
 
@@ -96,7 +96,7 @@ def test_only_a_frozen_leader_works_after_the_next_one(fault, repair, stale):
 
 
 @pytest.mark.slow
-def test_runs_repeat_and_are_saved_and_replayed_with_what_apps_print(tmp_path):
+def test_run_with_apps_is_deterministic_and_is_saved_with_their_printed_output(tmp_path):
     async def main():
         cluster = Cluster(3, machine=Counter)
 
@@ -124,7 +124,7 @@ def test_runs_repeat_and_are_saved_and_replayed_with_what_apps_print(tmp_path):
 
 
 @virtual
-async def test_what_an_app_logs_is_in_the_timeline_as_what_it_prints(caplog):
+async def test_log_records_of_an_app_appear_in_the_timeline_like_printed_lines(caplog):
     cluster, log = Cluster(1), logging.getLogger("jobs")
 
     @cluster.on_each_peer
@@ -163,7 +163,9 @@ def redact(record):
         (lambda handler: handler.setFormatter(Redacting()), ["ERROR bank: key *** (KeyError)", "CRITICAL bank: open"]),
     ],
 )
-def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, quiet, buffered, monkeypatch):
+def test_timeline_records_app_logs_only_as_filtered_and_redacted_by_the_handlers(
+    hide, expected, quiet, buffered, monkeypatch
+):
     log, handler, asked = logging.getLogger("bank"), logging.StreamHandler(io.StringIO()), []
     first = MemoryHandler(100, flushLevel=100, target=handler) if buffered else handler
     monkeypatch.setattr(log, "handlers", [first])
@@ -186,11 +188,12 @@ def test_the_timeline_has_only_what_the_handlers_let_through(hide, expected, qui
     with silence(logs=quiet):
         assert run(main) == expected
     first.flush()
-    assert handler.filters == filters and len(asked) == len(set(asked))  # a filter may count
+    # A filter may be stateful, so it sees each record once.
+    assert handler.filters == filters and len(asked) == len(set(asked))
     assert ("open" in handler.stream.getvalue()) != quiet
 
 
-def test_apps_let_no_time_pass_at_pace_inf_and_follow_any_other_pace():
+def test_apps_advance_no_time_at_infinite_pace_and_follow_a_finite_pace():
     async def main(loop):
         async with Cluster(1) as cluster:
             ticks = []
@@ -205,7 +208,7 @@ def test_apps_let_no_time_pass_at_pace_inf_and_follow_any_other_pace():
 
 
 @pytest.mark.parametrize("where", ["app", "task", "unawaited"])
-def test_an_exception_fails_the_script(where, caplog):
+def test_exception_in_an_app_or_its_task_makes_run_raise_app_failed(where, caplog):
     async def broken(group):
         raise KeyError("x")
 
@@ -222,7 +225,7 @@ def test_an_exception_fails_the_script(where, caplog):
     assert caplog.text.count('raise KeyError("x")') == 1
 
 
-@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # Python cannot close it either
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # Python cannot close the app either
 @virtual
 async def test_an_app_that_swallows_its_cancellation_does_not_hang():
     cluster, leader = await led()
@@ -240,7 +243,7 @@ async def test_an_app_that_swallows_its_cancellation_does_not_hang():
 
 @pytest.mark.slow
 @virtual
-async def test_a_script_without_a_majority_ends_though_apps_run():
+async def test_wait_for_a_leader_without_a_majority_fails_even_while_apps_run():
     cluster = Cluster(3)
     ticking(cluster, [])
     cluster.kill("a"), cluster.kill("b")
@@ -262,7 +265,7 @@ def test_an_app_may_be_defined_before_an_event_loop_runs(wait):
 
 
 @virtual
-async def test_in_a_users_protocol_an_app_gets_its_peer():
+async def test_app_receives_its_peer_in_a_custom_protocol():
     class Echo(Node):
         def on_client_request(self, request, value):
             self.answer(request, self.id)
@@ -296,7 +299,7 @@ async def test_asyncio_sleep_in_an_app_gets_one_warning():
 
 @pytest.mark.slow
 @virtual
-async def test_a_loop_around_a_condition_that_holds_does_not_hang():
+async def test_app_that_loops_on_a_fulfilled_wait_fails_instead_of_hanging():
     cluster = Cluster(1)
 
     @cluster.on_leader
@@ -310,7 +313,7 @@ async def test_a_loop_around_a_condition_that_holds_does_not_hang():
 
 
 @virtual
-async def test_a_posted_function_may_be_async_and_its_exception_fails_the_script():
+async def test_exception_in_a_posted_sync_or_async_function_is_raised_in_the_script():
     cluster = Cluster(3)
 
     async def later(peer):
@@ -328,7 +331,7 @@ async def test_a_posted_function_may_be_async_and_its_exception_fails_the_script
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual
-async def test_no_two_jobs_have_one_term_though_disks_are_slow(peers, protocol):
+async def test_on_leader_app_starts_at_most_once_per_term_even_with_slow_disks(peers, protocol):
     cluster, random, terms = Cluster(peers, **protocol), Random(1), []
 
     @cluster.on_leader

@@ -1,4 +1,7 @@
-"""Bad input is refused at the door, with the value and the way out."""
+"""Tests that invalid arguments are refused at the call, with an error that shows the value and suggests a fix.
+
+The module also tests that commands and query results are copied, and the two consistency levels of queries.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,7 @@ class Watching(Counter):
         ([str(n) for n in range(101)], ValueError, "at most 100 peers, not 101"),
     ],
 )  # fmt: skip
-def test_invalid_peers_are_refused(peers: Any, error: type[Exception], text: str) -> None:
+def test_cluster_refuses_an_invalid_peer_count_or_peer_names(peers: Any, error: type[Exception], text: str) -> None:
     with pytest.raises(error, match=text):
         Cluster(peers)
 
@@ -94,7 +97,7 @@ VERBS: list[tuple[str, tuple[Any, ...]]] = [
 
 
 @pytest.mark.parametrize(("verb", "arguments"), VERBS)
-def test_an_unknown_peer_is_refused_by_every_verb_now_and_later(verb: str, arguments: tuple[Any, ...]) -> None:
+def test_fault_methods_refuse_an_unknown_peer_when_called_or_scheduled(verb: str, arguments: tuple[Any, ...]) -> None:
     cluster = Cluster(3)
     with pytest.raises(UnknownPeer, match="there is no peer 'zoe' here; the peers are: a, b, c"):
         getattr(cluster, verb)(*arguments)
@@ -118,7 +121,7 @@ BAD: list[tuple[str, tuple[Any, ...], str]] = [
 
 
 @pytest.mark.parametrize(("verb", "arguments", "text"), BAD)
-def test_bad_arguments_are_refused_now_also_when_meant_for_later(verb: str, arguments: Any, text: str) -> None:
+def test_fault_methods_refuse_invalid_arguments_when_called_or_scheduled(verb: str, arguments: Any, text: str) -> None:
     cluster = Cluster(3)
     with pytest.raises((ValueError, TypeError), match=text):
         getattr(cluster, verb)(*arguments)
@@ -128,7 +131,7 @@ def test_bad_arguments_are_refused_now_also_when_meant_for_later(verb: str, argu
 
 
 @pytest.mark.parametrize("bad", [-1, math.nan, math.inf, "1", True, None])
-def test_times_are_finite_and_not_negative(bad: Any) -> None:
+def test_durations_must_be_finite_non_negative_numbers(bad: Any) -> None:
     cluster = Cluster(3)
     calls: list[tuple[str, Any]] = [
         ("at", lambda: cluster.at(bad, "kill", "a")), ("advance", lambda: cluster.clock.advance(bad)),
@@ -141,7 +144,7 @@ def test_times_are_finite_and_not_negative(bad: Any) -> None:
         assert repr(bad) in str(caught.value)
 
 
-def test_at_refuses_unknown_verbs() -> None:
+def test_at_refuses_an_unknown_verb_or_a_missing_argument() -> None:
     cluster = Cluster(3)
     with pytest.raises(
         ValueError, match=r"at\(\.\.\.\) got the unknown verb 'explode'; the valid verbs are kill, restart, freeze"
@@ -151,7 +154,7 @@ def test_at_refuses_unknown_verbs() -> None:
         cluster.at(1, "kill")
 
 
-# calls that take a function; each gets one that takes too many arguments, and a list
+# The calls that take a function. Each is tested with a function that has too many parameters, and with a list.
 FUNCTIONS: dict[str, tuple[Any, str]] = {
     "at": (lambda c, f: c.at(1, f), "at(seconds, <lambda>) calls <lambda>(cluster, ...)"),
     "post": (lambda c, f: c.post(f), "post(function, ...) calls it with the arguments that follow"),
@@ -165,7 +168,7 @@ FUNCTIONS: dict[str, tuple[Any, str]] = {
 
 
 @pytest.mark.parametrize("name", FUNCTIONS)
-def test_functions_are_checked_at_the_call(name: str) -> None:
+def test_callback_with_the_wrong_signature_or_type_is_refused_at_the_call(name: str) -> None:
     call, what = FUNCTIONS[name]
     cluster = Cluster(3, machine=Counter)
     run_sync(cluster.clock.advance(0))
@@ -234,7 +237,7 @@ def test_commands_that_are_not_plain_data_are_refused_at_the_call(command: Any, 
 
 
 @virtual
-async def test_peers_share_nothing_mutable() -> None:
+async def test_mutable_commands_and_query_results_are_copied_between_callers_and_peers() -> None:
     class Scribbler(Ledger):
         signature = "Scribbler"
 
@@ -265,7 +268,7 @@ async def test_peers_share_nothing_mutable() -> None:
 
 
 @virtual
-async def test_queries_weak_and_strong() -> None:
+async def test_weak_and_strong_queries_return_results_or_explain_their_failure() -> None:
     cluster, leader = await led()
     follower = next(p.group for p in cluster if p.id != leader)
     await cluster[leader].group.execute_many([INC()] * 3)
@@ -302,7 +305,7 @@ async def test_a_former_leader_never_answers_a_strong_query_with_old_data() -> N
 
 
 @virtual
-async def test_a_result_that_cannot_be_copied_is_a_query_error() -> None:
+async def test_query_result_that_cannot_be_copied_raises_query_error() -> None:
     class Odd(Ledger):
         signature = "Odd"
 
@@ -316,7 +319,7 @@ async def test_a_result_that_cannot_be_copied_is_a_query_error() -> None:
     assert await cluster[leader].group.execute("still alive") == 1
 
 
-def test_the_builder_says_what_it_needs() -> None:
+def test_group_builder_refuses_missing_or_invalid_settings_with_a_hint() -> None:
     network = Network()
     builder = network.peer("alice").groups()
     with pytest.raises(ValueError, match="a group needs a key: call with_key"):
@@ -342,14 +345,14 @@ def test_the_builder_says_what_it_needs() -> None:
         network.peer("bob").groups().with_key(key).with_consensus_config(config).join()
 
 
-def test_a_custom_machine_needs_apply_and_query() -> None:
+def test_state_machine_without_apply_or_query_raises_not_implemented_error() -> None:
     with pytest.raises(NotImplementedError, match=r"StateMachine needs a method apply\(self, command, ctx\)"):
         StateMachine().apply("x", None)  # type: ignore[arg-type]
     with pytest.raises(NotImplementedError, match=r"needs a method query\(self, query\)"):
         StateMachine().query("x")
 
 
-def test_run_and_run_sync_say_what_they_take() -> None:
+def test_run_and_run_sync_refuse_arguments_of_the_wrong_kind_with_a_hint() -> None:
     async def main() -> int:
         return 3
 
@@ -362,7 +365,7 @@ def test_run_and_run_sync_say_what_they_take() -> None:
         run_sync(3)  # type: ignore[arg-type]
 
 
-def test_run_hands_its_arguments_to_the_function() -> None:
+def test_run_passes_its_arguments_to_the_function() -> None:
     async def main(count: int, name: str) -> tuple[int, str]:
         async with Cluster(count) as cluster:
             return len(cluster), name
@@ -381,7 +384,7 @@ class Refund:
 
 
 @pytest.mark.parametrize("value", [Order(item="tea", due="2026-01-02"), Refund("tea")], ids=["pydantic", "attrs"])
-def test_the_hint_for_a_command_of_a_library_works(value):
+def test_conversion_suggested_for_a_pydantic_or_attrs_command_works(value):
     with pytest.raises(TypeError, match=r"the command\[0\] is not plain data") as refused:
         checked([value])
     there, back = re.search(r"send (.*) in its place, and make .*? with (\S*\))", str(refused.value)).groups()

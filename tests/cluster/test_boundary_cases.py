@@ -1,4 +1,4 @@
-"""Rules of the core that show only in one particular situation, which generated runs rarely reach."""
+"""Tests behaviour that shows only in one particular situation, which generated runs rarely reach."""
 
 import pytest
 
@@ -22,7 +22,7 @@ async def test_a_peer_that_is_killed_while_frozen_works_after_its_restart():
 
 
 @virtual
-async def test_the_latency_of_a_write_includes_its_way_to_the_leader():
+async def test_recorded_write_latency_includes_forwarding_to_the_leader():
     cluster, leader = await led(latency=0.05)
     began = cluster.clock.now
     await cluster[others(cluster, leader)[0]].group.execute(Counter.Increment(1))
@@ -33,7 +33,7 @@ async def test_the_latency_of_a_write_includes_its_way_to_the_leader():
 
 
 @virtual
-async def test_a_fork_without_all_faults_keeps_its_leader():
+async def test_fork_without_any_faults_keeps_the_original_leader():
     cluster, leader = await led()
     cluster.kill(leader)
     await cluster.clock.advance(5)
@@ -44,7 +44,7 @@ async def test_a_fork_without_all_faults_keeps_its_leader():
 
 
 @virtual
-async def test_a_queued_change_of_voters_is_judged_by_the_result_of_the_change_before_it():
+async def test_queued_voter_change_is_validated_against_the_result_of_the_previous_change():
     cluster, leader = await led(5)
     group, peer = cluster[leader].group, others(cluster, leader)[0]
     removed, added = group.remove_voter(peer), group.add_voter(peer)
@@ -67,14 +67,14 @@ async def test_a_query_reports_the_last_applied_entry_and_not_the_end_of_the_log
 
 
 @virtual
-async def test_the_last_sample_is_not_lost_to_rounding():
+async def test_last_sample_of_timeline_committed_is_not_lost_to_rounding():
     cluster = Cluster(3, seed=7)
     await cluster.clock.advance(0.3)  # 0.3 / 0.1 is 2.9999999999999996
     assert cluster.timeline.committed(every=0.1).index.tolist() == [0, 0.1, 0.2, 0.3]
 
 
 @virtual
-async def test_a_window_with_open_ends_does_not_grow():
+async def test_timeline_between_without_bounds_does_not_grow_with_the_run():
     cluster = Cluster(3, seed=7)
     await cluster.clock.advance(5)
     part = cluster.timeline.between()

@@ -1,4 +1,4 @@
-"""Errors and sentences name the real cause, and their advice is safe."""
+"""Tests that errors and event descriptions state the real cause of a failed request, and give safe advice."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_a_lost_majority_is_named() -> None:
+async def test_request_errors_say_that_the_majority_of_voters_is_lost() -> None:
     cluster, leader = await led()
     down, removed = others(cluster, leader)
     cluster.kill(down)
@@ -25,7 +25,7 @@ async def test_a_lost_majority_is_named() -> None:
 
 
 @virtual
-async def test_a_command_that_times_out_in_a_queue_does_not_call_its_peer_offline() -> None:
+async def test_event_for_a_queued_command_that_times_out_says_it_reached_no_leader() -> None:
     cluster, leader = await led()
     follower = others(cluster, leader)[0]
     cluster[follower].group.execute(INC(1))
@@ -35,7 +35,7 @@ async def test_a_command_that_times_out_in_a_queue_does_not_call_its_peer_offlin
 
 
 @virtual
-async def test_an_unknown_outcome_advises_an_id() -> None:
+async def test_outcome_unknown_error_advises_putting_an_id_into_the_command() -> None:
     cluster, leader = await led()
     cluster.isolate(leader)
     with pytest.raises(OutcomeUnknown, match=r"even after a query has not seen it.*put an id into the command"):

@@ -1,4 +1,7 @@
-"""``cluster.client()``, and that ``commands()`` has every call. The forks of clients are in ``replays/``."""
+"""Tests ``cluster.client()``, and that ``commands()`` and ``history()`` list the requests that failed.
+
+Forks of runs with clients are tested in ``replays/``.
+"""
 
 from contextlib import suppress
 from random import Random
@@ -47,7 +50,7 @@ async def test_a_client_writes_waits_and_pauses_until_it_is_stopped(machine):
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @pytest.mark.parametrize("options", [{"machine": Register}, {"node": textbook.Raft}], ids=["Raft", "nodes"])
 @virtual
-async def test_a_client_leaves_a_peer_that_fails_unless_it_was_given_that_peer(fault, options):
+async def test_client_switches_away_from_a_failed_peer_unless_it_is_pinned_to_it(fault, options):
     cluster = Cluster(3, seed=1, **options)
     client = cluster.client()
     await cluster.clock.sleep(4)
@@ -62,7 +65,7 @@ async def test_a_client_leaves_a_peer_that_fails_unless_it_was_given_that_peer(f
 
 @pytest.mark.parametrize("seed", [0, 1, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 12)]])
 @virtual
-async def test_no_write_is_repeated_and_each_outcome_is_true(seed):
+async def test_client_repeats_no_write_and_its_outcomes_match_the_log_under_random_faults(seed):
     cluster = Cluster(3, machine=Register, seed=seed)
     client = cluster.client(timeout=Random(seed).choice([0.02, 0.5, None]))
     cluster.random_faults(seed)
@@ -79,7 +82,7 @@ async def test_no_write_is_repeated_and_each_outcome_is_true(seed):
 
 
 @virtual
-async def test_the_default_timeout_follows_the_election_timeout():
+async def test_default_client_timeout_depends_on_the_election_timeout():
     cluster = Cluster(3, config=ConsensusConfig(election_timeout=0.75, election_timeout_jitter=0.25))
     cluster.freeze("a")
     cluster.client()
@@ -90,7 +93,7 @@ async def test_the_default_timeout_follows_the_election_timeout():
 
 
 @virtual
-async def test_a_client_leaves_a_peer_that_has_left():
+async def test_client_avoids_a_peer_that_has_left_the_group_unless_it_is_pinned_to_it():
     cluster, leader = await led(3)
     gone = others(cluster, leader)[0]
     cluster.client(peer=gone), cluster.client()
@@ -118,7 +121,7 @@ class Even(Node):
 
 
 @virtual
-async def test_wrong_arguments_are_refused_and_start_nothing():
+async def test_client_refuses_invalid_arguments_without_starting():
     counter, bank, mixed = Cluster(3, machine=Counter), Cluster(1, machine=Bank), Cluster({"a": Silent, "b": Even})
     for call, error, text in [
         (lambda: counter.client(0), ValueError, "every is a finite number of seconds, more than 0"),
@@ -138,7 +141,7 @@ async def test_wrong_arguments_are_refused_and_start_nothing():
 
 
 @virtual
-async def test_calls_to_a_peer_that_is_down_are_in_commands_and_in_history(tmp_path):
+async def test_requests_to_a_killed_peer_appear_in_commands_and_history(tmp_path):
     cluster, leader = await led(3)
     for number in range(16):
         if number == 8:
@@ -157,7 +160,7 @@ async def test_calls_to_a_peer_that_is_down_are_in_commands_and_in_history(tmp_p
 
 
 @virtual
-async def test_an_exception_of_the_machine_is_raised_in_the_code_that_waits():
+async def test_apply_error_caused_by_a_client_is_raised_in_the_waiting_code():
     cluster = Cluster(3, machine=Bank)
     cluster.client(command=1)
     with pytest.raises(ApplyFailed, match="AttributeError"):
@@ -165,7 +168,7 @@ async def test_an_exception_of_the_machine_is_raised_in_the_code_that_waits():
 
 
 @virtual
-async def test_each_request_to_a_node_is_in_commands():
+async def test_commands_lists_each_request_to_a_node_with_its_outcome():
     cluster = Cluster(2, node=Even)
     cluster.kill("b")
     for peer, value, timeout in [("a", 2, None), ("a", 1, None), ("b", 2, None), ("a", 0, 0.5), ("a", 0, None)]:
@@ -186,7 +189,7 @@ async def test_each_request_to_a_node_is_in_commands():
 
 @pytest.mark.slow
 @virtual
-async def test_the_end_of_a_run_has_the_calls_that_were_under_way_as_the_whole_run_has_them(tmp_path):
+async def test_timeline_last_keeps_the_commands_that_were_pending_at_its_start(tmp_path):
     cluster = Cluster(3, machine=Counter, seed=3)
     cluster.client(), cluster.client(0.1, "c", timeout=10)
     cluster.random_faults(3)
@@ -215,7 +218,7 @@ async def test_a_client_whose_writes_fail_tries_the_peers_that_are_up_in_turn(do
 
 
 @virtual
-async def test_a_committed_command_has_no_missing_value_with_or_without_a_client():
+async def test_row_of_a_committed_command_has_no_missing_values_with_or_without_a_client():
     cluster = Cluster(3, machine=Counter)
     await cluster["a"].group.execute(INC())
     cluster.client(every=10)
@@ -225,10 +228,10 @@ async def test_a_committed_command_has_no_missing_value_with_or_without_a_client
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_each_request_to_a_node_is_in_the_history_with_failed_calls_once(seed):
+async def test_history_with_failed_requests_lists_each_request_to_a_node_once(seed):
     cluster = Cluster(3, node=textbook.Raft, seed=seed)
     cluster.client(rate=10, timeout=0.3)
-    for _ in range(3):  # a leader that is cut off takes requests, and refuses them when they are overwritten
+    for _ in range(3):  # an isolated leader accepts requests, and refuses them once they are overwritten
         leader = await cluster.when().leader_elected()
         cluster.isolate(leader)
         cluster[leader].request(f"at {cluster.clock.now}", timeout=0.2)
@@ -241,7 +244,7 @@ async def test_each_request_to_a_node_is_in_the_history_with_failed_calls_once(s
 
 
 @virtual
-async def test_the_refused_request_of_a_node_is_a_failed_call():
+async def test_refused_request_between_nodes_appears_only_in_the_history_with_failed_requests():
     class Asks(Node):
         def on_start(self):
             self.send_request(self.others[0], f"from {self.id}")

@@ -1,4 +1,4 @@
-"""What clients do without being asked: they replace those of their cell, and read the keys that they write."""
+"""Tests the defaults of clients: which keys they read, when a cell replaces them, and how they are displayed."""
 
 from contextvars import copy_context
 from random import Random
@@ -18,10 +18,10 @@ async def test_without_a_command_a_client_reads_each_key_that_it_writes():
 
 
 @virtual
-async def test_a_client_runs_until_a_later_execution_of_its_cell_starts_one(monkeypatch):
+async def test_client_runs_until_a_later_execution_of_its_cell_starts_another_client(monkeypatch):
     random, cluster, started = Random(0), Cluster(1, machine=Counter), {}
     for execution in range(30):
-        name, by_cell = random.choice("xyz"), random.random() < 0.7  # else by a button or an app
+        name, by_cell = random.choice("xyz"), random.random() < 0.7  # otherwise started by a button or an app
         cell = Cell(name, "cluster.client()", str(execution), copy_context())
         monkeypatch.setattr("groupkit.cluster.notebook.client_replacement.current_cell", lambda cell=cell: cell)
         monkeypatch.setattr(
@@ -32,7 +32,7 @@ async def test_a_client_runs_until_a_later_execution_of_its_cell_starts_one(monk
 
 
 @virtual
-async def test_a_client_says_what_it_does():
+async def test_client_repr_describes_its_reads_writes_and_rate():
     cluster = Cluster(1, machine=Counter)
     for reads, verb in ((0, "writes to"), (0.5, "writes to and reads from"), (1, "reads from")):
         assert f": {verb} a every 0.5 s," in repr(cluster.client(every=0.5, reads=reads))

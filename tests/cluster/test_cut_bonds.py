@@ -1,4 +1,4 @@
-"""A bond and the tables show a cut at once, though the peers notice it only after some missed heartbeats."""
+"""Tests that bonds and tables show a cut immediately, although peers notice it only after missed heartbeats."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from groupkit import Cluster, run
 
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_a_cut_shows_until_the_bond_ends(quorum):
+def test_cut_bond_is_displayed_as_not_yet_noticed_until_it_closes(quorum):
     async def main():
         async with Cluster(3, quorum=quorum) as cluster:
             await cluster.when().leader_elected()
@@ -38,7 +38,7 @@ def test_a_cut_shows_until_the_bond_ends(quorum):
         (lambda cluster: cluster.freeze("<b>"), "frozen, not yet noticed"),
     ],
 )
-def test_a_bond_shows_each_fault_until_the_repair(fault, state):
+def test_bond_repr_shows_each_kind_of_fault_until_it_is_repaired(fault, state):
     async def main():
         async with Cluster(["a", "<b>", "c"]) as cluster:
             bonds = cluster["a"].group.bonds()

@@ -1,4 +1,4 @@
-"""A disk that fails stops its peer, as a machine that raises does: what is not on a disk is not acknowledged."""
+"""Tests that a failing disk stops its peer, and that data which was not written is never acknowledged."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ from tests.helpers import INC, led, others, virtual
 
 
 class Worn(Exception):
-    """An exception of the disk's own."""
+    """A custom exception type of the storage."""
 
 
 class Disk(MemoryLog):
-    """Raises ``error`` in the methods named in ``fails``; ``late``: after it has done what was asked."""
+    """Raises ``error`` in the methods listed in ``fails``. If ``late`` is true, it performs the operation first."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -67,14 +67,14 @@ async def on_disks(count: int = 3, **options: Any) -> tuple[Cluster, PeerId, dic
 
 
 def fill(disk: SqliteLog) -> None:
-    """The file may not grow any more."""
+    """Prevents the database file from growing."""
     pages = disk._db.execute("PRAGMA page_count").fetchone()[0]
     disk._db.execute(f"PRAGMA max_page_count = {pages}")
 
 
 @virtual
-async def test_what_a_full_disk_did_not_take_is_not_acknowledged(tmp_path: Path) -> None:
-    """The leader and this follower are a majority: its false word would make the leader commit."""
+async def test_write_rejected_by_a_full_sqlite_disk_is_not_acknowledged(tmp_path: Path) -> None:
+    """The leader and this follower form a majority, so a false acknowledgement would make the leader commit."""
     disks: dict[str, SqliteLog] = {}
 
     def disk(name: str) -> SqliteLog:
@@ -105,7 +105,7 @@ async def test_what_a_full_disk_did_not_take_is_not_acknowledged(tmp_path: Path)
 
 
 @virtual
-async def test_a_write_that_only_a_failed_disk_should_have_is_never_committed() -> None:
+async def test_command_is_not_committed_if_its_majority_depends_on_a_failed_disk() -> None:
     cluster, leader, disks = await on_disks()
     counts, away = others(cluster, leader)
     cluster.isolate(away)
@@ -127,7 +127,7 @@ async def test_a_write_that_only_a_failed_disk_should_have_is_never_committed() 
 
 @pytest.mark.parametrize("error", [OSError(5, "Input/output error"), sqlite3.DatabaseError("broken"), Worn("out")])
 @virtual
-async def test_whatever_the_disk_raises_is_named_and_the_group_goes_on(error: Exception) -> None:
+async def test_any_disk_exception_is_reported_as_disk_failed_and_the_group_continues(error: Exception) -> None:
     cluster, leader, disks = await on_disks()
     victim = others(cluster, leader)[0]
     disks[victim].fails, disks[victim].error = ("write",), error
@@ -155,7 +155,7 @@ async def test_whatever_the_disk_raises_is_named_and_the_group_goes_on(error: Ex
 
 @virtual
 async def test_a_leader_whose_disk_fails_acknowledges_nothing() -> None:
-    """Not even ``feed``, which waits for an index only."""
+    """This includes ``feed``, which waits only for an index."""
     for count in (1, 3):
         cluster, leader, disks = await on_disks(count)
         disks[leader].fails = ("write",)
@@ -243,8 +243,8 @@ async def test_a_disk_that_fails_at_a_snapshot_stops_its_peer() -> None:
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @virtual
-async def test_a_disk_that_fails_after_it_has_written_breaks_no_promise(quorum: str) -> None:
-    """Term, vote and entries that are there although the write raised are found at the restart: no violation."""
+async def test_disk_that_fails_after_writing_causes_no_violation(quorum: str) -> None:
+    """After a restart, the peer finds the term, vote and entries that were stored although ``write`` raised."""
     cluster, leader, disks = await on_disks(quorum=quorum)
     term = cluster[leader].group.term()
     one, other = others(cluster, leader)
@@ -270,7 +270,7 @@ async def test_a_disk_that_fails_after_it_has_written_breaks_no_promise(quorum: 
 
 
 @virtual
-async def test_the_timeline_says_why_the_peer_went_down(tmp_path: Path) -> None:
+async def test_timeline_says_that_a_peer_stopped_because_its_disk_failed(tmp_path: Path) -> None:
     cluster, leader, disks = await on_disks()
     victim = others(cluster, leader)[0]
     disks[victim].fails = ("write",)
@@ -283,7 +283,7 @@ async def test_the_timeline_says_why_the_peer_went_down(tmp_path: Path) -> None:
 
 
 @virtual
-async def test_fail_disk_lets_a_disk_fill_up_and_the_run_can_be_replayed() -> None:
+async def test_fail_disk_stops_the_peer_after_the_given_writes_and_the_run_can_be_replayed() -> None:
     cluster, leader = await led()
     victim = others(cluster, leader)[0]
     cluster.fail_disk(victim, writes=2)

@@ -1,4 +1,4 @@
-"""Every verb: now and later, once and twice, recorded, and harmless where nothing changes."""
+"""Tests the methods that inject and repair faults: their effects, scheduling with ``at()``, and what is recorded."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from groupkit import Cluster, Counter, GroupKey, Network, Node, UnknownPeer, rep
 from tests.helpers import INC, led, others, virtual
 
 
-def recorded(cluster: Cluster) -> list[tuple[Any, ...]]:
-    """(verb, peer, arguments) of every fault that was written down."""
+def recorded_faults(cluster: Cluster) -> list[tuple[Any, ...]]:
+    """Returns (verb, peer, arguments) for every recorded fault."""
     return [(row[3], row[2], tuple(row[4])) for row in cluster.recorder.rows if row[1] == "fault"]
 
 
@@ -25,9 +25,9 @@ def recorded(cluster: Cluster) -> list[tuple[Any, ...]]:
 def test_repeating_a_fault_has_no_effect_and_is_not_recorded(verb: str, arguments: tuple[Any, ...]) -> None:
     cluster = Cluster(3)
     getattr(cluster, verb)(*arguments)
-    assert len(recorded(cluster)) == 1 and recorded(cluster)[0][0] == verb
+    assert len(recorded_faults(cluster)) == 1 and recorded_faults(cluster)[0][0] == verb
     getattr(cluster, verb)(*arguments)
-    assert len(recorded(cluster)) == 1
+    assert len(recorded_faults(cluster)) == 1
 
 
 @pytest.mark.parametrize(
@@ -37,11 +37,11 @@ def test_repeating_a_fault_has_no_effect_and_is_not_recorded(verb: str, argument
 def test_a_repair_without_a_fault_has_no_effect_and_is_not_recorded(verb: str, arguments: tuple[Any, ...]) -> None:
     cluster = Cluster(3)
     getattr(cluster, verb)(*arguments)
-    assert recorded(cluster) == []
+    assert recorded_faults(cluster) == []
 
 
 @virtual
-async def test_verbs_take_effect_at_the_current_instant() -> None:
+async def test_faults_and_repairs_take_effect_immediately() -> None:
     cluster, leader = await led()
     cluster.kill(leader)
     assert not cluster[leader].alive and cluster[leader].group.role() == "down"
@@ -90,8 +90,8 @@ def test_a_cut_loses_messages_that_are_in_flight(options: dict[str, Any]) -> Non
 
 
 @pytest.mark.parametrize("options", [{"machine": Counter}, {"node": Ping}], ids=["raft", "node"])
-def test_a_frozen_peer_does_nothing(options: dict[str, Any]) -> None:
-    """Its timers stand still, too."""
+def test_frozen_peer_sends_no_messages_and_records_no_events(options: dict[str, Any]) -> None:
+    """Its timers are paused too."""
 
     async def main() -> None:
         async with Cluster(3, seed=1, **options) as cluster:
@@ -108,7 +108,7 @@ def test_a_frozen_peer_does_nothing(options: dict[str, Any]) -> None:
 
 
 @virtual
-async def test_a_scheduled_fault_acts_like_an_immediate_one() -> None:
+async def test_scheduled_faults_are_recorded_at_their_times_and_in_order() -> None:
     cluster, leader = await led()
     one, other = others(cluster, leader)
     began = cluster.clock.now
@@ -140,19 +140,23 @@ async def test_at_calls_a_function_between_two_events_and_records_what_it_does()
 
     changed = cluster.when().leader_changed()
     cluster.at(1, break_it)
-    cluster.at(30, cluster.restart, leader)  # as at(30, "restart", leader)
+    cluster.at(30, cluster.restart, leader)  # equivalent to at(30, "restart", leader)
     cluster.at(40, break_it, 5)
     await changed
-    assert seen[0] == (start + 1, ()) and recorded(cluster) == [("kill", leader, ())]
+    assert seen[0] == (start + 1, ()) and recorded_faults(cluster) == [("kill", leader, ())]
     await seen[1]
     await cluster.clock.advance(50)
-    assert seen[2] == (start + 40, (5,)) and [verb for verb, *_ in recorded(cluster)] == ["kill", "restart", "kill"]
+    assert seen[2] == (start + 40, (5,)) and [verb for verb, *_ in recorded_faults(cluster)] == [
+        "kill",
+        "restart",
+        "kill",
+    ]
     again = replay(cluster.timeline)
     assert again.timeline.digest() == cluster.timeline.digest(), "the function is not needed for that"
 
 
 @pytest.mark.parametrize("pace", [1.0, float("inf")])
-def test_a_function_of_at_runs_at_its_very_moment_whatever_the_pace(pace: float) -> None:
+def test_at_calls_its_function_at_the_exact_virtual_time_at_any_pace(pace: float) -> None:
     async def main() -> None:
         cluster, times = Cluster(3, pace=pace), []
 
@@ -170,7 +174,7 @@ def test_a_function_of_at_runs_at_its_very_moment_whatever_the_pace(pace: float)
 
 
 @virtual
-async def test_mistakes_in_a_function_of_at() -> None:
+async def test_at_refuses_an_unsuitable_function_and_propagates_the_exception_of_a_valid_one() -> None:
     cluster = Cluster(3)
 
     async def later(cluster: Cluster) -> None: ...
@@ -202,15 +206,15 @@ async def test_partitions_replace_each_other_and_leave_single_cuts_alone() -> No
 
 
 @virtual
-async def test_a_partition_is_journalled_in_the_order_of_names() -> None:
-    """Sides are sets, mostly: in a set's own order, the file of a run would differ from process to process."""
+async def test_partition_records_the_peers_of_each_side_in_sorted_order() -> None:
+    """Sides are usually sets. Their iteration order would make the saved run differ between processes."""
     cluster, _ = await led(4)
     cluster.partition(["c", "a"], ["d"])
     assert cluster.recorder.inputs[-1][2:] == ("partition", ["a", "c"], ["d"])
 
 
 @virtual
-async def test_heal_keeps_the_settings_of_links() -> None:
+async def test_heal_keeps_the_loss_and_latency_of_links() -> None:
     cluster, _ = await led()
     link = cluster.link("a", "b")
     link.loss, link.latency = 0.25, (0.1, 0.2)
@@ -230,7 +234,7 @@ async def test_messages_are_delayed_by_the_latency() -> None:
 
 
 @virtual
-async def test_drop_sees_every_message_and_can_be_removed() -> None:
+async def test_drop_predicate_sees_messages_until_its_rule_is_removed() -> None:
     cluster, leader = await led()
     seen: list[tuple[Any, ...]] = []
     rule = cluster.drop(lambda m: seen.append((m.src, m.dst, m.kind, m.term, dict(m.payload))))  # type: ignore[func-returns-value]
@@ -244,7 +248,7 @@ async def test_drop_sees_every_message_and_can_be_removed() -> None:
     count = len(seen)
     await cluster.clock.advance(5)
     assert len(seen) == count and not rule.active
-    assert [verb for verb, _, _ in recorded(cluster)] == ["drop", "undrop"]
+    assert [verb for verb, _, _ in recorded_faults(cluster)] == ["drop", "undrop"]
 
 
 @virtual
@@ -255,7 +259,7 @@ async def test_dropping_all_heartbeats_of_a_leader_ends_its_leadership() -> None
 
 
 @virtual
-async def test_a_predicate_that_raises_is_reported_and_switched_off() -> None:
+async def test_drop_predicate_that_raises_is_disabled_with_a_warning() -> None:
     cluster, leader = await led()
 
     def broken(message: Any) -> bool:
@@ -270,7 +274,7 @@ async def test_a_predicate_that_raises_is_reported_and_switched_off() -> None:
 
 
 @virtual
-async def test_a_frozen_peer_is_silent_and_gets_everything_afterwards() -> None:
+async def test_frozen_follower_commits_nothing_and_catches_up_after_the_thaw() -> None:
     cluster, leader = await led()
     frozen = others(cluster, leader)[0]
     cluster.freeze(frozen)
@@ -296,7 +300,7 @@ async def test_a_fast_clock_starts_an_election_earlier() -> None:
 
 
 @virtual
-async def test_timeout_now_makes_a_leader_within_a_round_trip() -> None:
+async def test_timeout_now_elects_the_peer_without_waiting_for_an_election_timeout() -> None:
     cluster, leader = await led(5)
     chosen = others(cluster, leader)[0]
     before = cluster.clock.now
@@ -319,7 +323,7 @@ async def test_peers_with_another_key_or_machine_never_bond() -> None:
 
 
 @virtual
-async def test_authorize_keeps_others_out() -> None:
+async def test_authorize_prevents_bonds_with_rejected_peers() -> None:
     network = Network(seed=3)
     key = GroupKey.from_secret("k")
     one = network.peer("a").groups().with_key(key).authorize(lambda peer: peer != "c").join()
@@ -330,7 +334,7 @@ async def test_authorize_keeps_others_out() -> None:
 
 
 @virtual
-async def test_post_does_a_verb_from_anywhere() -> None:
+async def test_post_defers_a_fault_and_refuses_an_unknown_verb() -> None:
     cluster, leader = await led()
     cluster.post("kill", leader)
     assert cluster[leader].alive
@@ -341,7 +345,7 @@ async def test_post_does_a_verb_from_anywhere() -> None:
 
 
 @virtual
-async def test_a_link_can_be_set_later_too_and_the_run_is_replayed() -> None:
+async def test_link_settings_can_be_scheduled_and_are_replayed() -> None:
     cluster, _ = await led()
     cluster.at(1.0, "link", "a", "b", "loss", 0.5)
     cluster.at(1.5, "link", "a", "b", "latency", 0.1)
@@ -352,7 +356,7 @@ async def test_a_link_can_be_set_later_too_and_the_run_is_replayed() -> None:
         cluster.at(1.0, "link", "a", "b", "los", 0.5)
 
 
-def test_a_rule_that_begins_later_cannot_be_replayed_either() -> None:
+def test_run_with_a_scheduled_drop_rule_cannot_be_replayed() -> None:
     cluster = Cluster(3)
     cluster.at(1.0, "drop", lambda message: False)
     assert cluster.recorder.inputs[-1][2:] == ("at", 1.0, "drop", "<lambda>"), "a recording holds data, not code"
@@ -374,7 +378,7 @@ class Ring:
         ("fail_disk", ("a",), "makes the log storage of a Raft peer fail"),
     ],
 )
-def test_verbs_of_raft_are_refused_where_another_protocol_runs(
+def test_raft_specific_faults_are_refused_for_other_protocols(
     verb: str, arguments: tuple[Any, ...], purpose: str
 ) -> None:
     network = Network()
@@ -386,8 +390,8 @@ def test_verbs_of_raft_are_refused_where_another_protocol_runs(
 
 
 @virtual
-async def test_a_follower_that_is_not_heard_goes_on_following() -> None:
-    """As in Raft: the leader sends to it all the same. Only its answers are missing."""
+async def test_follower_whose_replies_are_cut_keeps_following_the_leader() -> None:
+    """The leader keeps sending to the follower, although it receives no replies."""
     cluster, leader = await led(3)
     silent = others(cluster, leader)[0]
     cluster.cut(silent, leader, one_way=True)

@@ -1,4 +1,6 @@
-"""What people try first works, or its error names the right call."""
+"""Tests the calls that new users tend to try first. Each one either works, or raises an error that shows the right
+call.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,7 @@ import pytest
 from groupkit import Cluster, Counter, Register, UnknownPeer, replay, run, textbook
 from tests.helpers import INC, led, others, virtual
 
-SAME = {  # a first try, and the calls that it stands for
+SAME = {  # maps a shorthand call to its long form
     "c.kill('a', 'b')": "c.kill('a'); c.kill('b')",
     "c.kill(['b', c['a']])": "c.kill('b'); c.kill('a')",
     "c.kill({'c', 'b', 'a'})": "c.kill('a'); c.kill('b'); c.kill('c')",
@@ -68,7 +70,7 @@ async def test_a_shorthand_call_gives_the_same_run_as_its_long_form(tried: str) 
     ],
 )
 @virtual
-async def test_the_error_names_the_right_call_and_nothing_happens(tried: str, error: Any, named: str) -> None:
+async def test_wrong_call_suggests_the_right_one_and_injects_no_fault(tried: str, error: Any, named: str) -> None:
     cluster, _ = await led()
     with pytest.raises(error, match=re.escape(named)):
         exec(tried, {"c": cluster})
@@ -77,7 +79,7 @@ async def test_the_error_names_the_right_call_and_nothing_happens(tried: str, er
 
 
 @virtual
-async def test_the_status_of_a_cluster_is_a_table() -> None:
+async def test_cluster_status_is_displayed_as_a_table() -> None:
     cluster, _ = await led(["<a>", "b", "c"], seed=7)
     await cluster["b"].group.execute(INC())
     await cluster.when().converged()
@@ -95,7 +97,7 @@ async def test_the_status_of_a_cluster_is_a_table() -> None:
 
 
 @virtual
-async def test_a_leader_that_is_not_followed_yet_is_named() -> None:
+async def test_displays_and_errors_name_an_elected_leader_that_no_majority_follows_yet() -> None:
     met = 0
     for seed in range(20):
         cluster = Cluster(5, machine=Counter, seed=seed)
@@ -112,7 +114,7 @@ async def test_a_leader_that_is_not_followed_yet_is_named() -> None:
 
 
 @virtual
-async def test_without_a_majority_the_table_and_the_error_say_why() -> None:
+async def test_cluster_table_and_error_explain_a_missing_leader_if_the_majority_is_down() -> None:
     cluster, leader = await led()
     cluster.kill(leader, others(cluster, leader)[0])
     why = "2 of 3 peers are down: no leader can be elected until one of them restarts"
@@ -152,7 +154,7 @@ async def test_at_passes_the_cluster_unless_the_function_has_no_parameters():
 
 
 @virtual
-async def test_the_table_shows_the_state_of_each_peer_as_short_text():
+async def test_cluster_table_shows_the_machine_state_of_each_peer_as_short_text():
     async with Cluster(3, machine=Register, seed=7) as cluster:
         await cluster["a"].group.execute(Register.Write(4711))
         await cluster.when().converged()

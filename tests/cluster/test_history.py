@@ -1,4 +1,4 @@
-"""``cluster.history()``: what clients called and got, in the words of the checker's ready-made models."""
+"""Tests ``cluster.history()``, which lists requests and responses in the format of the checker's built-in models."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from groupkit import Cluster, CommandLost, Counter, KeyValue, Offline, OutcomeUn
 from tests.helpers import led, virtual
 
 
-def said(cluster: Cluster, **options: Any) -> list[tuple[Any, Any]]:
+def inputs_and_outputs(cluster: Cluster, **options: Any) -> list[tuple[Any, Any]]:
     return [(one.input, one.output) for one in cluster.history(**options)]
 
 
@@ -21,7 +21,7 @@ async def test_the_history_of_a_counter_fits_its_model() -> None:
     await group.execute(Counter.Increment(3))
     await group.execute_many([Counter.Decrement(1), Counter.Reset(), Counter.Increment(2)])
     await group.query(Counter.Value())
-    assert said(cluster) == [
+    assert inputs_and_outputs(cluster) == [
         (("inc", 3), 3), (("dec", 1), 2), (("reset",), 0), (("inc", 2), 2), (("value",), 2),
     ]  # fmt: skip
     assert check.linearizable(cluster.history(), check.CounterModel())
@@ -34,20 +34,20 @@ async def test_the_history_of_a_register_fits_its_model() -> None:
     await group.execute(Register.Write(1))
     await group.execute(Register.CompareAndSet(1, 2))
     await group.query(Register.Read())
-    assert said(cluster) == [(("write", 1), None), (("cas", 1, 2), True), (("read",), 2)]
+    assert inputs_and_outputs(cluster) == [(("write", 1), None), (("cas", 1, 2), True), (("read",), 2)]
     assert all(one.ret is not None for one in cluster.history())
     assert check.linearizable(cluster.history(), check.RegisterModel())
 
 
 @virtual
-async def test_the_history_of_a_table_has_an_operation_for_each_key() -> None:
+async def test_history_of_a_key_value_store_has_only_single_key_operations() -> None:
     cluster, leader = await led(machine=KeyValue)
     group = cluster[leader].group
     for command in (KeyValue.Put("k", "x"), KeyValue.Append("k", "y"), KeyValue.Delete("k"), KeyValue.Put("l", [1])):
         await group.execute(command)
     for query in (KeyValue.Get("k"), KeyValue.Get("l"), KeyValue.Items()):
         await group.query(query)
-    assert said(cluster) == [
+    assert inputs_and_outputs(cluster) == [
         (("put", "k", "x"), None), (("append", "k", "y"), None), (("put", "k", ""), None), (("put", "l", [1]), None),
         (("get", "k"), ""), (("get", "l"), [1]),
     ], "a delete puts nothing, and a query of all keys belongs to none"  # fmt: skip
@@ -55,7 +55,7 @@ async def test_the_history_of_a_table_has_an_operation_for_each_key() -> None:
 
 
 @virtual
-async def test_lost_commands_are_left_out_and_unknown_ones_are_not() -> None:
+async def test_history_omits_lost_commands_but_keeps_those_with_an_unknown_outcome() -> None:
     cluster, leader = await led()
     alone = cluster[leader].group
     cluster.isolate(leader)
@@ -81,14 +81,14 @@ async def test_lost_commands_are_left_out_and_unknown_ones_are_not() -> None:
 
 
 @virtual
-async def test_weak_queries_can_be_left_out_and_other_machines_speak_for_themselves() -> None:
+async def test_history_keeps_custom_commands_unchanged_and_can_omit_weak_queries() -> None:
     cluster, leader = await led(machine=Words)
     group = cluster[leader].group
     await group.execute(("say", "hello"))
     assert (await group.query("last", "weak")).result == "hello"
     assert (await group.query("last")).result == "hello"
-    assert said(cluster) == [(("say", "hello"), None), ("last", "hello"), ("last", "hello")]
-    assert said(cluster, weak=False) == [(("say", "hello"), None), ("last", "hello")]
+    assert inputs_and_outputs(cluster) == [(("say", "hello"), None), ("last", "hello"), ("last", "hello")]
+    assert inputs_and_outputs(cluster, weak=False) == [(("say", "hello"), None), ("last", "hello")]
 
 
 class Words(KeyValue):
@@ -102,7 +102,7 @@ class Words(KeyValue):
 
 
 @virtual
-async def test_no_two_moments_are_equal_and_calls_of_one_instant_keep_their_order() -> None:
+async def test_history_has_distinct_timestamps_and_keeps_the_order_of_simultaneous_requests() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     waits = [group.execute(Counter.Increment(n)) for n in range(5)]
@@ -120,14 +120,14 @@ class QuietRegister(Register):
 
 
 @virtual
-async def test_a_compare_and_set_without_a_result_is_not_a_failed_one() -> None:
+async def test_compare_and_set_without_a_result_has_an_unknown_outcome_in_the_history() -> None:
     cluster = Cluster(1, machine=QuietRegister)
     await cluster["a"].group.execute(Register.CompareAndSet(None, 1))
     assert cluster.history()[0].ret is None
 
 
 @virtual
-async def test_a_machine_that_takes_its_query_apart_changes_no_history() -> None:
+async def test_history_is_unaffected_by_a_machine_that_mutates_its_query() -> None:
     class Echo(Counter):
         def query(self, query: Any) -> Any:
             return query.pop("say")
@@ -138,7 +138,7 @@ async def test_a_machine_that_takes_its_query_apart_changes_no_history() -> None
 
 
 @virtual
-async def test_an_invariant_sees_a_stale_read_that_is_the_last_call_of_a_run() -> None:
+async def test_linearizable_invariant_detects_a_stale_read_in_the_last_request_of_a_run() -> None:
     cluster, leader = await led(machine=Register, invariants=[check.Linearizable(check.RegisterModel())])
     follower = next(peer for peer in cluster if peer != leader)
     await cluster[leader].group.execute(Register.Write(1))
@@ -148,7 +148,7 @@ async def test_an_invariant_sees_a_stale_read_that_is_the_last_call_of_a_run() -
 
 
 @virtual
-async def test_a_condition_may_make_a_weak_query_while_the_history_is_checked() -> None:
+async def test_holds_condition_may_make_a_weak_query_while_linearizability_is_checked() -> None:
     cluster = Cluster(1, machine=Register, invariants=[check.Linearizable(check.RegisterModel())])
     group = cluster["a"].group
     group.execute(Register.Write(1))

@@ -1,4 +1,4 @@
-"""Values whose text cannot be made: nothing hangs, and every error still says what happened."""
+"""Tests values whose ``repr`` raises an exception. Nothing may hang, and errors must still say what happened."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.helpers import led, others, virtual
 
 @dataclass(frozen=True)
 class Mute:
-    """Its repr raises, as does its text."""
+    """A command whose ``repr`` raises an exception."""
 
     value: int = 1
 
@@ -31,7 +31,7 @@ class MuteError(Exception):
 
 
 class Angry(StateMachine):
-    """Raises what has no text."""
+    """Raises exceptions that cannot be converted to text."""
 
     def apply(self, command: Any, ctx: Any) -> None:
         if command == "fail":
@@ -48,7 +48,7 @@ HOSTILE = {"its repr raises": Mute(), "5,001 digits": 10**5000, "both in a list"
 
 @pytest.mark.parametrize("name", HOSTILE)
 @virtual
-async def test_a_timeout_ends_the_wait_whatever_the_command(name: str) -> None:
+async def test_request_times_out_normally_if_the_repr_of_its_value_raises(name: str) -> None:
     cluster, leader = await led(3, machine=NoOp)
     far = others(cluster, leader)[0]
     cluster.isolate(far)
@@ -61,7 +61,7 @@ async def test_a_timeout_ends_the_wait_whatever_the_command(name: str) -> None:
 
 @pytest.mark.parametrize("name", HOSTILE)
 @virtual
-async def test_a_lost_command_with_hostile_text_is_recorded_saved_and_reported(name: str, tmp_path: Any) -> None:
+async def test_lost_command_whose_repr_raises_is_recorded_saved_and_reported(name: str, tmp_path: Any) -> None:
     cluster, leader = await led(3, machine=NoOp)
     rest = others(cluster, leader)
     cluster.partition({leader}, set(rest))
@@ -83,7 +83,7 @@ async def test_a_lost_command_with_hostile_text_is_recorded_saved_and_reported(n
 
 
 @virtual
-async def test_a_machine_whose_error_has_no_text_stops_its_peer_and_is_named() -> None:
+async def test_machine_exception_whose_repr_raises_is_reported_by_its_type() -> None:
     cluster, leader = await led(3, machine=Angry)
     group = cluster[leader].group
     with pytest.raises(QueryError, match="the machine raised <MuteError, whose repr raises RuntimeError>"):

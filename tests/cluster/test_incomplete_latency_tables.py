@@ -20,7 +20,7 @@ def links_in(line):
 
 @pytest.mark.parametrize("by_place", [True, False])
 @virtual
-async def test_one_line_names_exactly_the_links_without_a_value(by_place, caplog):
+async def test_log_line_names_exactly_the_links_missing_from_a_latency_table(by_place, caplog):
     random = Random(1)
     names = list(PLACES if by_place else "abcde")
     for _ in range(15):
@@ -39,13 +39,13 @@ async def test_one_line_names_exactly_the_links_without_a_value(by_place, caplog
 
 
 @virtual
-async def test_peer_without_a_place_is_named_itself(caplog):
+async def test_hint_about_missing_latencies_names_a_peer_that_has_no_place(caplog):
     table = pd.DataFrame(0.05, ["east", "west"], ["east", "west"])
     Cluster(4, places={"east": ["a", "b"], "west": ["c"]}, latency=table)
     assert [links_in(line) for line in caplog.messages] == [{("d", "east"), ("d", "west")}]
 
 
-def test_sweep_logs_the_line_once(caplog):
+def test_sweep_logs_the_hint_about_missing_latencies_once(caplog):
     async def scenario(seed):
         Cluster(["p", "q", "r"], seed=seed, latency=pd.DataFrame(0.05, ["p", "q"], ["p", "q"]))
         return {"value": seed}
@@ -55,7 +55,7 @@ def test_sweep_logs_the_line_once(caplog):
 
 
 @pytest.mark.slow
-def test_cell_gets_one_note_each_time_it_runs(tmp_path):
+def test_cell_gets_one_note_about_missing_latencies_each_time_it_runs(tmp_path):
     code = """
 import pandas as pd
 from groupkit import Cluster

@@ -1,4 +1,4 @@
-"""A peer that leaves and joins again has an empty disk. That is a violation only if it could have voted."""
+"""Tests a peer that leaves and rejoins with an empty disk. This is a violation only if the peer could have voted."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.helpers import virtual
 
 @pytest.mark.parametrize(("peer", "violations"), [("d", 0), ("a", 1)])
 @virtual
-async def test_only_an_observer_may_forget_its_term(peer, violations):
+async def test_rejoining_with_an_empty_disk_is_a_violation_for_a_voter_but_not_an_observer(peer, violations):
     network, key = Network(seed=1), GroupKey.from_secret("x")
 
     def join(name):

@@ -1,4 +1,7 @@
-"""A table of latencies is read as people write it, and a wait names latencies that are far too long."""
+"""Tests latency tables in the formats that people write, and the hint about latencies that are far too long.
+
+The tables are generated from a known matrix, which provides the expected latency of each link.
+"""
 
 from io import StringIO
 from itertools import permutations
@@ -18,8 +21,8 @@ MILLISECONDS = pd.DataFrame(SECONDS * 1000, NAMES, NAMES)
 SLOW = r"latencies of 40 to 110 s \(latencies are in seconds"
 
 
-def written(random, seconds, names):
-    """Returns the symmetric matrix as a frame, in one of the ways in which people write it."""
+def as_table(random, seconds, names):
+    """Returns the symmetric matrix as a DataFrame, in a randomly chosen common format."""
     frame = pd.DataFrame(seconds, names, names)
     diagonal = np.eye(len(names), dtype=bool)
     upper = np.triu(~diagonal)
@@ -39,7 +42,7 @@ def written(random, seconds, names):
 
 @pytest.mark.parametrize("cases", [25, pytest.param(300, marks=pytest.mark.slow)])
 @virtual
-async def test_each_link_has_the_latency_of_its_cell(cases):
+async def test_each_link_gets_the_latency_of_its_cell_in_any_table_format(cases):
     random = Random(cases)
     for _ in range(cases):
         names = random.sample(["east", "west", "asia", "n10", "n2"], random.randint(2, 5))
@@ -47,7 +50,7 @@ async def test_each_link_has_the_latency_of_its_cell(cases):
         if not half.any():
             continue
         seconds = half + half.T
-        frame = written(random, seconds, names)
+        frame = as_table(random, seconds, names)
         peers = random.choice([list, tuple, iter, pd.Index, lambda names: dict.fromkeys(names, textbook.Raft)])(names)
         async with Cluster(peers, latency=frame, record=False) as cluster:
             for (row, a), (column, b) in permutations(enumerate(names), 2):
@@ -63,7 +66,7 @@ async def test_each_link_has_the_latency_of_its_cell(cases):
     ],
 )
 @virtual
-async def test_the_advice_for_two_directions_keeps_the_latencies(cells, advice, expected):
+async def test_fix_suggested_for_an_asymmetric_latency_table_works(cells, advice, expected):
     frame = pd.DataFrame(cells, list("abc"), list("abc"))
     with pytest.raises(ValueError, match="in the opposite direction") as refusal:
         Cluster(3, latency=frame)
@@ -73,7 +76,7 @@ async def test_the_advice_for_two_directions_keeps_the_latencies(cells, advice, 
 
 
 @virtual
-async def test_spaces_and_empty_rows_and_columns_of_a_file_are_ignored():
+async def test_latency_table_ignores_spaces_and_empty_rows_and_columns():
     frame = pd.read_csv(StringIO(", a, b,\n a, -, 0.04,\nb , , ,\n,,,\n"), index_col=0)
     async with Cluster(2, latency=frame) as cluster:
         assert cluster.link("b", "a").latency == (0.04, 0.04)
@@ -81,13 +84,13 @@ async def test_spaces_and_empty_rows_and_columns_of_a_file_are_ignored():
 
 @pytest.mark.parametrize(("cell", "advice"), [("0,04", 'decimal=","'), ("40 ms", "write 40 ms as 0.04")])
 @virtual
-async def test_a_cell_that_is_no_number_is_named(cell, advice):
+async def test_non_numeric_cell_of_a_latency_table_is_refused_with_a_hint(cell, advice):
     with pytest.raises(TypeError, match=f"between 'a' and 'b'.* not '{cell}': .*{advice}"):
         Cluster(2, latency=pd.DataFrame([["-", cell], [cell, "-"]]))
 
 
 @virtual
-async def test_waits_name_latencies_in_milliseconds():
+async def test_timeouts_point_out_latencies_that_were_passed_in_milliseconds():
     async with Cluster(NAMES, latency=MILLISECONDS, seed=1) as cluster:
         assert "votes take longer than the election timeout of 2 s" in why_no_progress(cluster)
         for when in (cluster.when(), cluster["east"].group.when()):
@@ -101,7 +104,7 @@ async def test_waits_name_latencies_in_milliseconds():
             await cluster.when().leader_elected(timeout=5)
 
 
-def test_a_script_gives_up_a_wait_for_a_leader_that_cannot_come():
+def test_wait_for_a_leader_fails_in_a_script_if_the_latencies_prevent_an_election():
     async def main():
         async with Cluster(NAMES, latency=MILLISECONDS, seed=1) as cluster:
             await cluster.when().leader_elected()
@@ -111,7 +114,7 @@ def test_a_script_gives_up_a_wait_for_a_leader_that_cannot_come():
 
 
 @pytest.mark.slow
-def test_latencies_that_were_set_later_are_named_after_an_hour():
+def test_overdue_wait_names_excessive_latencies_that_were_set_during_the_run():
     async def main():
         async with Cluster(3, seed=1) as cluster:
             await cluster.when().leader_elected()
@@ -125,7 +128,7 @@ def test_latencies_that_were_set_later_are_named_after_an_hour():
 
 @pytest.mark.parametrize("cases", [12, pytest.param(200, marks=pytest.mark.slow)])
 @virtual
-async def test_links_are_called_too_slow_only_if_no_leader_comes(cases):
+async def test_links_are_reported_as_too_slow_only_if_no_leader_is_elected(cases):
     random, verdicts = Random(cases), set()
     for seed in range(cases):
         names = "abcde"[: random.randint(2, 5)]
@@ -151,7 +154,7 @@ async def test_quick_links_are_not_blamed_for_a_lost_majority(fault):
 
 
 @pytest.mark.parametrize("way", ["dict", "frame", "frame without labels", "places"])
-def test_latencies_name_the_peers_of_named_groups(way):
+def test_latency_argument_accepts_the_peers_of_named_groups(way):
     groups = {"servers": {"east": textbook.Raft, "west": textbook.Raft}, "others": {"asia": textbook.Raft}}
     arguments = {
         "dict": {"latency": {("east", "asia"): 0.11}},

@@ -1,4 +1,7 @@
-"""An exception of a state machine is reported, unless the main task has received it."""
+"""Tests that an exception in a state machine is reported, unless the main task has received it.
+
+An exception that the main task never receives is an *oversight*, and causes a warning at the end of a test.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -44,7 +47,7 @@ OTHERS = {
 
 
 def overlooked():
-    """The warnings that this test would get at its end."""
+    """Returns and clears the warnings that this test would get at its end."""
     texts = list(oversights.report())
     oversights.reset(in_test=True)
     return texts
@@ -53,7 +56,7 @@ def overlooked():
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("at_leader", [False, True])
 @pytest.mark.parametrize("way", [*APPS, *OTHERS])
-def test_a_hidden_exception_fails_a_strict_run_with_apps_and_is_reported_in_others(way, at_leader, strict, caplog):
+def test_unseen_machine_error_fails_a_strict_run_with_apps_and_is_otherwise_reported(way, at_leader, strict, caplog):
     async def main():
         cluster, leader = await led(machine=Fragile, strict=strict)
         _kept = (APPS | OTHERS)[way](cluster, leader if at_leader else others(cluster, leader)[0])
@@ -110,7 +113,7 @@ def through_task(way):
     return lambda call: way(asyncio.create_task(passed_on(call)))
 
 
-# The ways in which a task takes the error of a call, and whether it is raised in that task.
+# The ways in which a task can receive the error of a request, and whether the error is raised in that task.
 WAYS = {
     "await": (awaited, True),
     "await when done": (awaited_when_done, True),
@@ -146,7 +149,7 @@ async def with_idle_app(with_app):
 @pytest.mark.in_ci
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
-def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unless_raised_there(
+def test_machine_error_received_by_the_main_task_gives_no_warning_and_is_logged_unless_raised_there(
     way, with_app, in_task, caplog
 ):
     take, raises = WAYS[way]
@@ -166,7 +169,7 @@ def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unle
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_app", [False, True])
-def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight(way, main_awaits, with_app, caplog):
+def test_machine_error_received_only_by_another_task_is_logged_and_gives_a_warning(way, main_awaits, with_app, caplog):
     take, _ = WAYS[way]
 
     async def main():
@@ -188,7 +191,7 @@ def test_an_exception_that_only_another_task_takes_is_logged_and_is_an_oversight
 @pytest.mark.parametrize("way", [awaited, returned_by_gather, asked_for])
 @pytest.mark.parametrize("holder", [asyncio.gather, lambda call: asyncio.create_task(passed_on(call))])
 @pytest.mark.parametrize("with_app", [False, True])
-def test_a_test_may_look_at_a_task_or_a_gather_later(holder, way, with_app):
+def test_machine_error_retrieved_later_from_a_task_or_gather_gives_no_warning(holder, way, with_app):
     async def main():
         cluster, call = await with_idle_app(with_app)
         holding = holder(call)
@@ -199,7 +202,7 @@ def test_a_test_may_look_at_a_task_or_a_gather_later(holder, way, with_app):
     assert not overlooked()
 
 
-def test_the_exception_at_the_write_of_a_client_is_reported_if_only_another_task_waits(caplog):
+def test_machine_error_caused_by_a_client_is_reported_if_only_another_task_waits(caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         cluster.client(peer=leader, command=INC(13))
@@ -210,7 +213,7 @@ def test_the_exception_at_the_write_of_a_client_is_reported_if_only_another_task
 
 
 @pytest.mark.parametrize("failed_before", [False, True])
-def test_a_fork_reports_the_exception_at_a_new_call(failed_before, caplog):
+def test_fork_reports_a_machine_error_caused_by_a_new_command(failed_before, caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         await cluster.clock.advance(5)
@@ -225,7 +228,7 @@ def test_a_fork_reports_the_exception_at_a_new_call(failed_before, caplog):
 
 
 @pytest.mark.parametrize("change", [lambda fork, _: fork.set_latency(0.02), lambda fork, peer: fork.kill(peer)])
-def test_a_fork_with_only_new_faults_does_not_report_the_recorded_exception_again(change, caplog):
+def test_fork_with_only_new_faults_does_not_report_a_recorded_machine_error_again(change, caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         await cluster.clock.advance(5)
@@ -256,7 +259,7 @@ group = cluster[await cluster.when().leader_elected()].group
 
 
 @pytest.mark.slow
-def test_a_cell_shows_the_exception_once(tmp_path):
+def test_notebook_shows_a_machine_error_exactly_once(tmp_path):
     cells = [
         "await group.execute(Counter.Increment(1))",
         "run_sync(group.execute(Counter.Increment(1)))",
@@ -273,7 +276,7 @@ def test_a_cell_shows_the_exception_once(tmp_path):
 
 
 @pytest.mark.parametrize("way", ["the last of many", "returned by a task", "as the cause"])
-def test_the_main_task_can_receive_a_machine_error_in_other_ways(way):
+def test_machine_error_received_indirectly_by_the_main_task_gives_no_warning(way):
     async def wrapped(call):
         raise RuntimeError from await awaited(call)
 
@@ -294,7 +297,7 @@ def test_the_main_task_can_receive_a_machine_error_in_other_ways(way):
     assert not overlooked()
 
 
-def test_a_test_may_look_at_the_future_later():
+def test_machine_error_retrieved_later_from_its_future_gives_no_warning():
     async def main():
         cluster, leader = await led(machine=Fragile)
         call = cluster[leader].group.execute(INC(13))
@@ -305,7 +308,7 @@ def test_a_test_may_look_at_the_future_later():
     assert not overlooked()
 
 
-def test_a_replay_and_a_fork_do_not_report_it_again(caplog):
+def test_replay_and_fork_do_not_report_a_recorded_machine_error_again(caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         await awaited(cluster[leader].group.execute(INC(13)))
@@ -325,7 +328,7 @@ def test_a_storm_reports_a_machine_error_only_in_its_result(caplog):
 
 
 @pytest.mark.parametrize("way", ["itself", "as a cause", "in a group", "in a task", "another error"])
-def test_a_test_that_catches_the_failure_of_an_app_has_noticed_its_cause(way):
+def test_catching_app_failed_counts_as_seeing_the_machine_error_that_caused_it(way):
     async def main():
         cluster, leader = await led(machine=Fragile)
 

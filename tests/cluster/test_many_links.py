@@ -1,4 +1,4 @@
-"""The calls and arguments that set many links at once."""
+"""Tests the calls and arguments that configure many links together, such as ``set_loss`` and ``set_latency``."""
 
 import re
 from itertools import permutations
@@ -20,7 +20,8 @@ def settings(cluster):
 
 @pytest.mark.parametrize("seed", range(4))
 @virtual
-async def test_loss_and_latency_of_all_links_or_one_peers_against_a_dict(seed):
+async def test_set_loss_and_set_latency_change_all_links_or_those_of_one_peer(seed):
+    """A dict of the expected settings is updated alongside the cluster."""
     random, cluster = Random(seed), Cluster(4, latency={("a", "b"): 0.03})
     built, expected = settings(cluster), settings(cluster)
     for _ in range(12):
@@ -43,7 +44,7 @@ async def test_loss_and_latency_of_all_links_or_one_peers_against_a_dict(seed):
 
 
 @virtual
-async def test_a_fork_without_one_call_has_all_links_of_a_later_and_of_a_planned_call():
+async def test_fork_without_one_set_loss_call_applies_later_calls_to_all_their_links():
     cluster = Cluster(4)
     cluster.set_loss(0.3, "a")
     await cluster.clock.sleep(1)
@@ -57,7 +58,7 @@ async def test_a_fork_without_one_call_has_all_links_of_a_later_and_of_a_planned
 
 @pytest.mark.slow
 @virtual
-async def test_the_figure_has_one_bar_for_each_call():
+async def test_timeline_plot_has_one_label_per_set_loss_or_set_latency_call():
     cluster, _ = await led(5)
     cluster.set_loss(0.1)
     cluster.set_latency(0.2, peer="c")
@@ -73,7 +74,7 @@ async def test_the_figure_has_one_bar_for_each_call():
 @pytest.mark.parametrize("verb", ["set_loss", "set_latency"])
 @pytest.mark.parametrize("arguments, error", [((-1, "a"), ValueError), ((0.1, "x"), UnknownPeer)])
 @virtual
-async def test_a_wrong_value_is_refused_at_the_call(verb, arguments, error):
+async def test_set_loss_and_set_latency_refuse_invalid_arguments_when_called_or_scheduled(verb, arguments, error):
     cluster = Cluster(3)
     with pytest.raises(error):
         getattr(cluster, verb)(*arguments)
@@ -83,7 +84,7 @@ async def test_a_wrong_value_is_refused_at_the_call(verb, arguments, error):
 
 
 @virtual
-async def test_a_square_frame_gives_the_latencies():
+async def test_square_dataframe_sets_the_latency_of_each_link():
     plain = pd.DataFrame([[-1 if a == b else a * b / 100 for a in range(1, 5)] for b in range(1, 5)])
     frame = plain.set_axis(list("abcd")).set_axis(list("abcd"), axis=1)
     expected = settings(Cluster(4, latency={pair: frame.loc[pair] for pair in PAIRS}))
@@ -99,7 +100,7 @@ async def test_a_square_frame_gives_the_latencies():
 
 
 @virtual
-async def test_errors_of_first_experiments_show_the_right_call():
+async def test_errors_for_guessed_cluster_arguments_and_attributes_show_the_right_call():
     right = "Cluster(..., config=ConsensusConfig(election_timeout=1.0), rules=Rules(pre_vote=False))"
     with pytest.raises(TypeError, match=re.escape(right)):
         Cluster(5, pre_vote=False, election_timeout=1.0)
@@ -117,7 +118,7 @@ async def test_errors_of_first_experiments_show_the_right_call():
 
 
 @virtual
-async def test_the_view_has_the_slow_links_of_a_new_peer():
+async def test_view_includes_the_changed_latency_on_the_links_of_a_new_peer():
     cluster = Cluster(3)
     cluster.set_latency(0.2)
     cluster.add_peer("d")

@@ -1,4 +1,4 @@
-"""One message on its way: dropped, delayed, doubled; now and later; and what is said to who names a wrong one."""
+"""Tests dropping, delaying and duplicating a single message in flight, and the errors for invalid messages."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from tests.helpers import INC, led, others, virtual
 
 
 async def sending(count: int = 3, **options: Any) -> tuple[Cluster, str, Any]:
-    """A paused cluster whose leader has just sent a command to its followers, and the message to the first of them."""
+    """Returns a paused cluster whose leader has just sent a command, the leader, and the first of its messages."""
     cluster, leader = await led(count, **options)
     cluster.clock.pause()
     cluster[leader].group.execute(INC())
-    await cluster.clock.step()  # it sets out when the moment is over
+    await cluster.clock.step()  # the messages are sent at the end of the current instant
     return cluster, leader, next(m for m in cluster.in_flight() if m.kind == "append")
 
 
@@ -29,7 +29,7 @@ def fate(cluster: Cluster, number: int) -> tuple[str, float]:
 
 
 @virtual
-async def test_a_message_in_flight_can_be_read() -> None:
+async def test_in_flight_returns_read_only_messages_and_has_no_side_effects() -> None:
     cluster, leader, message = await sending()
     assert message.src == leader and message.dst in others(cluster, leader) and message.term == 1
     assert message.sent == cluster.clock.now and 0.01 <= message.arrival - message.sent <= 0.015
@@ -90,7 +90,7 @@ async def test_a_duplicated_message_arrives_twice_and_does_no_harm() -> None:
 
 
 @virtual
-async def test_a_copy_can_be_dropped_and_delayed_too() -> None:
+async def test_duplicate_of_a_message_can_be_dropped_or_delayed() -> None:
     cluster, _, message = await sending()
     for _ in range(2):
         cluster.duplicate_message(message)
@@ -116,7 +116,7 @@ async def test_message_numbers_match_the_messages_dataframe() -> None:
 
 
 @virtual
-async def test_without_a_record_the_verbs_do_the_same() -> None:
+async def test_message_faults_work_without_a_recording() -> None:
     cluster, _, message = await sending(record=False)
     assert message.sent is None
     other = next(m for m in cluster.in_flight() if m.kind == "append" and m != message)
@@ -130,7 +130,7 @@ async def test_without_a_record_the_verbs_do_the_same() -> None:
 
 
 @virtual
-async def test_a_wrong_number_is_refused_with_its_fate_and_the_right_numbers() -> None:
+async def test_error_for_a_message_not_in_flight_states_its_fate_and_lists_valid_numbers() -> None:
     cluster, leader, message = await sending(5)
     there = ", ".join(str(m.number) for m in cluster.in_flight())
     with pytest.raises(
@@ -165,7 +165,7 @@ WRONG: list[tuple[str, tuple[Any, ...], str]] = [
 
 
 @pytest.mark.parametrize(("verb", "arguments", "text"), WRONG)
-def test_wrong_arguments_are_refused_now_also_when_meant_for_later(
+def test_message_faults_refuse_invalid_arguments_when_called_or_scheduled(
     verb: str, arguments: tuple[Any, ...], text: str
 ) -> None:
     cluster = Cluster(3)
@@ -189,7 +189,7 @@ async def test_a_scheduled_message_fault_needs_the_message_to_be_in_flight() -> 
     cluster.at(0.002, "duplicate_message", message)
     cluster.at(0.004, "delay_message", message, 0.5)
     cluster.at(0.006, "drop_message", message.number)
-    cluster.at(0.008, "drop_message", message.number)  # it will be gone by then
+    cluster.at(0.008, "drop_message", message.number)  # the message will have been dropped by then
     await cluster.clock.advance(1)
     rows = [(round(row[0] - message.sent, 6), row[3]) for row in cluster.recorder.rows if row[1] == "fault"]
     assert rows == [(0.002, "duplicate_message"), (0.004, "delay_message"), (0.006, "drop_message")]
@@ -197,7 +197,7 @@ async def test_a_scheduled_message_fault_needs_the_message_to_be_in_flight() -> 
 
 
 @virtual
-async def test_a_posted_message_fault_ignores_a_message_that_has_arrived() -> None:
+async def test_posted_message_fault_is_ignored_if_the_message_is_gone_when_it_runs() -> None:
     cluster, _, message = await sending()
     cluster.post("drop_message", message)
     cluster.post("drop_message", message.number)
@@ -234,7 +234,7 @@ async def test_message_faults_are_refused_from_other_threads_and_inside_events()
 
 
 @virtual
-async def test_a_network_of_several_groups_has_one_count_of_messages() -> None:
+async def test_message_numbers_are_unique_across_the_groups_of_a_network() -> None:
     network = Network(seed=3)
     for name in "abcd":
         key = GroupKey.from_secret("one" if name in "ab" else "two")
@@ -250,7 +250,7 @@ async def test_a_network_of_several_groups_has_one_count_of_messages() -> None:
 
 
 @virtual
-async def test_an_append_of_a_custom_protocol_is_no_heartbeat() -> None:
+async def test_append_message_of_a_custom_protocol_is_not_classified_as_a_heartbeat() -> None:
     class Log(Node):
         def on_start(self) -> None:
             self.broadcast("append", item=1)

@@ -1,4 +1,4 @@
-"""What is said to who forgot an await, asks the wrong object, copies what lives, or waits in vain."""
+"""Tests the messages for common mistakes, such as forgetting ``await``, using the wrong object or copying a cluster."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ async def _cell(awaited: Awaitable[Any]) -> Any:
 
 
 @virtual
-async def test_a_wait_describes_its_condition() -> None:
+async def test_repr_of_a_wait_shows_its_condition_and_state() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     index = group.execute(INC())
@@ -63,7 +63,7 @@ async def test_an_interrupt_or_timeout_names_the_awaited_condition() -> None:
         await named
 
 
-def test_waiting_while_the_clock_is_paused_gives_one_hint_a_pause(caplog: pytest.LogCaptureFixture) -> None:
+def test_waiting_on_a_paused_clock_logs_one_hint_per_pause(caplog: pytest.LogCaptureFixture) -> None:
     async def main(loop: WallLoop) -> None:
         cluster = Cluster(3, machine=Counter, pace=1.0)
         leader = await cluster.when().leader_elected()
@@ -116,7 +116,7 @@ async def test_errors_for_group_attributes_point_to_the_group() -> None:
 
 
 @virtual
-async def test_errors_name_what_the_clock_or_the_timeline_has_and_setting_a_pace_is_refused() -> None:
+async def test_errors_for_clock_and_timeline_attributes_on_a_cluster_point_to_their_owner() -> None:
     cluster, _ = await led()
     for name in ("advance", "now", "pace"):
         with pytest.raises(AttributeError, match=rf"no attribute '{name}': it is cluster\.clock\.{name}$"):
@@ -143,7 +143,7 @@ async def test_assigning_to_a_method_or_an_unknown_attribute_is_refused() -> Non
 
 
 @virtual
-async def test_a_thread_that_run_has_made_gets_the_hint_for_threads() -> None:
+async def test_fault_injected_through_asyncio_to_thread_is_refused_with_a_hint_to_use_post() -> None:
     cluster, _ = await led()
     with pytest.raises(RuntimeError, match=r"kill was called from another thread: use network\.post\('kill', \.\.\.\)"):
         await asyncio.to_thread(cluster.kill, "a")
@@ -182,7 +182,7 @@ async def test_timelines_can_be_copied_but_live_handles_cannot() -> None:
     assert groupkit.replay(copies[1]).timeline.digest() == copies[0].digest()
 
 
-def test_a_storm_travels_to_another_process_without_its_cluster() -> None:
+def test_pickled_storm_keeps_its_result_but_not_its_cluster() -> None:
     storm = groupkit.storm(5, seconds=3)
     far = pickle.loads(pickle.dumps(storm))
     assert far == storm and far.cluster is None and storm.cluster is not None
@@ -190,7 +190,7 @@ def test_a_storm_travels_to_another_process_without_its_cluster() -> None:
 
 
 @virtual
-async def test_close_closes_at_the_call() -> None:
+async def test_cluster_close_takes_effect_without_being_awaited() -> None:
     cluster, _ = await led()
     closing = cluster.close()
     assert (
@@ -202,7 +202,7 @@ async def test_close_closes_at_the_call() -> None:
 
 
 @virtual
-async def test_another_thread_gets_a_hint_that_works() -> None:
+async def test_calls_from_another_thread_are_refused_with_a_hint() -> None:
     cluster, leader = await led()
 
     def said(call: object) -> str:
@@ -235,7 +235,7 @@ async def test_another_thread_gets_a_hint_that_works() -> None:
 
 
 @virtual
-async def test_run_and_run_sync_say_what_they_take() -> None:
+async def test_run_refuses_a_wait_and_run_sync_refuses_an_uncalled_method_with_a_hint() -> None:
     cluster, _ = await led()
     with pytest.raises(TypeError, match=r"not <Wait for .*: in a cell, await it directly"):
         groupkit.run(cluster.when().leader_elected())  # type: ignore[arg-type]
@@ -244,11 +244,14 @@ async def test_run_and_run_sync_say_what_they_take() -> None:
 
 
 @pytest.mark.parametrize("awaits", [True, False])
-def test_an_interrupt_ends_what_run_does_beside_a_loop(monkeypatch: pytest.MonkeyPatch, awaits: bool) -> None:
+def test_keyboard_interrupt_stops_the_background_thread_of_run_inside_an_event_loop(
+    monkeypatch: pytest.MonkeyPatch, awaits: bool
+) -> None:
     begun, ended, real = threading.Event(), threading.Event(), BackgroundThread.over
     interrupts = [KeyboardInterrupt()]
 
-    async def spin(cluster: Cluster) -> None:  # apart: Python 3.14 skips a `finally` around such a loop at an interrupt
+    # This is a separate function because Python 3.14 skips a `finally` around such a loop at an interrupt.
+    async def spin(cluster: Cluster) -> None:
         while True:
             if awaits:
                 await cluster.when().leader_changed()
@@ -256,14 +259,14 @@ def test_an_interrupt_ends_what_run_does_beside_a_loop(monkeypatch: pytest.Monke
     async def endless() -> None:
         cluster = Cluster(3)
         try:
-            begun.set()  # from here on it may be broken off in any line
+            begun.set()  # from here on, any line may be interrupted
             await spin(cluster)
         finally:
             ended.set()
 
     def over(self: BackgroundThread, within: float | None = None) -> bool:
         if begun.wait(60) and interrupts:
-            raise interrupts.pop()  # as the stop button does
+            raise interrupts.pop()  # simulates the notebook's stop button
         return real(self, within)
 
     monkeypatch.setattr(BackgroundThread, "over", over)
@@ -277,8 +280,8 @@ def test_an_interrupt_ends_what_run_does_beside_a_loop(monkeypatch: pytest.Monke
     assert ended.wait(60), "its thread does not go on behind the notebook's back"
 
 
-def test_an_interrupted_run_sync_ends() -> None:
-    """At pace inf, time would run on for nobody."""
+def test_interrupted_run_sync_abandons_its_wait() -> None:
+    """Otherwise, at infinite pace, the clock would keep running although nothing awaits it."""
     cluster, pressed = Cluster(3, machine=Counter), []
 
     def press(message: object) -> bool:

@@ -1,4 +1,7 @@
-"""Public calls reach ``Pump.on_call``, also with wrong arguments. A notebook needs that to show a failed task."""
+"""Tests that public calls notify ``Pump.on_call``, even if their arguments are invalid.
+
+A notebook relies on this hook to report a failed background task.
+"""
 
 import inspect
 from contextlib import suppress
@@ -15,7 +18,7 @@ HANDLES = {
     "peer": lambda cluster: cluster["a"],
     "group": lambda cluster: cluster["a"].group,
 }
-# These return a setting or another handle, or are for other threads.
+# These attributes return a setting or another handle, or are meant for other threads.
 NOT_NOTED = {
     "cluster": {"seed", "quorum", "machine", "clients", "apps", "post"},
     "clock": {"pace", "paused"},
@@ -25,7 +28,7 @@ NOT_NOTED = {
 
 
 def use(handle, name):
-    """Reads an attribute. If it is a method, calls it with a wrong value for each argument that it needs."""
+    """Reads an attribute. If it is a method, calls it with an invalid value for each required argument."""
     method = getattr(handle, name)
     if inspect.ismethod(method):
         parameters = inspect.signature(method).parameters.values()
@@ -42,7 +45,7 @@ async def is_noted(kind, action):
 
 
 @pytest.mark.parametrize("kind", HANDLES)
-def test_each_public_call_and_a_typo_are_noted(kind):
+def test_public_calls_and_misspelt_attributes_trigger_the_on_call_hook(kind):
     async def main():
         async with Cluster(1, machine=Counter) as cluster:
             names = ["tpyo", *[name for name in dir(HANDLES[kind](cluster)) if not name.startswith("_")]]
@@ -51,7 +54,7 @@ def test_each_public_call_and_a_typo_are_noted(kind):
     assert run(main) == NOT_NOTED[kind]
 
 
-def test_a_wrong_name_of_a_peer_and_a_wait_for_the_latest_value_are_noted():
+def test_unknown_peer_lookup_and_latest_changed_trigger_the_on_call_hook():
     async def main():
         assert await is_noted("cluster", lambda cluster: cluster["z"])
 

@@ -1,4 +1,4 @@
-"""Numbers of numpy and pandas are numbers; what is no number, and no yes or no, is refused."""
+"""Tests that NumPy numbers work like Python numbers, and that numeric and boolean arguments refuse other types."""
 
 from __future__ import annotations
 
@@ -36,8 +36,7 @@ def test_numpy_numbers_are_accepted_as_arguments(tmp_path: Path) -> None:
     assert np.int64(4) in IndexRange(3, 7) and np.int64(8) not in IndexRange(3, 7) and "4" not in IndexRange(3, 7)
 
 
-def test_numbers_of_numpy_are_plain_data(tmp_path: Path) -> None:
-    """Commands are plain data, numbers among them."""
+def test_numpy_numbers_in_commands_are_recorded_as_python_numbers(tmp_path: Path) -> None:
 
     async def main(number: Callable[[float], Any]) -> Timeline:
         cluster = Cluster(3, machine=Register, seed=4)
@@ -55,7 +54,7 @@ def test_numbers_of_numpy_are_plain_data(tmp_path: Path) -> None:
     assert run(lambda: main(np.float32)).digest() == run(lambda: main(float)).digest()
 
 
-def test_a_counter_counts_in_plain_numbers() -> None:
+def test_counter_commands_convert_numpy_numbers_and_refuse_non_numbers() -> None:
     for given, n in ((np.int64(3), 3), (np.float32(0.5), 0.5), (2, 2), (1.5, 1.5)):
         for command in (Counter.Increment(given), Counter.Decrement(given)):
             assert command.n == n and type(command.n) is type(n)

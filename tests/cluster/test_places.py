@@ -1,4 +1,4 @@
-"""Peers in several places, such as datacentres, with latencies between them."""
+"""Tests peers in several places, such as datacentres, with latencies between those places."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ async def test_commit_latency_depends_on_the_distance_to_the_majority() -> None:
     assert "place" not in Cluster(3).timeline.commands()
 
 
-def test_the_latency_of_all_links_can_be_set_and_taken_back() -> None:
+def test_set_latency_overrides_the_latencies_of_places_and_none_restores_them() -> None:
     cluster = three_places()
     cluster.set_latency(0.04)
     changed = cluster.view()["wires"]
@@ -104,7 +104,7 @@ class Echo(Node):
 
 
 @virtual
-async def test_custom_protocols_have_places_too() -> None:
+async def test_latencies_between_places_apply_to_custom_protocols() -> None:
     cluster = Cluster(5, node=Echo, places=PLACES, latency=LATENCY)
     assert cluster["a"].node.latency == (0.001, 0.07), "from the fastest to the slowest link"
     await cluster.clock.advance(1)
@@ -158,7 +158,7 @@ async def test_custom_protocols_have_places_too() -> None:
         ),
     ],
 )
-def test_mistakes_are_refused_clearly(options: dict[str, Any], text: str) -> None:
+def test_invalid_places_and_latencies_are_refused_with_a_precise_message(options: dict[str, Any], text: str) -> None:
     for kind in ({}, {"node": Echo}):
         with pytest.raises((TypeError, ValueError)) as refused:
             Cluster(5, **{"places": PLACES, **options, **kind})
@@ -175,18 +175,18 @@ def test_mistakes_are_refused_clearly(options: dict[str, Any], text: str) -> Non
         ({"latencies": [["east", "west", 0.04, -1]]}, "-1 is not a number of seconds"),
     ],
 )
-def test_places_in_a_file_are_checked(meta: dict[str, Any], text: str) -> None:
+def test_invalid_places_and_latencies_in_a_saved_run_are_refused(meta: dict[str, Any], text: str) -> None:
     with pytest.raises(ValueError, match=re.escape(text)):
         schema.meta(meta)
 
 
-def test_a_network_has_no_places_before_its_peers() -> None:
+def test_network_refuses_a_dict_of_latencies() -> None:
     with pytest.raises(TypeError, match="latency is a number of seconds"):
         Network(latency={("a", "b"): 1})  # type: ignore[arg-type]
 
 
 @pytest.mark.slow
-def test_the_example_of_the_documentation_runs() -> None:
+def test_datacentre_example_in_the_manual_gives_the_expected_latencies() -> None:
     section = PAGE.read_text(encoding="utf-8").split("\n## Datacentres\n")[1].split("\n## ")[0]
     (example,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     names: dict[str, Any] = {"__name__": "sweeps"}

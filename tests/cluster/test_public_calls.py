@@ -1,4 +1,8 @@
-"""Junk at every public door: the call works, or is refused in words that name the junk; and nothing is lost by it."""
+"""Passes junk values to the public calls that ``public_calls.py`` finds.
+
+A call must either work, or raise an error that identifies the value. After a refusal, the run must equal that of a twin
+cluster on which the call was never made.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +27,13 @@ SLIPS = (AttributeError, KeyError, IndexError, AssertionError, RecursionError, O
 
 
 class Odd:
-    """An object of one's own."""
+    """An instance of a user-defined class."""
 
     def __repr__(self) -> str:
         return "<something odd>"
 
 
-def loop_in_itself() -> list[Any]:
-    """A list that holds itself."""
+def self_containing_list() -> list[Any]:
     found: list[Any] = []
     found.append(found)
     return found
@@ -39,31 +42,31 @@ def loop_in_itself() -> list[Any]:
 JUNK = [
     Odd(), Odd, lambda: None, object, Exception("x"), "zoe", "", "\x00", "\ud800", "x" * 5000, b"", b"\xff", (),
     ("a", "a"), {"a"}, {"a": 1}, [], [None], [["a"]], range(3), 10**30, 2**64, -1, 0, math.nan, math.inf,
-    -math.inf, -0.0, 1e308, 5e-324, 1j, ..., NotImplemented, loop_in_itself(), frozenset({1}), bytearray(b"x"),
+    -math.inf, -0.0, 1e308, 5e-324, 1j, ..., NotImplemented, self_containing_list(), frozenset({1}), bytearray(b"x"),
     None, True, False, 1, 7, -300, 70_000, 0.5, -2.5, 1e-9, "0", " ", "é中", [0, "x"], ["", None], {}, {"": 0},
 ]  # fmt: skip
 LONG = {
     "sweep": [70_000],
     "Schedule.play": [5e-324, 1e-9, 0.5, 1],
-}  # many seeds, a slow pace: right, but they take long
+}  # valid values that would take too long: many seeds, or a slow pace
 DOORS = doors()
 SLOW = ("plot.", "storm", "sweep", "rerun", "Schedule.", "replay", "Timeline.save", "Timeline.to_html")
 
 
 @pytest.mark.parametrize("door", DOORS, ids=lambda door: door.label)
-def test_every_public_call_can_be_made(door: Door) -> None:
+def test_every_required_parameter_of_a_public_call_has_a_sample_value(door: Door) -> None:
     for name in door.required:
         assert door.welcome(name) is not None, (
             f"{door.label} has a parameter {name!r} that no test knows: add a value to WELCOME in public_calls.py"
         )
 
 
-def test_every_public_class_is_known() -> None:
+def test_every_public_class_is_listed_in_the_tables_of_public_calls() -> None:
     assert not unknown_classes(), "say in public_calls.py how to reach their calls, or in LEFT_OUT why not"
 
 
-def named(junk: Any, text: str) -> bool:
-    """Whether an error says what was wrong with the value: itself, its type, or what is in it."""
+def mentions(junk: Any, text: str) -> bool:
+    """Returns whether an error message mentions the value, its type, or one of its elements."""
     words = [repr(junk)[:9], type(junk).__name__, "empty", "nothing"]
     if hasattr(junk, "__name__"):
         words += [junk.__name__]
@@ -80,8 +83,10 @@ def named(junk: Any, text: str) -> bool:
 
 @contextmanager
 def within(seconds: int, text: str) -> Iterator[None]:
-    """What computes for longer fails, also if it never comes back to its loop; so does what waits for a minute. By the
-    wall clock alone a computer that stands still for a while would be a call that hangs."""
+    """Fails the block after ``seconds`` of CPU time, even if it never yields, or after a minute of real time.
+
+    A short limit on real time alone would mistake a stalled computer for a call that hangs.
+    """
 
     def late(*_: Any) -> None:
         raise AssertionError(text)
@@ -101,8 +106,8 @@ def within(seconds: int, text: str) -> Iterator[None]:
             signal.signal(number, handler)
 
 
-async def tried(bench: Bench, door: Door, name: str, junk: Any) -> Exception | None:
-    """What came of the call: None, or how it was refused, at the call or once awaited."""
+async def error_of(bench: Bench, door: Door, name: str, junk: Any) -> Exception | None:
+    """Makes the call and awaits its result. Returns the error with which it was refused, or None."""
     try:
         result = door.call(bench, name, junk)
         if inspect.iscoroutine(result):
@@ -116,7 +121,7 @@ async def tried(bench: Bench, door: Door, name: str, junk: Any) -> Exception | N
                 result.result()
             else:
                 result.cancel()
-    except (TimeoutError, UserWarning):  # a warning is no refusal
+    except (TimeoutError, UserWarning):  # a warning is not a refusal
         return None
     except OSError:
         assert name == "path", "only a path may be none of the disk's"
@@ -126,21 +131,21 @@ async def tried(bench: Bench, door: Door, name: str, junk: Any) -> Exception | N
     return None
 
 
-async def once(folder: Any, door: Door, name: str, junk: Any) -> None:
+async def check_call(folder: Any, door: Door, name: str, junk: Any) -> None:
     bench = await Bench(folder).ready()
     before = bench.cluster.timeline.digest()
-    error = await tried(bench, door, name, junk)
+    error = await error_of(bench, door, name, junk)
     shown = f"{door.label}({name}={junk!r})"
     if error is None:
         if not bench.cluster._run.ended:
             await bench.cluster.clock.advance(0.5)
             assert not bench.cluster.violations, shown
         return
-    plain = type(error) is RuntimeError  # its time is not now
+    plain = type(error) is RuntimeError  # the call is not allowed in the current state
     assert plain or (isinstance(error, REFUSALS) and not isinstance(error, SLIPS)), f"{shown} slipped: {error!r}"
-    assert named(junk, str(error)), f"{shown} is refused without saying why: {error!r}"
+    assert mentions(junk, str(error)), f"{shown} is refused without saying why: {error!r}"
     if isinstance(error, CommandError | QueryError):
-        return  # it was taken, and came to nothing
+        return  # the request was accepted, but failed later
     assert bench.cluster.timeline.digest() == before, f"{shown} was refused, and yet something happened"
     await bench.works()
     twin = await Bench(folder).ready()
@@ -156,8 +161,8 @@ async def once(folder: Any, door: Door, name: str, junk: Any) -> None:
 def test_junk_arguments_are_accepted_or_clearly_refused_and_lose_no_data(
     door: Door, name: str, times: int, tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.chdir(tmp_path)  # some junk is the name of a file
-    dice = random.Random(f"{door.label} {name} {times}")  # other junk at every door, and the same on every run
+    monkeypatch.chdir(tmp_path)  # some junk values are valid file names
+    dice = random.Random(f"{door.label} {name} {times}")  # differs between calls, but not between test runs
     complaints: list[Any] = []
     for junk in dice.sample(JUNK, times // 2 if door.label.startswith(SLOW) else times):
         if junk in LONG.get(door.label, ()):
@@ -165,11 +170,12 @@ def test_junk_arguments_are_accepted_or_clearly_refused_and_lose_no_data(
 
         async def main(junk: Any = junk) -> None:
             asyncio.get_running_loop().set_exception_handler(lambda _, reported: complaints.append(reported))
-            await once(tmp_path, door, name, junk)
+            await check_call(tmp_path, door, name, junk)
 
         with warnings.catch_warnings(), within(20, f"{door.label}({name}={junk!r}) hangs"):
             warnings.simplefilter("ignore", RuntimeWarning)
-            warnings.filterwarnings("ignore", "NotImplemented should not be used")  # Python's own, in `if value`
+            # Python warns about this in `if value`.
+            warnings.filterwarnings("ignore", "NotImplemented should not be used")
             run(main, seed=1)
         plt.close("all")
         assert not complaints, complaints
@@ -178,8 +184,8 @@ def test_junk_arguments_are_accepted_or_clearly_refused_and_lose_no_data(
 @pytest.mark.parametrize(
     ("label", "name", "junk"),
     [("Group.execute", "timeout", 1e308), ("Cluster.at", "seconds_from_now", 1e308), ("explore", "ignore", "zoe"),
-     ("Group.execute", "command", loop_in_itself()), ("plot.spacetime", "messages", 2.5)],
+     ("Group.execute", "command", self_containing_list()), ("plot.spacetime", "messages", 2.5)],
 )  # fmt: skip
 def test_rare_invalid_arguments_are_handled_cleanly(label, name, junk, tmp_path):
     (door,) = [door for door in DOORS if door.label == label]
-    run(lambda: once(tmp_path, door, name, junk), seed=1)
+    run(lambda: check_call(tmp_path, door, name, junk), seed=1)

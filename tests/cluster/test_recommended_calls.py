@@ -1,4 +1,4 @@
-"""The call that an error recommends works, and so do the calls that users guess."""
+"""Tests that the code which an error recommends works, by running it, and that ``restart`` accepts several peers."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from tests.helpers import virtual
 
 
 @pytest.mark.parametrize("timeout", [(0.15, 0.3), [1, 2], (1.0, 1.0), 0.15, 0.5, 3])
-def test_the_config_that_is_recommended_has_the_election_timeout(timeout):
+def test_config_suggested_for_an_election_timeout_argument_has_that_timeout(timeout):
     with pytest.raises(TypeError) as raised:
         Cluster(3, election_timeout=timeout)
     config = eval(str(raised.value).partition("config=")[2][:-1], {"ConsensusConfig": ConsensusConfig})
@@ -19,7 +19,7 @@ def test_the_config_that_is_recommended_has_the_election_timeout(timeout):
 
 @pytest.mark.parametrize("setting", ["latency", "loss"])
 @virtual
-async def test_a_setting_of_two_peers_names_the_link(setting):
+async def test_set_latency_or_set_loss_with_two_peers_suggests_a_working_link_assignment(setting):
     async with Cluster(3, seed=1) as cluster:
         before = getattr(cluster.link("a", "b"), setting)
         with pytest.raises(TypeError, match="For one link, write cluster") as raised:

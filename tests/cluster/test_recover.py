@@ -1,4 +1,4 @@
-"""``recover()`` ends all faults, whatever they are."""
+"""Tests that ``recover()`` ends faults of every kind, by comparing the settings with those of the new cluster."""
 
 import asyncio
 from random import Random
@@ -26,7 +26,7 @@ def some_fault(random, raft):
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, PLACES, {"node": textbook.Raft}], ids=["raft", "places", "nodes"])
 @virtual
-async def test_after_any_faults_all_is_as_it_was_built_and_the_run_replays(options, tmp_path):
+async def test_recover_restores_the_initial_settings_after_random_faults_and_is_replayed(options, tmp_path):
     node = {name: value for name, value in options.items() if name == "node"}
     for seed in range(10):
         cluster, random = Cluster(3, seed=seed, **options), Random(seed)
@@ -52,7 +52,7 @@ async def test_recover_without_faults_records_nothing():
 
 
 @virtual
-async def test_a_network_without_a_record_recovers_and_its_drop_rules_end():
+async def test_recover_thaws_peers_and_removes_drop_rules_in_an_unrecorded_network():
     network = Network(record=False)
     peers = network.peer("alice"), network.peer("bob")
     built, rule = settings(network), network.drop(lambda message: True)

@@ -1,4 +1,4 @@
-"""What was not checked, or not understood, does not pass without a word."""
+"""Tests that errors, skipped checks and ambiguous results of invariants never pass silently."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ def unasked(nodes: Any) -> bool:
 
 
 @virtual
-async def test_the_history_keeps_the_order_within_one_instant() -> None:
-    for frozen in (False, True):  # then both are asked before either is answered
+async def test_history_distinguishes_sequential_from_concurrent_requests_within_one_instant() -> None:
+    for frozen in (False, True):  # a frozen peer receives both requests before it answers either
         cluster = Cluster(1, node=Forgets)
         if frozen:
             cluster.freeze("a")
@@ -42,7 +42,9 @@ async def test_the_history_keeps_the_order_within_one_instant() -> None:
 
 @pytest.mark.parametrize("end", ["with", "close", "run"])
 @pytest.mark.parametrize(("value", "error"), [("x", SafetyViolated), ("fail", NodeFailed)])
-def test_an_error_of_the_last_step_is_raised_at_the_end(end: str, value: str, error: type[Exception]) -> None:
+def test_unseen_error_of_the_last_event_is_raised_when_the_cluster_closes(
+    end: str, value: str, error: type[Exception]
+) -> None:
     async def main() -> None:
         cluster = Cluster(2, node=Forgets, strict=True, invariants=[unasked])
         cluster["a"].request(value)
@@ -58,7 +60,7 @@ def test_an_error_of_the_last_step_is_raised_at_the_end(end: str, value: str, er
 
 
 @virtual
-async def test_the_end_neither_repeats_an_error_nor_replaces_another() -> None:
+async def test_closing_a_cluster_neither_repeats_a_seen_error_nor_masks_another_exception() -> None:
     async with Cluster(1, node=Forgets) as cluster:
         with pytest.raises(NodeFailed):
             await cluster["a"].request("fail")
@@ -77,7 +79,7 @@ def by_checker(nodes: Any, history: Any) -> Any:
 
 
 @pytest.mark.parametrize("invariant", [by_numpy, by_checker])
-def test_other_falsy_results_of_an_invariant_are_violations(invariant: Any) -> None:
+def test_falsy_numpy_or_checker_result_of_an_invariant_is_a_violation(invariant: Any) -> None:
     values = [("put", "x", 1), ("get", "x")]
     found = storm(0, node=Forgets, invariants=[invariant], requests=lambda random: random.choice(values))
     assert f"{invariant.__name__} violated" in found.harm
@@ -102,7 +104,7 @@ async def test_an_invariant_that_forgets_to_call_all_is_refused(kind: Any) -> No
 
 
 @pytest.mark.parametrize("result", [0, [], ["a"], "two leaders"])
-def test_a_result_with_two_meanings_gives_a_warning(result: Any) -> None:
+def test_ambiguous_return_value_of_an_invariant_gives_a_warning(result: Any) -> None:
     with pytest.warns(RuntimeWarning, match="is never a violation: return True or False"):
         Cluster(1, node=Forgets, invariants=[lambda nodes: result])
 
@@ -121,7 +123,7 @@ print(cluster.violations)
 
 
 @pytest.mark.slow
-def test_optimized_python_switches_no_check_off_in_silence() -> None:
+def test_python_optimize_flag_warns_about_assert_invariants_and_keeps_built_in_checks() -> None:
     ran = subprocess.run([sys.executable, "-O", "-c", OPTIMIZED], capture_output=True)
     assert b"own returns None, and python -O" in ran.stderr and b"Linearizable violated" in ran.stdout
 
@@ -140,14 +142,14 @@ class GreetsOnce(Node):
 
 
 @pytest.mark.slow
-def test_storms_find_a_mistake_in_the_first_milliseconds() -> None:
+def test_storm_finds_a_bug_that_needs_a_fault_in_the_first_milliseconds() -> None:
     given: Any = {"node": GreetsOnce, "peers": 2, "faults": ["partition"], "settled": lambda nodes: nodes["a"].greeted}
     found = next(found for seed in range(20) if not (found := storm(seed, **given)))
     assert "seconds" not in found.replay_line and "c.partition" in found.script and not found.shrunk()
     assert storm(found.plan.seed, seconds=10, **given)
 
 
-def test_the_short_storm_passes_correct_protocols() -> None:
+def test_short_storm_does_not_fail_slow_protocols_or_stateful_invariants() -> None:
     class Slow(Forgets):
         def on_client_request(self, request: Any, value: Any) -> None:
             self.asked = self.now > 1

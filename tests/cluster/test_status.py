@@ -1,4 +1,4 @@
-"""``status()``, ``when().changed()`` and ``async for`` over ``when()``."""
+"""Tests ``status()``, ``when().changed()`` and ``async for`` over ``when()``, by comparing them with the getters."""
 
 import asyncio
 from collections import deque
@@ -12,7 +12,7 @@ from tests.helpers import led, virtual
 
 
 @virtual
-async def test_a_status_is_frozen_and_has_what_the_single_calls_return():
+async def test_status_is_immutable_and_matches_the_individual_getters():
     cluster, leader = await led()
     group = cluster[leader].group
     await group.execute(Counter.Increment(1))
@@ -26,7 +26,7 @@ async def test_a_status_is_frozen_and_has_what_the_single_calls_return():
 
 
 @virtual
-async def test_calls_from_outside_are_changes_while_the_clock_is_paused():
+async def test_changed_resolves_on_user_calls_while_the_clock_is_paused():
     cluster, leader = await led()
     cluster.clock.pause()
     group = cluster[leader].group
@@ -65,7 +65,7 @@ def test_async_for_gives_every_status_that_polling_after_each_event_sees(seed, q
 
 
 @virtual
-async def test_a_calm_group_does_not_change_and_ended_waits_cost_nothing():
+async def test_status_of_an_idle_cluster_does_not_change_and_a_timed_out_wait_leaves_no_watcher():
     cluster, _ = await led()
     await cluster.clock.sleep(5)
     with pytest.raises(TimeoutError):
@@ -94,7 +94,7 @@ async def test_the_status_of_a_users_node_is_a_copy_of_its_attributes():
 
 
 @virtual
-async def test_latest_lets_no_time_pass_and_keeps_the_value_from_before_the_end():
+async def test_latest_advances_no_time_and_keeps_its_last_value_after_the_cluster_closes():
     cluster, leader = await led()
     latest, now = cluster[leader].group.when().committed().latest(), cluster.clock.now
     waiting = asyncio.gather(latest.changed(), latest.ended)

@@ -1,12 +1,12 @@
-"""What works alone works together.
+"""Tests random combinations of features.
 
-Each seed draws a protocol, a source of commands, faults, a way to wait, a length of the run, small limits of the
-recorder, and interrupts at any place. The script may read beside the writes, and waits for an index. Then the test
-reads each frame, checks the history, saves, replays, forks and sweeps. The answer is the same script without
-interrupts and limits, with ``advance`` in place of the wait.
+Each seed chooses a protocol, a source of commands, faults, a way to wait, the length of the run, small recorder limits,
+and points at which the script is interrupted. The script may also read, and it waits for an index. The test then reads
+each DataFrame, checks the history, and saves, replays, forks and sweeps the run. The expected result comes from the
+same script without interrupts and limits, with ``advance`` in place of the wait.
 
-A new feature joins with a line in ``PROTOCOLS``, ``SOURCES``, ``FAULTS``, ``WAITS`` or ``WAYS_TO_WAIT``, or with a
-function in ``CHECKS``. New frames of ``Timeline`` are found by themselves.
+To cover a new feature, add an entry to ``PROTOCOLS``, ``SOURCES``, ``FAULTS``, ``WAITS`` or ``WAYS_TO_WAIT``, or a
+function to ``CHECKS``. New DataFrames of ``Timeline`` are found automatically.
 """
 
 import math
@@ -48,13 +48,13 @@ FRAMES.remove("_frame")
 
 
 class OwnCounter(Counter):
-    """A machine of the user's own."""
+    """A user-defined state machine."""
 
 
 @dataclass
 class Protocol:
     arguments: dict
-    command: Callable  # the write of this number
+    command: Callable  # creates the command for a given number
     model: type | None = None  # for the checker
     query: object = None
 
@@ -74,12 +74,12 @@ PROTOCOLS = {
 
 
 def calls(script):
-    """The script writes by itself. A planned function makes the last write, which the wait needs."""
+    """Makes the script itself write. The last write, which the wait needs, is scheduled separately."""
     return [(number / 4, partial(script.write, script.cluster, number)) for number in range(script.case.seconds * 4)]
 
 
 def reads(script):
-    """The script asks a strong query at one peer after another, as cells do."""
+    """Makes the script send a strong query to each peer in turn, as notebook cells would."""
 
     def ask(peer):
         script.cluster[peer].group.query(script.case.protocol.query)
@@ -102,13 +102,13 @@ def app(script):
 def client(script, **options):
     if script.case.protocol.arguments.get("machine") is OwnCounter:
         options["command"] = Counter.Increment(1)
-    if "node" in script.case.protocol.arguments:  # the textbook's Raft has no reads, and its followers refuse
+    if "node" in script.case.protocol.arguments:  # textbook.Raft has no reads, and its followers refuse writes
         options.pop("reads", None)
         options.pop("peer", None)
     script.cluster.client(**options)
 
 
-# Each starts to write. It may return calls for the script, each with its time.
+# Each source starts writing. It may return (time, call) pairs for the script to make.
 SOURCES = {
     "calls": calls,
     "app": app,
@@ -152,7 +152,8 @@ class Case:
         self.names = [draw.choice(list(table)) for table in tables]
         if self.names[0] == "textbook":  # users' nodes have no groups
             self.names[2] = "holds"
-        if {"app", "own loop"} <= set(self.names):  # there, Python raises an interrupt in whatever task runs
+        # In that case, Python raises an interrupt in whichever task is running.
+        if {"app", "own loop"} <= set(self.names):
             self.names[3] = "run_sync"
         drawn = [table[name] for table, name in zip(tables, self.names)]
         self.protocol, self.source, self.wait, self.way, self.faults = drawn
@@ -162,12 +163,12 @@ class Case:
         self.keep_rows, self.keep_messages = draw.choice([60, 200, 10**6]), draw.choice([50, 400, 10**6])
         self.places = [int(math.exp(draw.uniform(0, 9))) for _ in range(draw.randint(0, 6))]
         self.checks_itself = self.protocol.model is not None and draw.random() < 0.3
-        self.share = draw.random()  # of the run, at which it is forked
+        self.share = draw.random()  # the fraction of the run at which it is forked
         self.reads = self.protocol.query is not None and draw.random() < 0.6
 
 
 class Script:
-    """Plays a case. With ``end``, it is the plain script, which advances to that time."""
+    """Runs a case. If ``end`` is passed, this is the reference script, which simply advances to that time."""
 
     def __init__(self, case, end=None):
         self.case, self.end, self.finger = case, end, interrupts.Finger(*(case.places if end is None else ()))
@@ -192,7 +193,8 @@ class Script:
         yield partial(self.advance_to, self.end)
 
     def _once(self, recorded, call):
-        if len(self.cluster.recorder.inputs) == recorded:  # after an interrupt, it was made as a whole or not at all
+        # An interrupted call was made either completely or not at all.
+        if len(self.cluster.recorder.inputs) == recorded:
             call()
 
     def _uninterrupted(self, function):
@@ -230,14 +232,14 @@ class Script:
 
 
 def warned(function, *arguments, **named):
-    """The result of a call, and whether it gave the warning ``RowsLetGo``."""
+    """Returns the result of a call, and whether it gave the warning ``RowsLetGo``."""
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", RowsLetGo)
         return function(*arguments, **named), bool(caught)
 
 
 def assert_same_run(whole, other):
-    """``whole`` has dropped nothing. The last rows and messages of ``other`` are compared without ``diff``, too."""
+    """Compares a complete recording with one that may be trimmed, both with ``diff`` and row by row."""
     assert not warned(whole.diff, other)[0]
     rows, other_rows = (
         [row[:3] for row in run.recorder.rows if row[0] > other.start and row[1] not in ("pace", "call")]
@@ -250,12 +252,12 @@ def assert_same_run(whole, other):
         assert whole.digest() == other.digest()
 
 
-def the_run_is_the_same(case, cluster, plain, folder):
+def check_same_run(case, cluster, plain, folder):
     assert_same_run(plain.timeline, cluster.timeline)
     assert cluster.view() == plain.view() and cluster.violations == []
 
 
-def frames_warn_of_what_they_lack(case, cluster, plain, folder):
+def check_dataframes_warn_if_trimmed(case, cluster, plain, folder):
     dropped = cluster.timeline.dropped
     for name in FRAMES:
         frame, warns = warned(getattr(cluster.timeline, name))
@@ -272,7 +274,7 @@ def frames_warn_of_what_they_lack(case, cluster, plain, folder):
         pd.testing.assert_frame_equal(frame, expected, obj=name)
 
 
-def the_history_gets_no_wrong_verdict(case, cluster, plain, folder):
+def check_history_verdict(case, cluster, plain, folder):
     history, warns = warned(cluster.history)
     assert warns == (history != plain.history()) or (warns and cluster.timeline.dropped.rows)
     if case.protocol.model is not None:
@@ -280,14 +282,14 @@ def the_history_gets_no_wrong_verdict(case, cluster, plain, folder):
         assert check.linearizable(history, case.protocol.model).linearizable is (None if warns else True)
 
 
-def it_is_saved_and_replayed(case, cluster, plain, folder):
+def check_save_and_replay(case, cluster, plain, folder):
     cluster.timeline.save(folder / "run.jsonl.gz")
     loaded = Timeline.load(folder / "run.jsonl.gz")
     assert loaded.digest() == cluster.timeline.digest()
     assert_same_run(plain.timeline, replay(loaded, **case.protocol.arguments).timeline)
 
 
-def it_is_forked(case, cluster, plain, folder):
+def check_fork(case, cluster, plain, folder):
     at = case.share * plain.clock.now
     forks = [fork(original.timeline, at, seed=1) for original in (plain, cluster)]
     for other in forks:
@@ -296,7 +298,7 @@ def it_is_forked(case, cluster, plain, folder):
     assert ("was not compared" in forks[1].timeline.origin) == (at <= cluster.timeline.start)
 
 
-def a_sweep_has_the_same_run(case, cluster, plain, folder):
+def check_sweep(case, cluster, plain, folder):
     async def scenario(seed):
         script = Script(case, plain.clock.now)
         for step in script.steps():
@@ -307,28 +309,28 @@ def a_sweep_has_the_same_run(case, cluster, plain, folder):
     assert list(sweep(scenario, {}, [case.seed], progress=False)["digest"]) == [plain.timeline.digest()]
 
 
-def a_strong_read_ends_at_each_peer(case, cluster, plain, folder):
-    """This one changes the run, so it is the last. The load goes on."""
+def check_strong_query_on_each_peer(case, cluster, plain, folder):
+    """This check changes the run, so it must be the last one. The load continues meanwhile."""
     if case.protocol.query is not None:
-        run_sync(plain.clock.advance(4))  # for an election after the last fault
+        run_sync(plain.clock.advance(4))  # allows for an election after the last fault
         for peer in plain:
             run_sync(peer.group.query(case.protocol.query, timeout=0.3))
 
 
 CHECKS = [
-    the_run_is_the_same,
-    frames_warn_of_what_they_lack,
-    the_history_gets_no_wrong_verdict,
-    it_is_saved_and_replayed,
-    it_is_forked,
-    a_sweep_has_the_same_run,
-    a_strong_read_ends_at_each_peer,
+    check_same_run,
+    check_dataframes_warn_if_trimmed,
+    check_history_verdict,
+    check_save_and_replay,
+    check_fork,
+    check_sweep,
+    check_strong_query_on_each_peer,
 ]
 
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(24))
-def test_features_work_together(seed, tmp_path, monkeypatch):
+def test_random_feature_combination_with_interrupts_and_trimming_equals_the_plain_run(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
     fallback_loop()  # asyncio complains of a loop whose constructor was interrupted, so make it before
     case = Case(seed)

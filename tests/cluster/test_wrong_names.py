@@ -1,4 +1,6 @@
-"""A name that does not exist gets the right call, and completion offers only what works."""
+"""Tests that the error for a name that does not exist suggests the right call, and that tab completion offers valid
+names.
+"""
 
 import codecs
 import gzip
@@ -76,7 +78,9 @@ def offered(thing):
     ],
 )
 @virtual
-async def test_the_error_names_the_right_call(tried, error, named, tmp_path, monkeypatch):
+async def test_error_for_a_guessed_attribute_or_argument_suggests_the_right_call(
+    tried, error, named, tmp_path, monkeypatch
+):
     monkeypatch.chdir(tmp_path)
     cluster, _ = await led()
     with pytest.raises(error, match=re.escape(named)):
@@ -100,7 +104,7 @@ async def test_a_typo_in_any_name_suggests_the_correct_name():
 
 
 @virtual
-async def test_completion_offers_only_what_works():
+async def test_dir_lists_only_working_attributes_and_exported_names():
     cluster, _ = await led()
     for thing in things(cluster):
         if type(thing) is not Network:  # without a group it has no timeline yet
@@ -116,7 +120,7 @@ async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_cal
     cluster, _ = await led()
     names = {"timeline": cluster.timeline, "when": cluster["a"].group.when()}
     exec("from groupkit import CursorWatcher, Index, Timeline", names)  # IPython looks for return types here
-    shell = MagicMock(user_ns=names)  # after a real shell, this process would count as a notebook
+    shell = MagicMock(user_ns=names)  # a real shell would make this process count as a notebook
     completer = IPCompleter(shell, names, use_jedi=jedi)
     completer.custom_completers = None
 
@@ -127,18 +131,18 @@ async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_cal
     keywords = {"start=", "end=", "around=", "figsize=", "ax=", "closeups=", "fold=", "headline="}
     assert set(tab("timeline.plot(")[:8]) == keywords
     assert "outages" in tab("timeline.last(3).")
-    if jedi or sys.version_info < (3, 12):  # in later Pythons, IPython's plain completer knows no generic class
+    if jedi or sys.version_info < (3, 12):  # in later versions, IPython's plain completer cannot handle generic classes
         assert "reaches" in tab("when.committed().")
 
 
 @pytest.mark.parametrize("name", groupkit_widgets.__all__)
-def test_a_widget_is_imported_from_its_own_package(name):
+def test_widget_looked_up_in_groupkit_suggests_importing_it_from_groupkit_widgets(name):
     with pytest.raises(AttributeError, match=f"from groupkit_widgets import {name}"):
         getattr(groupkit, name)
 
 
 @pytest.mark.parametrize("name", ["Cluster", "Dashboard", "bind", "no_such_module"])
-def test_tools_that_try_a_name_as_a_module_get_pythons_own_answer(name):
+def test_importing_a_non_module_name_from_groupkit_as_a_module_fails_in_the_standard_way(name):
     assert importlib.util.find_spec(f"groupkit.{name}") is None
     with pytest.raises(ModuleNotFoundError):
         importlib.import_module(f"groupkit.{name}")
@@ -164,7 +168,7 @@ async def test_an_error_inside_a_property_is_not_taken_for_a_wrong_name():
     [bytes, lambda text: codecs.BOM_UTF8 + text.replace(b"\n", b"\r\n"), bytes.strip, lambda text: text + b"\n"],
 )
 @virtual
-async def test_a_run_that_was_unpacked_opens_and_is_still_checked(change, tmp_path):
+async def test_decompressed_timeline_file_loads_and_is_still_checked_for_damage(change, tmp_path):
     cluster, _ = await led()
     path = tmp_path / "run.jsonl"
     cluster.timeline.save(path)

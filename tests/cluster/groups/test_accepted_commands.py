@@ -1,4 +1,7 @@
-"""A state machine says what it takes; everything else is refused at the call, so one mistyped command stops nobody."""
+"""Tests that a command which the state machine does not accept is refused at the call, so that it stops no peer.
+
+The state machines declare what they accept with ``commands`` and ``check_command``.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ class Transfer:
 
 
 class Anything(StateMachine):
-    """Says nothing about its commands, as machines of earlier versions."""
+    """Does not declare its commands, like state machines that were written for earlier releases."""
 
     signature = "Bank"
 
@@ -52,7 +55,7 @@ NOT_3 = r"^Counter does not take 3; it takes Counter\.Increment, Counter\.Decrem
 
 
 @virtual
-async def test_a_mistyped_command_is_refused_at_every_call_and_every_peer() -> None:
+async def test_command_of_the_wrong_type_is_refused_by_execute_and_feed_on_leader_and_follower() -> None:
     cluster, leader = await led(3)
     for peer in (leader, others(cluster, leader)[0]):
         group = cluster[peer].group
@@ -68,7 +71,7 @@ async def test_a_mistyped_command_is_refused_at_every_call_and_every_peer() -> N
 
 
 @virtual
-async def test_check_command_refuses_with_its_own_words() -> None:
+async def test_refusal_by_check_command_includes_its_error_message() -> None:
     cluster, leader = await led(3, machine=Bank)
     with pytest.raises(
         TypeError, match=r"^Bank does not take Deposit\(amount=-1\): the amount must be 0 or more$"
@@ -82,7 +85,7 @@ async def test_check_command_refuses_with_its_own_words() -> None:
 
 
 @virtual
-async def test_a_check_command_that_returns_a_value_is_reported() -> None:
+async def test_check_command_that_returns_a_value_raises_type_error() -> None:
     class Wrong(Anything):
         def check_command(self, command: Any) -> Any:
             return isinstance(command, Deposit)
@@ -93,7 +96,7 @@ async def test_a_check_command_that_returns_a_value_is_reported() -> None:
 
 
 @virtual
-async def test_a_class_that_was_defined_again_is_distinguished() -> None:
+async def test_error_explains_that_a_command_class_was_redefined_with_the_same_name() -> None:
     def again() -> Any:
         @dataclass(frozen=True)
         class Deposit:
@@ -109,7 +112,7 @@ async def test_a_class_that_was_defined_again_is_distinguished() -> None:
 
 
 @pytest.mark.parametrize("wrong", [[Deposit], "Deposit", (Deposit, 3)])
-def test_commands_that_are_no_classes_are_refused_when_the_cluster_is_made(wrong: Any) -> None:
+def test_cluster_refuses_a_machine_whose_commands_attribute_is_not_a_class_or_tuple_of_classes(wrong: Any) -> None:
     class Typo(Anything):
         commands = wrong
 
@@ -132,7 +135,7 @@ async def test_an_instance_attribute_named_commands_does_not_restrict_commands()
     assert await cluster[leader].group.execute("anything") == 1
 
 
-def test_a_machine_that_replaces_apply_names_its_commands_again() -> None:
+def test_subclass_that_overrides_apply_does_not_inherit_the_accepted_commands() -> None:
     class Doubling(Counter):
         def apply(self, command: Any, ctx: Context) -> None:
             if command == "double":
@@ -144,21 +147,21 @@ def test_a_machine_that_replaces_apply_names_its_commands_again() -> None:
         commands = (*Counter.commands, str)
 
     class Quiet(Counter):
-        """Has the apply of Counter, and so its commands."""
+        """Inherits ``apply`` from Counter, and therefore its accepted commands."""
 
     class Table(KeyValue):
         def apply(self, command: Any, ctx: Context) -> None:
-            """Takes everything: the check of the keys is not for these commands."""
+            """Accepts any command, so KeyValue's check of keys must not be applied."""
 
     class Mixed(Doubling, Counter):
-        """As Doubling."""
+        """Inherits ``apply`` from Doubling."""
 
     assert Doubling.commands is None and Mixed.commands is None and Quiet.commands == Counter.commands
     assert Named.commands[-1] is str and Table.commands is None
     Table().check_command("no key")
 
 
-def test_a_base_without_an_apply_names_commands_for_its_subclasses() -> None:
+def test_subclass_inherits_the_accepted_commands_of_a_base_with_an_abstract_apply() -> None:
     class Base(StateMachine):
         commands = (Deposit,)
 
@@ -175,12 +178,12 @@ def test_a_base_without_an_apply_names_commands_for_its_subclasses() -> None:
 
 
 @virtual
-async def test_commands_are_no_part_of_the_groups_id() -> None:
+async def test_accepted_commands_do_not_affect_the_group_id() -> None:
     assert Cluster(3, machine=Bank, seed=1)["a"].group.id() == Cluster(3, machine=Anything, seed=1)["a"].group.id()
 
 
 @virtual
-async def test_a_command_on_a_disk_is_applied_whatever_the_machine_takes_now(tmp_path: Any) -> None:
+async def test_stored_command_is_applied_even_if_the_machine_no_longer_accepts_it(tmp_path: Any) -> None:
     def disk(name: str) -> SqliteLog:
         return SqliteLog(tmp_path / name)
 
@@ -201,7 +204,7 @@ async def test_a_replay_refuses_a_command_that_its_machine_does_not_accept() -> 
 
 
 @virtual
-async def test_no_command_of_a_ready_made_machine_stops_a_peer() -> None:
+async def test_extreme_command_values_do_not_crash_the_built_in_state_machines() -> None:
     nan, long = float("nan"), 10**400
     given: dict[Any, list[Any]] = {
         Counter: [Counter.Increment(n) for n in (long, 0.5, math.inf, long, -math.inf, 1)] + [Counter.Decrement(long)],
@@ -217,7 +220,7 @@ async def test_no_command_of_a_ready_made_machine_stops_a_peer() -> None:
 
 
 @virtual
-async def test_an_invalid_key_is_refused() -> None:
+async def test_key_value_refuses_a_list_or_nan_as_a_key() -> None:
     cluster, leader = await led(3, machine=KeyValue)
     group = cluster[leader].group
     for make in (lambda key: KeyValue.Put(key, 1), lambda key: KeyValue.Append(key, 1), KeyValue.Delete):

@@ -1,4 +1,4 @@
-"""In a healthy group under any load, each awaitable call of ``Group`` ends within a few round trips."""
+"""Tests that each awaitable method of ``Group`` completes within a few round trips in a healthy group under load."""
 
 import asyncio
 import inspect
@@ -32,7 +32,7 @@ def apps(cluster, peer, pause):
     cluster.on_each_peer(write, name="second")
 
 
-# Each keeps ``peer`` busy, with a call in each ``pause``.
+# Each load keeps ``peer`` busy with about one request every ``pause`` seconds.
 LOADS = {
     "a rate": lambda cluster, peer, pause: cluster.client(rate=1 / pause, peer=peer),
     "a rate with reads": lambda cluster, peer, pause: cluster.client(rate=2 / pause, peer=peer, reads=0.5),
@@ -41,7 +41,7 @@ LOADS = {
     "unawaited writes": unawaited_writes,
     "apps": apps,
 }
-# In an order in which each is possible. ``a`` and ``b`` are followers at the start, and not the peer of ``group``.
+# The order makes each call valid. ``a`` and ``b`` start as followers, and neither is the peer of ``group``.
 CALLS = {
     "execute": lambda group, a, b: group.execute(INC(1)),
     "execute_many": lambda group, a, b: group.execute_many([INC(1)] * 3),
@@ -54,10 +54,10 @@ CALLS = {
     "transfer_leadership": lambda group, a, b: group.transfer_leadership(a),
     "leave": lambda group, a, b: group.leave(),
 }
-ROUND_TRIPS = 7  # a joint change needs the most: to the leader, catching up, and two entries
+ROUND_TRIPS = 7  # a joint change takes longest: forwarding, catching up, and two log entries
 
 
-def test_each_awaitable_call_is_tried():
+def test_table_of_calls_covers_every_awaitable_group_method():
     methods = inspect.getmembers(Group, inspect.isfunction)
     awaitable = {name for name, method in methods if method.__annotations__.get("return", "").startswith("Wait")}
     assert {name for name in awaitable if not name.startswith("_")} == set(CALLS)
@@ -67,7 +67,7 @@ def test_each_awaitable_call_is_tried():
 @pytest.mark.parametrize("at_leader", [False, True], ids=["follower", "leader"])
 @pytest.mark.parametrize("load", LOADS)
 @virtual
-async def test_each_call_ends_within_a_few_round_trips(load, at_leader, seed):
+async def test_each_group_call_completes_within_a_few_round_trips_under_load(load, at_leader, seed):
     random = Random(f"{load} {at_leader} {seed}")
     latency = random.choice([0.005, 0.02, 0.05])
     config = ConsensusConfig(snapshot_every=random.choice([None, 50]))
@@ -86,7 +86,7 @@ async def test_each_call_ends_within_a_few_round_trips(load, at_leader, seed):
 
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
-async def test_a_strong_read_sees_the_writes_before_it_while_later_ones_go_on(seed):
+async def test_strong_query_sees_earlier_writes_and_is_not_starved_by_later_ones(seed):
     random = Random(seed)
     cluster = Cluster(3, machine=Counter, seed=seed, latency=0.01)
     leader = await cluster.when().leader_elected()

@@ -1,4 +1,4 @@
-"""The *Group Status* chapter, line by line: join one by one, a leader, its successor, commands, watchers."""
+"""Tests the basic scenarios of a bonded group: joining one by one, elections, failover, commands and watchers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.raft.bonded.helpers import (
 
 
 @virtual
-async def test_given_a_lone_peer_when_others_join_and_its_leader_dies_then_all_see_the_same_leaders() -> None:
+async def test_peers_that_join_one_by_one_agree_on_the_leader_before_and_after_failover() -> None:
     network = Network(seed=11)
     one = join(network, "p1")
     assert one.leader() is None and not one.is_leader() and not one.is_online()
@@ -53,7 +53,7 @@ async def test_given_a_lone_peer_when_others_join_and_its_leader_dies_then_all_s
 
 
 @virtual
-async def test_given_three_peers_when_commands_go_to_all_and_the_leader_dies_then_indexes_have_no_gap() -> None:
+async def test_command_indexes_have_no_gaps_across_peers_and_a_failover() -> None:
     network = Network(seed=3)
     groups = await joined(network, ["p1", "p2", "p3"], machine=None)
     leader = leader_of(groups)
@@ -79,7 +79,7 @@ async def test_given_three_peers_when_commands_go_to_all_and_the_leader_dies_the
 
 
 @virtual
-async def test_given_a_follower_when_commands_are_fed_then_they_get_their_indexes_in_order() -> None:
+async def test_commands_fed_to_a_follower_get_their_indexes_in_order() -> None:
     network = Network(seed=4)
     groups = await joined(network, "abc")
     follower = next(group for group in groups if not group.is_leader())
@@ -92,7 +92,7 @@ async def test_given_a_follower_when_commands_are_fed_then_they_get_their_indexe
 
 
 @virtual
-async def test_given_four_commands_when_a_peer_joins_then_it_reaches_four_and_follows_live() -> None:
+async def test_late_joiner_catches_up_and_then_sees_each_new_commit() -> None:
     network = Network(seed=5)
     alice = join(network, "alice", Counter())
     await alice.when().online()
@@ -123,7 +123,7 @@ async def test_given_four_commands_when_a_peer_joins_then_it_reaches_four_and_fo
 
 
 @virtual
-async def test_given_a_majority_that_dies_when_it_is_missed_then_the_bonded_rest_is_a_quorum_again() -> None:
+async def test_bonded_minority_forms_a_new_quorum_after_the_majority_is_killed() -> None:
     network = Network(seed=6)
     groups = await joined(network, "abcde")
     survivors = [group for group in groups if not group.is_leader()][:2]

@@ -1,4 +1,7 @@
-"""Commands: committed and applied, in order, once; and what is said when that was not possible."""
+"""Tests ``execute`` and ``feed``: commands are applied once and in order, or fail with an error that says why.
+
+The value of a counter, or the list of commands in a ledger, shows what was actually applied.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ from tests.stories.storm import Ledger
 
 
 @virtual
-async def test_execute_gives_the_index_once_it_is_applied_here() -> None:
+async def test_execute_returns_the_index_after_the_command_is_applied_locally() -> None:
     cluster, leader = await led()
     for position, name in enumerate([leader, *others(cluster, leader)], start=1):
         group = cluster[name].group
@@ -46,7 +49,7 @@ async def test_the_first_command_of_a_fresh_group_gets_index_1() -> None:
 
 
 @virtual
-async def test_execute_many_is_contiguous_and_in_order() -> None:
+async def test_execute_many_appends_its_commands_contiguously_and_in_order() -> None:
     cluster, leader = await led(machine=Ledger)
     follower = cluster[others(cluster, leader)[0]].group
     one, other = follower.execute_many(range(50)), cluster[leader].group.execute_many(range(100, 150))
@@ -59,7 +62,7 @@ async def test_execute_many_is_contiguous_and_in_order() -> None:
 
 
 @virtual
-async def test_feed_resolves_at_the_index_and_not_at_the_commit() -> None:
+async def test_feed_resolves_when_the_index_is_assigned_without_waiting_for_the_commit() -> None:
     cluster, leader = await led()
     cluster.drop(lambda m: m.kind == "append_reply")
     assert cluster[leader].group.feed(INC()).done()
@@ -69,7 +72,7 @@ async def test_feed_resolves_at_the_index_and_not_at_the_commit() -> None:
 
 
 @virtual
-async def test_calls_on_one_handle_keep_their_order() -> None:
+async def test_commands_of_one_peer_keep_their_order_despite_packet_loss_and_reordering() -> None:
     cluster, leader = await led(5, machine=Ledger)
     follower = cluster[others(cluster, leader)[0]].group
     for src in (follower.peer_id(), leader):
@@ -85,7 +88,7 @@ async def test_calls_on_one_handle_keep_their_order() -> None:
 
 
 @virtual
-async def test_submission_happens_at_the_call() -> None:
+async def test_command_is_submitted_and_copied_at_the_call_rather_than_at_the_await() -> None:
     cluster, leader = await led(machine=Ledger)
     group = cluster[leader].group
     last = group.execute("first")
@@ -99,7 +102,7 @@ async def test_submission_happens_at_the_call() -> None:
 
 
 @virtual
-async def test_before_there_is_a_leader_commands_wait_for_one() -> None:
+async def test_commands_submitted_before_the_first_election_wait_for_a_leader() -> None:
     cluster = Cluster(3, machine=Counter)
     waits = [peer.group.execute(INC()) for peer in cluster]
     assert sorted(await asyncio.gather(*waits)) == [1, 2, 3]
@@ -122,7 +125,7 @@ async def test_a_forwarded_command_survives_a_change_of_leader_and_is_applied_on
 
 
 @virtual
-async def test_offline_means_that_the_command_was_never_submitted() -> None:
+async def test_execute_on_a_killed_peer_raises_offline() -> None:
     cluster, leader = await led()
     cluster.kill(leader)
     with pytest.raises(Offline, match=f"was never submitted: {leader} is down. Trying again is safe") as caught:
@@ -131,7 +134,7 @@ async def test_offline_means_that_the_command_was_never_submitted() -> None:
 
 
 @virtual
-async def test_offline_after_no_leader_was_found() -> None:
+async def test_execute_raises_offline_if_the_peer_finds_no_leader() -> None:
     cluster, leader = await led()
     lonely = cluster[others(cluster, leader)[0]].group
     cluster.isolate(lonely)
@@ -143,7 +146,7 @@ async def test_offline_after_no_leader_was_found() -> None:
 
 
 @virtual
-async def test_command_lost_means_that_the_entry_was_overwritten() -> None:
+async def test_execute_many_raises_command_lost_if_its_entries_are_overwritten() -> None:
     cluster, leader = await led()
     former = cluster[leader].group
     cluster.isolate(leader)
@@ -158,8 +161,8 @@ async def test_command_lost_means_that_the_entry_was_overwritten() -> None:
 
 
 @virtual
-async def test_commands_beyond_the_end_of_the_winning_log_are_reported_as_lost() -> None:
-    """Certainly overwritten is CommandLost, also where the new history is shorter than the old one."""
+async def test_commands_beyond_the_end_of_the_new_leaders_log_raise_command_lost() -> None:
+    """The new leader's log is shorter, so it replaces the first command and merely discards the other two."""
     cluster, leader = await led()
     former = cluster[leader].group
     cluster.isolate(leader)
@@ -173,8 +176,7 @@ async def test_commands_beyond_the_end_of_the_winning_log_are_reported_as_lost()
 
 
 @virtual
-async def test_a_strong_query_waits_for_an_election_as_a_command_does() -> None:
-    """Calls on one handle keep their order; what was asked before the first election is answered after."""
+async def test_strong_query_waits_for_the_first_election_and_sees_the_preceding_command() -> None:
     cluster = Cluster(3, machine=Counter, seed=1)
     group = cluster["b"].group
     alone, command, behind = group.query(Counter.Value()), group.execute(INC(2)), group.query(Counter.Value())
@@ -182,8 +184,7 @@ async def test_a_strong_query_waits_for_an_election_as_a_command_does() -> None:
 
 
 @virtual
-async def test_execute_fails_if_another_command_commits_at_its_index() -> None:
-    """Another command committed at that index: execute must not take it for its own."""
+async def test_execute_raises_command_lost_if_another_command_commits_at_its_index() -> None:
     cluster, leader = await led()
     former = cluster[leader].group
     cluster.isolate(leader)
@@ -197,7 +198,7 @@ async def test_execute_fails_if_another_command_commits_at_its_index() -> None:
 
 
 @virtual
-async def test_outcome_unknown_when_the_peer_dies_in_between() -> None:
+async def test_execute_raises_outcome_unknown_if_the_peer_is_killed_after_submission() -> None:
     cluster, leader = await led()
     wait = cluster[leader].group.execute(INC(9))
     cluster.kill(leader)
@@ -207,7 +208,7 @@ async def test_outcome_unknown_when_the_peer_dies_in_between() -> None:
 
 
 @virtual
-async def test_timeouts_say_offline_or_unknown() -> None:
+async def test_execute_timeout_raises_outcome_unknown_if_submitted_and_offline_otherwise() -> None:
     cluster, leader = await led()
     lonely = cluster[leader].group
     cluster.isolate(lonely)
@@ -221,7 +222,7 @@ async def test_timeouts_say_offline_or_unknown() -> None:
 
 
 @virtual
-async def test_a_timeout_that_was_not_needed_is_not_recorded() -> None:
+async def test_timeout_of_a_committed_command_is_not_recorded() -> None:
     cluster, leader = await led()
     waits = [cluster[name].group.execute(INC(), timeout=1) for name in (leader, others(cluster, leader)[0])]
     await asyncio.gather(*waits)
@@ -231,7 +232,7 @@ async def test_a_timeout_that_was_not_needed_is_not_recorded() -> None:
 
 
 @virtual
-async def test_an_empty_batch_is_refused() -> None:
+async def test_execute_many_and_feed_many_refuse_an_empty_or_invalid_batch() -> None:
     cluster, _ = await led()
     group = cluster["a"].group
     for call in (group.execute_many, group.feed_many):
@@ -243,7 +244,7 @@ async def test_an_empty_batch_is_refused() -> None:
 
 
 @virtual
-async def test_a_long_batch_of_which_a_part_survived_says_which_are_lost() -> None:
+async def test_command_lost_lists_only_the_lost_part_of_a_partly_committed_batch() -> None:
     cluster, leader = await led(machine=Ledger)
     hold = cluster.drop(lambda m: m.kind == "append_reply")
     wait = cluster[leader].group.execute_many(range(2000))
@@ -287,7 +288,7 @@ async def test_killing_a_frozen_peer_fails_its_pending_commands() -> None:
 
 
 @virtual
-async def test_a_machine_that_raises_stops_that_peer_only() -> None:
+async def test_exception_in_apply_stops_only_the_peer_on_which_it_is_raised() -> None:
     class Fragile(Counter):
         signature = "Fragile"
 
@@ -316,7 +317,7 @@ async def test_a_machine_that_raises_stops_that_peer_only() -> None:
     error = caught.value
     assert (error.peer, error.index, error.commands) == (victim, 1, ("boom",))
     assert all(word in str(error) for word in (victim, "Fragile", "no more", "index 1", "'boom'"))
-    far = pickle.loads(pickle.dumps(error))  # what a task of a process pool raised would break the pool otherwise
+    far = pickle.loads(pickle.dumps(error))  # an exception that cannot be pickled would break a process pool
     assert (str(far), far.peer, far.index, far.commands) == (str(error), victim, 1, ("boom",))
     assert cluster[victim].group.role() == "down" and not cluster[victim].alive
     assert await cluster[leader].group.execute(INC()) == 2, "the group goes on"
@@ -329,7 +330,7 @@ async def test_a_machine_that_raises_stops_that_peer_only() -> None:
 
 
 @virtual
-async def test_calls_from_inside_apply_are_refused_even_in_a_group_of_one() -> None:
+async def test_execute_inside_apply_is_refused_even_in_a_group_of_one() -> None:
     said: list[str] = []
 
     class Nosy(Counter):
@@ -351,7 +352,7 @@ async def test_calls_from_inside_apply_are_refused_even_in_a_group_of_one() -> N
 
 
 @virtual
-async def test_context_has_index_and_term() -> None:
+async def test_apply_receives_the_index_and_term_in_its_context() -> None:
     class Facts(Ledger):
         signature = "Facts"
 
@@ -364,7 +365,7 @@ async def test_context_has_index_and_term() -> None:
 
 
 @virtual
-async def test_leaving_ends_commands_with_group_terminated() -> None:
+async def test_leave_fails_pending_and_later_commands_with_group_terminated() -> None:
     cluster, leader = await led()
     group = cluster[leader].group
     cluster.isolate(leader)
@@ -377,7 +378,7 @@ async def test_leaving_ends_commands_with_group_terminated() -> None:
 
 
 @virtual
-async def test_with_snapshots_a_far_behind_peer_ends_equal() -> None:
+async def test_restarted_peer_catches_up_after_the_log_was_compacted() -> None:
     cluster, leader = await led(config=ConsensusConfig(snapshot_every=10))
     behind = others(cluster, leader)[0]
     cluster.kill(behind)
@@ -392,7 +393,7 @@ async def test_with_snapshots_a_far_behind_peer_ends_equal() -> None:
 
 
 @virtual
-async def test_calls_of_one_moment_keep_their_order_a_query_among_them() -> None:
+async def test_simultaneous_commands_and_query_keep_their_order() -> None:
     cluster, leader = await led()
     for peer in (leader, others(cluster, leader)[0]):
         group = cluster[peer].group
@@ -403,7 +404,7 @@ async def test_calls_of_one_moment_keep_their_order_a_query_among_them() -> None
 
 
 @virtual
-async def test_a_hundred_commands_of_one_moment_take_one_round_trip() -> None:
+async def test_hundred_simultaneous_commands_commit_in_one_round_trip() -> None:
     cluster, leader = await led(5)
     began = cluster.clock.now
     await asyncio.gather(*[cluster[leader].group.execute(INC(1)) for _ in range(100)])

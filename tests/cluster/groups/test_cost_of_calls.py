@@ -1,4 +1,7 @@
-"""While no message is lost, a call costs a few messages, and waits for no timeout."""
+"""Tests that a request costs a bounded number of messages, and waits for no timeout, as long as no message is lost.
+
+The messages are counted in the network and compared with the number of requests.
+"""
 
 import asyncio
 import collections
@@ -27,7 +30,7 @@ async def led_by_a(random, **options):
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
-async def test_the_messages_for_each_read_write_and_change_are_bounded(seed):
+async def test_number_of_messages_per_read_write_and_voter_change_is_bounded(seed):
     random = Random(seed)
     cluster = await led_by_a(random, quorum="bonded" if seed % 4 == 3 else "members")
     peer = random.choice(others(cluster, "a"))
@@ -39,7 +42,8 @@ async def test_the_messages_for_each_read_write_and_change_are_bounded(seed):
     changes = []
     share, pause = random.choice([0.2, 0.5, 0.9]), random.choice([0.002, 0.01])
     for step in range(120):
-        if seed % 4 == 0 and step > 40 and not changes and not raft_of(cluster).host(peer).running:  # it is writing
+        # The peer is writing to its disk.
+        if seed % 4 == 0 and step > 40 and not changes and not raft_of(cluster).host(peer).running:
             changes.append(group.remove_voter(others(cluster, "a", peer)[0]))
         if random.random() < share:
             reads.append(group.query(Counter.Value()))
@@ -52,19 +56,19 @@ async def test_the_messages_for_each_read_write_and_change_are_bounded(seed):
     await asyncio.gather(*reads, *writes, *changes)
 
     seconds = cluster.clock.now - begun
-    assert seconds < 2  # so no timeout has sent anything again
+    assert seconds < 2  # too short for a timeout to cause a retry
     assert sent["read"] == sent["read_reply"] == len(reads)
     assert sent["change_voters"] == len(changes)
     calls = len(cluster.timeline.commands()) + len(reads)
     assert sent["forward"] <= calls - len(reads)
-    # A call or heartbeat reaches each follower, which answers and learns of the commit; a forward has an answer.
+    # Per request or heartbeat, each follower gets it, replies and learns of the commit. Forwarding adds two messages.
     assert sent.total() <= (calls + math.ceil(seconds / 0.3) + 5 * len(changes)) * (3 * (len(cluster) - 1) + 2)
 
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(30))
 @virtual
-async def test_diss_3_10_calls_that_waited_for_a_transfer_go_on_when_it_has_failed(seed):
+async def test_diss_3_10_requests_held_by_a_leadership_transfer_resume_when_it_fails(seed):
     random = Random(seed)
     cluster = await led_by_a(random, quorum=random.choice(["members", "members", "bonded"]))
     cluster.drop(lambda message: message.kind == "timeout_now")
@@ -80,13 +84,13 @@ async def test_diss_3_10_calls_that_waited_for_a_transfer_go_on_when_it_has_fail
         await transfer
     failed = cluster.clock.now
     answers = await asyncio.gather(*calls)
-    assert cluster.clock.now - failed <= 2 * 0.16 + 0.03  # two rounds of heartbeats, and the disk
+    assert cluster.clock.now - failed <= 2 * 0.16 + 0.03  # two rounds of heartbeats, plus the disk writes
     assert all(answer.result >= number for number, answer in enumerate(answers[1::2], 1))
 
 
 @pytest.mark.parametrize("release", ["0.9.0", "0.10.0", "0.11.0"])
 @virtual
-async def test_a_fork_that_switches_pipelining_on_sends_a_forward_for_each_write(release, tmp_path):
+async def test_fork_of_an_old_run_with_pipelining_enabled_forwards_each_write_separately(release, tmp_path):
     stored = Timeline.load(DATA / release / "faults.jsonl.gz")
     first = fork(stored, config=ConsensusConfig(pipelining=True), without="all")
     first.timeline.save(tmp_path / "run")
@@ -102,7 +106,7 @@ async def test_a_fork_that_switches_pipelining_on_sends_a_forward_for_each_write
 
 
 @virtual
-async def test_a_fork_that_switches_pipelining_on_and_off_again_keeps_the_faults_and_the_run():
+async def test_forks_that_enable_and_then_disable_pipelining_reproduce_the_original_run():
     stored = Timeline.load(DATA / "corrected-0.10.0" / "random_cuts.jsonl.gz")
     timeline = stored
     for pipelining in (True, False):

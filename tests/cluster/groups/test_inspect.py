@@ -1,4 +1,6 @@
-"""The getters of a group, and bonds: a look that never waits."""
+"""Tests the methods that return the state of a group and its bonds without waiting, and how these objects are
+displayed.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_a_healthy_group_reports_its_state() -> None:
+async def test_group_getters_report_the_state_of_a_healthy_group() -> None:
     cluster, leader = await led()
     await cluster[leader].group.execute(INC())
     await cluster.when().converged()
@@ -43,7 +45,7 @@ async def test_a_healthy_group_reports_its_state() -> None:
 
 
 @virtual
-async def test_a_dead_peer_reads_as_down() -> None:
+async def test_group_getters_report_a_killed_peer_as_down() -> None:
     cluster, leader = await led()
     await cluster[leader].group.execute(INC())
     group = cluster[leader].group
@@ -77,7 +79,7 @@ async def test_log_position_counts_uncommitted_entries_on_followers_too() -> Non
 
 
 @virtual
-async def test_is_online_of_a_follower_needs_its_log_to_agree() -> None:
+async def test_follower_is_not_online_until_it_has_caught_up_with_the_leader() -> None:
     cluster, leader = await led()
     behind = cluster[others(cluster, leader)[0]].group
     cluster.isolate(behind)
@@ -111,7 +113,7 @@ def test_group_ids_differ_with_key_configuration_machine_and_rules() -> None:
 
 
 @virtual
-async def test_bonds_are_live_and_in_order() -> None:
+async def test_bonds_is_an_ordered_collection_that_updates_when_a_peer_is_killed() -> None:
     cluster, _leader = await led(4)
     group = cluster["b"].group
     bonds = group.bonds()
@@ -130,7 +132,7 @@ async def test_bonds_are_live_and_in_order() -> None:
 
 
 @virtual
-async def test_a_cut_bond_closes_after_its_missed_heartbeats_and_comes_back_by_itself() -> None:
+async def test_cut_bond_closes_after_missed_heartbeats_and_is_replaced_after_healing() -> None:
     cluster, _ = await led()
     one, other = cluster["a"].group, cluster["b"].group
     bond = one.bonds().get("b")
@@ -154,7 +156,7 @@ async def test_a_cut_bond_closes_after_its_missed_heartbeats_and_comes_back_by_i
 
 
 @virtual
-async def test_bonds_changed_sees_every_change_and_is_subscribed_at_the_call() -> None:
+async def test_bonds_changed_sees_a_change_that_was_undone_before_the_await() -> None:
     cluster, _ = await led()
     wait = cluster["a"].group.bonds().changed()
     cluster.kill("c")
@@ -165,7 +167,7 @@ async def test_bonds_changed_sees_every_change_and_is_subscribed_at_the_call() -
 
 
 @virtual
-async def test_greetings_that_arrive_twice_make_one_bond() -> None:
+async def test_duplicated_handshake_messages_create_only_one_bond() -> None:
     cluster = Cluster(2)
     for a, b in (("a", "b"), ("b", "a")):
         cluster.link(a, b).duplicate = 1.0
@@ -180,7 +182,7 @@ async def test_greetings_that_arrive_twice_make_one_bond() -> None:
 
 
 @virtual
-async def test_everything_shows_itself_in_html_and_escapes_names() -> None:
+async def test_html_of_cluster_group_and_bonds_escapes_peer_names() -> None:
     cluster = Cluster(["<b>", "x&y"], machine=Counter)
     await cluster.when().converged()
     group = cluster["<b>"].group
@@ -192,7 +194,7 @@ async def test_everything_shows_itself_in_html_and_escapes_names() -> None:
 
 
 @virtual
-async def test_a_cluster_shows_itself_after_a_peer_has_left() -> None:
+async def test_cluster_still_renders_as_html_after_a_peer_has_left() -> None:
     cluster, _ = await led()
     with pytest.raises(UnknownPeer, match=r"'zoe' is no member .*, whose peers are a, b, c: add_peer\(\)"):
         cluster.peer("zoe")
@@ -203,7 +205,7 @@ async def test_a_cluster_shows_itself_after_a_peer_has_left() -> None:
 
 
 @virtual
-async def test_a_peer_can_be_passed_as_a_name_a_peer_or_a_group() -> None:
+async def test_cluster_is_indexed_by_name_peer_id_or_peer_and_refuses_other_keys() -> None:
     cluster, _ = await led()
     assert cluster[cluster["a"]] is cluster["a"] and cluster[PeerId("a")] == cluster["a"] and len(cluster) == 3
     assert [peer.id for peer in cluster] == ["a", "b", "c"] and "a" in cluster and "zoe" not in cluster
@@ -215,7 +217,7 @@ async def test_a_peer_can_be_passed_as_a_name_a_peer_or_a_group() -> None:
 
 
 @virtual
-async def test_names_of_large_clusters_sort_as_they_were_made() -> None:
+async def test_default_peer_names_are_letters_up_to_26_peers_and_numbered_beyond() -> None:
     assert [peer.id for peer in Cluster(26)][-1] == "z"
     assert [peer.id for peer in Cluster(27)][:2] == ["n001", "n002"]
     assert len(Cluster(100, record=False)) == 100
@@ -223,8 +225,7 @@ async def test_names_of_large_clusters_sort_as_they_were_made() -> None:
 
 
 @virtual
-async def test_closed_objects_say_that_they_are_closed() -> None:
-    """A look never waits and never lies; a handle that has ended does not promise to come back."""
+async def test_repr_says_that_a_peer_has_left_or_the_cluster_is_closed() -> None:
     cluster, leader = await led(3)
     group = cluster[leader].group
     left = cluster[next(p.id for p in cluster if p.id != leader)].group
@@ -235,6 +236,6 @@ async def test_closed_objects_say_that_they_are_closed() -> None:
     assert repr(group).endswith(f"at {leader}: the cluster was closed>") and group.role() == "down"
 
 
-def test_a_network_without_a_group_has_no_timeline_and_says_how_to_get_one() -> None:
+def test_timeline_of_a_network_without_a_group_raises_an_error_with_a_hint() -> None:
     with pytest.raises(LookupError, match=r"no peer has joined a group yet.*with_key\(key\)\.join\(\)"):
         Network().timeline

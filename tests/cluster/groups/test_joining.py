@@ -1,4 +1,4 @@
-"""Joining: the builder, one handle for each group, several groups at once, leaving."""
+"""Tests joining and leaving a group on a ``Network``: the builder, membership of several groups, and ``authorize``."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.raft.bonded.helpers import KEY, PATIENCE, co_members, items, join, jo
 
 
 @virtual
-async def test_given_all_builder_steps_in_their_natural_order_then_the_peer_joins() -> None:
+async def test_peer_joins_with_a_key_machine_config_and_storage_from_the_builder() -> None:
     network = Network(seed=7)
     group = (
         network.peer("alice")
@@ -40,7 +40,7 @@ async def test_given_all_builder_steps_in_their_natural_order_then_the_peer_join
 
 
 @virtual
-async def test_given_only_a_key_when_joined_then_it_runs_a_noop_of_any_command() -> None:
+async def test_group_joined_with_only_a_key_runs_the_noop_machine() -> None:
     network = Network(seed=1)
     group = network.peer("alice").groups().with_key(KEY).join()
     assert await group.execute("anything at all") == 1
@@ -49,13 +49,13 @@ async def test_given_only_a_key_when_joined_then_it_runs_a_noop_of_any_command()
 
 
 @virtual
-async def test_given_no_key_when_joined_then_it_is_refused_with_the_hint() -> None:
+async def test_join_without_a_key_is_refused_with_a_hint() -> None:
     with pytest.raises(ValueError, match=r"with_key\(GroupKey.from_secret"):
         Network(seed=1).peer("alice").groups().join()
 
 
 @virtual
-async def test_given_wrong_things_when_handed_to_the_builder_then_each_is_named() -> None:
+async def test_builder_methods_refuse_arguments_of_the_wrong_type() -> None:
     builder = Network(seed=1).peer("alice").groups()
     with pytest.raises(TypeError, match="'a text'"):
         builder.with_key("a text")  # type: ignore[arg-type]
@@ -70,7 +70,7 @@ async def test_given_wrong_things_when_handed_to_the_builder_then_each_is_named(
 
 
 @virtual
-async def test_given_a_member_when_it_joins_the_same_group_again_then_it_gets_the_same_handle() -> None:
+async def test_joining_the_same_group_twice_returns_the_same_handle() -> None:
     network = Network(seed=1)
     first = join(network, "alice", Counter())
     assert join(network, "alice", Counter()) is first
@@ -80,7 +80,7 @@ async def test_given_a_member_when_it_joins_the_same_group_again_then_it_gets_th
 
 
 @virtual
-async def test_given_a_peer_in_two_groups_when_one_is_used_then_the_other_is_not_disturbed() -> None:
+async def test_groups_that_share_peers_do_not_affect_each_other() -> None:
     network = Network(seed=3)
     other = GroupKey.from_secret("another secret")
     ones = await joined(network, "abc")
@@ -98,11 +98,11 @@ async def test_given_a_peer_in_two_groups_when_one_is_used_then_the_other_is_not
     assert await items(ones[1]) == {"x": "a", "y": "a"}
     assert await items(twos[0]) == {"z": "d"}
     with pytest.raises(LookupError, match="2 groups"):
-        network.peer("b").group  # which of the two must be said
+        network.peer("b").group  # ambiguous, because b is in both groups
 
 
 @virtual
-async def test_given_a_follower_when_it_leaves_then_the_others_know_at_once_and_go_on() -> None:
+async def test_peers_notice_immediately_that_a_follower_has_left_and_continue() -> None:
     network = Network(seed=5)
     groups = await joined(network, "abc")
     leader = leader_of(groups)
@@ -126,7 +126,7 @@ async def test_given_a_follower_when_it_leaves_then_the_others_know_at_once_and_
 
 
 @virtual
-async def test_given_a_leader_with_a_command_in_flight_when_it_leaves_then_that_is_not_acknowledged() -> None:
+async def test_pending_command_is_not_committed_by_a_leader_that_leaves() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     leader = leader_of(groups)
@@ -141,7 +141,7 @@ async def test_given_a_leader_with_a_command_in_flight_when_it_leaves_then_that_
 
 
 @virtual
-async def test_given_a_peer_that_left_when_it_joins_again_then_it_is_a_member_with_a_new_handle() -> None:
+async def test_peer_that_rejoins_gets_a_new_handle_and_catches_up() -> None:
     network = Network(seed=6)
     groups = await joined(network, "abc")
     await put(groups[0], "x", "y")
@@ -154,7 +154,7 @@ async def test_given_a_peer_that_left_when_it_joins_again_then_it_is_a_member_wi
 
 
 @virtual
-async def test_given_a_follower_that_left_and_joined_again_then_its_new_commands_are_not_taken_for_old_ones() -> None:
+async def test_new_commands_of_a_rejoined_peer_are_not_mistaken_for_duplicates() -> None:
     network = Network(seed=6)
     groups = await joined(network, "abc")
     follower = next(group for group in groups if not group.is_leader())
@@ -167,7 +167,7 @@ async def test_given_a_follower_that_left_and_joined_again_then_its_new_commands
 
 
 @virtual
-async def test_given_a_peer_cut_off_when_it_leaves_unheard_then_its_bonds_close_by_missed_heartbeats() -> None:
+async def test_bonds_of_a_peer_that_leaves_while_isolated_close_after_missed_heartbeats() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     network.isolate("c")
@@ -186,7 +186,7 @@ async def test_given_a_peer_cut_off_when_it_leaves_unheard_then_its_bonds_close_
 
 
 @virtual
-async def test_given_a_predicate_when_it_is_false_for_a_peer_then_there_is_no_bond_and_an_event_says_why() -> None:
+async def test_peer_rejected_by_authorize_gets_no_bond_and_an_event_says_why() -> None:
     network = Network(seed=1)
     asked: list[str] = []
 
@@ -207,7 +207,7 @@ async def test_given_a_predicate_when_it_is_false_for_a_peer_then_there_is_no_bo
 
 
 @virtual
-async def test_given_a_predicate_that_raises_then_no_peer_is_accepted_and_a_warning_says_so() -> None:
+async def test_authorize_predicate_that_raises_rejects_the_peer_with_a_warning() -> None:
     network = Network(seed=1)
 
     def broken(peer: str) -> bool:
@@ -224,7 +224,7 @@ async def test_given_a_predicate_that_raises_then_no_peer_is_accepted_and_a_warn
 
 
 @virtual
-async def test_given_a_bond_when_the_predicate_stops_being_true_then_it_ends_and_begins_again_when_it_is() -> None:
+async def test_bond_closes_and_reopens_as_the_authorize_predicate_changes() -> None:
     network = Network(seed=1)
     trusted = {"bob"}
     alice = network.peer("alice").groups().with_key(KEY).authorize(lambda peer: peer in trusted).join()

@@ -1,4 +1,4 @@
-"""Members come and go while a group works, and the leadership is handed over."""
+"""Tests adding and removing voters in a running group, and transferring the leadership."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 def voters_of(cluster: Cluster) -> set[tuple[str, ...]]:
-    """What the living peers believe; one set if they agree."""
+    """Returns the voter sets of the live peers. The result has one element if they agree."""
     return {tuple(peer.group.voters()) for peer in cluster if peer.alive}
 
 
@@ -55,7 +55,7 @@ async def test_a_dead_member_is_replaced_while_clients_write() -> None:
 
 
 @virtual
-async def test_every_peer_can_be_asked_and_one_change_waits_for_another() -> None:
+async def test_concurrent_add_voter_calls_on_different_peers_are_applied_one_at_a_time() -> None:
     cluster, _ = await led(3)
     new = [cluster.add_peer() for _ in range(3)]
     changed = cluster["a"].group.when().voters_changed()
@@ -67,7 +67,7 @@ async def test_every_peer_can_be_asked_and_one_change_waits_for_another() -> Non
 
 
 @virtual
-async def test_a_removed_leader_steps_down_and_the_next_one_is_there_at_once() -> None:
+async def test_removed_leader_steps_down_and_is_replaced_without_an_election_timeout() -> None:
     cluster, leader = await led(5)
     changed = cluster.when().leader_changed()
     await cluster[leader].group.remove_voter(leader)
@@ -79,7 +79,7 @@ async def test_a_removed_leader_steps_down_and_the_next_one_is_there_at_once() -
 
 
 @virtual
-async def test_leadership_is_handed_over_and_commands_wait() -> None:
+async def test_transfer_leadership_succeeds_and_concurrent_commands_are_committed() -> None:
     cluster, leader = await led(5)
     heir, third = others(cluster, leader)[:2]
     handing = cluster[third].group.transfer_leadership(heir)
@@ -90,7 +90,7 @@ async def test_leadership_is_handed_over_and_commands_wait() -> None:
 
 
 @virtual
-async def test_a_transfer_to_a_peer_that_cannot_win_ends_and_commands_go_on() -> None:
+async def test_transfer_leadership_to_an_isolated_peer_or_an_observer_fails() -> None:
     cluster, leader = await led(3)
     cut_off = others(cluster, leader)[0]
     cluster.isolate(cut_off)
@@ -106,7 +106,7 @@ async def test_a_transfer_to_a_peer_that_cannot_win_ends_and_commands_go_on() ->
 
 
 @virtual
-async def test_wrong_changes_are_refused_clearly() -> None:
+async def test_invalid_voter_changes_are_refused_with_a_reason() -> None:
     cluster, _ = await led(2)
     group = cluster["a"].group
     with pytest.raises(UnknownPeer, match="'zoe'"):
@@ -134,7 +134,7 @@ async def test_wrong_changes_are_refused_clearly() -> None:
 
 
 @virtual
-async def test_a_newcomer_that_is_down_is_no_voter() -> None:
+async def test_add_voter_fails_if_the_new_peer_is_down() -> None:
     cluster, leader = await led(3)
     new = cluster.add_peer()
     cluster.kill(new)
@@ -144,7 +144,7 @@ async def test_a_newcomer_that_is_down_is_no_voter() -> None:
 
 
 @virtual
-async def test_machines_that_never_lead_get_no_vote() -> None:
+async def test_add_voter_fails_if_the_peers_state_machine_is_an_observer() -> None:
     class Watcher(Counter):
         signature = "Counter"
         leadership = OBSERVER
@@ -156,7 +156,7 @@ async def test_machines_that_never_lead_get_no_vote() -> None:
 
 
 @virtual
-async def test_without_an_answer_in_time_the_outcome_is_unknown() -> None:
+async def test_add_voter_raises_outcome_unknown_on_timeout() -> None:
     cluster, leader = await led(3)
     new = cluster.add_peer()
     cluster.isolate(leader)
@@ -165,7 +165,7 @@ async def test_without_an_answer_in_time_the_outcome_is_unknown() -> None:
 
 
 @virtual
-async def test_under_bonded_quorum_members_come_and_go_by_themselves() -> None:
+async def test_bonded_quorum_refuses_voter_calls_and_admits_new_peers_automatically() -> None:
     cluster, _ = await led(3, quorum="bonded")
     group = cluster["a"].group
     for call in (group.voters, lambda: group.add_voter("b"), group.when().voters_changed):
@@ -181,7 +181,7 @@ def _sqlite(folder: Path) -> Any:
 
 
 @virtual
-async def test_a_cluster_on_disks_of_an_earlier_run_has_the_voters_of_that_run(tmp_path: Path) -> None:
+async def test_voter_changes_are_restored_from_the_disks_of_an_earlier_run(tmp_path: Path) -> None:
     for snapshot_every in (None, 2):
         folder = tmp_path / str(snapshot_every)
         folder.mkdir()
@@ -199,7 +199,7 @@ async def test_a_cluster_on_disks_of_an_earlier_run_has_the_voters_of_that_run(t
 
 
 @virtual
-async def test_the_run_can_be_saved_and_replayed(tmp_path: Path) -> None:
+async def test_run_with_a_joint_voter_change_can_be_saved_and_replayed(tmp_path: Path) -> None:
     cluster, _ = await led(3, storage=lambda name: MemoryLog())
     cluster.add_peer("x")
     await cluster["a"].group.change_voters(add=["x"], remove=["b"])
@@ -217,7 +217,7 @@ async def test_the_run_can_be_saved_and_replayed(tmp_path: Path) -> None:
 
 
 @virtual
-async def test_a_peer_that_is_added_during_a_partition_stands_on_its_largest_side() -> None:
+async def test_peer_added_during_a_partition_joins_the_largest_side() -> None:
     cluster, _ = await led(5)
     cluster.partition({"a", "b"})
     cluster.add_peer()
@@ -231,7 +231,7 @@ async def test_a_peer_that_is_added_during_a_partition_stands_on_its_largest_sid
 
 
 @virtual
-async def test_a_set_of_voters_gives_the_same_run_as_their_sorted_list():
+async def test_change_voters_gives_the_same_run_for_a_set_as_for_a_sorted_list():
     digests = set()
     for leaving in (list("defgh"), set("defgh")):
         cluster = Cluster(8)
@@ -241,7 +241,7 @@ async def test_a_set_of_voters_gives_the_same_run_as_their_sorted_list():
 
 
 @virtual
-async def test_a_slow_newcomer_is_refused_with_advice_that_works() -> None:
+async def test_add_voter_fails_for_a_slow_peer_and_succeeds_when_retried_later() -> None:
     cluster, leader = await led(3)
     group = cluster[leader].group
     await group.execute_many([Counter.Increment(1)] * 20)

@@ -1,4 +1,4 @@
-"""Commands have results: what the machine returned where they were submitted."""
+"""Tests the result of a command, which is the value that ``apply`` returned on the peer where it was submitted."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_a_command_has_the_result_of_apply_at_any_peer() -> None:
+async def test_execute_returns_the_result_of_apply_on_any_peer() -> None:
     cluster, leader = await led(3)
     for number, peer in enumerate((leader, *others(cluster, leader)), 1):
         index = await cluster[peer].group.execute(INC(5))
@@ -24,7 +24,7 @@ async def test_a_command_has_the_result_of_apply_at_any_peer() -> None:
 
 
 @virtual
-async def test_compare_and_set_says_whether_it_swapped() -> None:
+async def test_compare_and_set_returns_whether_it_swapped() -> None:
     cluster, _ = await led(3, machine=Register)
     group = cluster["a"].group
     assert (await group.execute(Register.Write(1))).result is None
@@ -50,11 +50,11 @@ async def test_mutating_a_result_does_not_change_the_state_machine() -> None:
 
 
 @virtual
-async def test_behind_a_snapshot_the_result_is_not_known() -> None:
+async def test_result_is_unknown_if_the_peer_received_a_snapshot_instead_of_the_command() -> None:
     cluster = Cluster(3, machine=Counter, config=ConsensusConfig(snapshot_every=5))
     leader = await cluster.when().leader_elected()
     client = cluster[others(cluster, leader)[0]]
-    cluster.cut(leader, client, one_way=True)  # it is heard, and hears nothing
+    cluster.cut(leader, client, one_way=True)  # the peer can send to the leader, but receives nothing from it
     waiting = client.group.execute(INC())
     await cluster.clock.sleep(0.1)
     await cluster[leader].group.execute_many([INC()] * 20)

@@ -1,4 +1,9 @@
-"""An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
+"""Tests that invariants miss no violation: with any representation of roles and entries, on busy disks, and after
+crashes.
+
+The expected verdicts come from bugs that the tests plant, from the responses to clients, or from polling the live
+nodes.
+"""
 
 from dataclasses import dataclass
 from enum import Enum
@@ -70,7 +75,7 @@ async def test_raft_safety_fails_exactly_if_two_acknowledged_writes_share_an_ind
 
 
 class Claims(Node):
-    """Does what clients say. Only ``saved`` is on its disk."""
+    """Sets the attributes that a client sends. Only ``saved`` is durable."""
 
     durable = ("saved",)
 
@@ -90,7 +95,7 @@ LEADS = {"role": "leader", "saved": 1}
     [("none", 1), ("wipe", 0), ("unsynced", 0), ("unfinished", 0), ("wiped client", 1), ("other group", 1)],
 )
 @virtual
-async def test_a_crashed_leader_counts_unless_a_disk_of_its_group_has_forgotten(fault, expected):
+async def test_one_leader_a_term_counts_a_crashed_leader_unless_a_disk_of_its_group_lost_data(fault, expected):
     peers = {"one": {"a": Claims, "b": Claims, "x": Idle}, "two": {"c": Claims}}
     cluster = Cluster(peers, invariants=[one_leader_a_term])
     await cluster["c"].request(LEADS)
@@ -110,7 +115,7 @@ async def test_a_crashed_leader_counts_unless_a_disk_of_its_group_has_forgotten(
 @pytest.mark.parametrize(("term", "expected"), [(1, []), (2, ["leader_has_committed_entries"])])
 @virtual
 async def test_only_a_leader_of_the_same_or_a_later_term_needs_the_entries_of_a_crashed_peer(term, expected):
-    for _ in range(2):  # the functions keep nothing from the first cluster
+    for _ in range(2):  # the invariants must not keep state from the first cluster
         cluster = Cluster(2, node=Claims, invariants=RAFT_SAFETY)
         await cluster["a"].request({"term": 2, "log": [(1, "x")], "committed": 1})
         cluster.kill("a")
@@ -125,10 +130,10 @@ async def test_only_a_leader_of_the_same_or_a_later_term_needs_the_entries_of_a_
         (lambda index, command: command, True),
         (lambda index, command: (index, 1, command), True),
         (lambda index, command: [index - 1, 1, command], True),
-        (lambda index, command: (1, index, command), False),  # a note of the peer
+        (lambda index, command: (1, index, command), False),  # the last field is treated as the peer's own note
     ],
 )
-def test_entries_of_other_shapes_are_compared(make, differ):
+def test_committed_entries_equal_compares_log_entries_of_various_shapes(make, differ):
     nodes = []
     for name, last in (("a", 0), ("b", 7)):
         log = [make(index, command) for index, command in enumerate([5, 5, last], 1)]
@@ -137,7 +142,7 @@ def test_entries_of_other_shapes_are_compared(make, differ):
 
 
 @virtual
-async def test_raft_safety_warns_of_what_it_cannot_read():
+async def test_raft_safety_warns_if_it_cannot_find_the_leader_role_or_the_log():
     class Numbers(Node):
         role, term = 2.0, 1
 
@@ -166,7 +171,7 @@ LEADER = 7
 
 
 @virtual
-async def test_a_group_that_only_elects_is_checked_while_its_clients_are_down():
+async def test_raft_safety_checks_a_group_without_logs_while_its_clients_are_down():
     class Elects(Node):
         role, term, leader = 0, 1, None  # it has no ``__init__``
 
@@ -183,7 +188,7 @@ async def test_a_group_that_only_elects_is_checked_while_its_clients_are_down():
 
 @pytest.mark.parametrize("roles", ROLES)
 @virtual
-async def test_waits_apps_and_pictures_find_the_same_leader(roles):
+async def test_waits_apps_and_timeline_find_the_same_leader_for_any_role_representation(roles):
     cluster, started = Cluster(3, node=spelled(roles), seed=1), []
 
     @cluster.on_leader
@@ -201,7 +206,7 @@ async def test_waits_apps_and_pictures_find_the_same_leader(roles):
 
 
 class Copy(Node):
-    """Appends values as they come, so two clients give different logs. ``length`` is not on the disk."""
+    """Appends values in order of arrival, so two clients can make the logs differ. ``length`` is not durable."""
 
     durable = ("log",)
 
@@ -227,7 +232,7 @@ def same_order(nodes):
 
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)])
 @virtual
-async def test_on_busy_disks_invariants_see_all_peers_and_nothing_that_a_crash_undoes(seeds):
+async def test_invariants_on_busy_disks_see_all_peers_but_no_state_that_a_crash_would_undo(seeds):
     verdicts = set()
     for seed in seeds:
         random, longest = Random(seed), {}
@@ -269,7 +274,7 @@ class Record:
 @pytest.mark.parametrize("holder", [None, Opaque, Record, lambda items: [items]])
 @pytest.mark.parametrize("on_disk", [False, True])
 @virtual
-async def test_an_invariant_that_remembers_objects_sees_no_copies_and_no_unfinished_write(entry, holder, on_disk):
+async def test_stateful_invariant_sees_the_original_objects_and_no_unfinished_write(entry, holder, on_disk):
     def log_of(node):
         return node.state if holder is None else node.state[0] if type(node.state) is list else node.state.items
 
@@ -302,7 +307,7 @@ async def test_an_invariant_that_remembers_objects_sees_no_copies_and_no_unfinis
 
 
 @virtual
-async def test_an_invariant_may_count_messages_or_read_the_outside_world_during_writes():
+async def test_invariant_that_counts_messages_or_reads_outside_state_has_no_false_alarm_on_slow_disks():
     outside = {}
 
     class Ring(Node):
@@ -333,7 +338,7 @@ async def test_an_invariant_may_count_messages_or_read_the_outside_world_during_
 
 
 @virtual
-async def test_an_invariant_sees_the_written_state_of_all_busy_peers_of_groupkits_raft():
+async def test_invariant_sees_the_written_state_of_all_built_in_raft_peers_on_busy_disks():
     seen, longest = [], {}
 
     def only_grows(nodes):
@@ -368,7 +373,7 @@ async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     assert "committed_entries_equal" in [violation.property for violation in cluster.violations]
 
 
-def test_an_enum_without_a_leading_member_gives_a_warning():
+def test_one_leader_a_term_warns_if_the_role_enum_has_no_leader_member():
     roles = Enum("Role", "F L")
     nodes = [SimpleNamespace(id=name, role=roles.L, term=1) for name in "ab"]
     with pytest.warns(InvariantWarning, match="an Enum with a member LEADER"):

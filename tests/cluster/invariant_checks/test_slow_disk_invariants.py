@@ -1,4 +1,8 @@
-"""Invariants on slow disks: messages that wait for a disk are under way, and ``stateless`` overrules the guess."""
+"""Tests invariants on slow disks.
+
+A message that waits for a disk write counts as in flight, and ``@stateless`` overrides groupkit's guess about whether
+an invariant keeps state.
+"""
 
 from random import Random
 
@@ -48,7 +52,7 @@ class Helper:
 
 
 class Busy(Node):
-    """Always writes, and claims a lock for a while. Its helper object keeps groupkit from showing an earlier state."""
+    """Writes continuously. Its helper object prevents groupkit from showing invariants an earlier state."""
 
     durable = ("ticks",)
 
@@ -84,7 +88,7 @@ class Declared:
 
 @pytest.mark.parametrize("check", [guessed, declared, Declared()])
 @virtual
-async def test_a_declared_invariant_sees_peers_that_always_write(check):
+async def test_invariant_declared_stateless_sees_peers_that_write_continuously(check):
     async with Cluster(2, node=Busy, seed=1, invariants=[check]) as cluster:
         cluster.slow_disk("a", 0.05)
         cluster.slow_disk("b", 0.05)
@@ -93,6 +97,6 @@ async def test_a_declared_invariant_sees_peers_that_always_write(check):
 
 
 @pytest.mark.parametrize("wrong", [Declared().__call__, 3, len, lambda nodes: True])
-def test_stateless_refuses_invalid_targets(wrong):
+def test_stateless_decorator_refuses_invalid_targets(wrong):
     with pytest.raises(TypeError, match="write @stateless above the definition of a function or a class"):
         stateless(wrong)

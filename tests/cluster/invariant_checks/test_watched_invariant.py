@@ -1,4 +1,4 @@
-"""An invariant gets no more earlier states of writing peers once these have caused a false alarm."""
+"""Tests that an invariant stops receiving the earlier states of writing peers after they cause a false alarm."""
 
 from groupkit import Cluster, Node
 from tests.helpers import virtual
@@ -20,7 +20,7 @@ class Ring(Node):
 
 
 @virtual
-async def test_earlier_states_cause_only_one_false_alarm():
+async def test_earlier_states_of_writing_peers_trip_an_invariant_only_once_and_are_not_reported():
     alarms = []
 
     def no_token_is_lost(nodes, messages):

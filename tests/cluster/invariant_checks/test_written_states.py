@@ -1,4 +1,8 @@
-"""On a slow disk, an invariant that may remember sees only written states, however a node keeps them."""
+"""Tests that, on a slow disk, an invariant that may keep state sees only the states that have been written.
+
+The nodes store their data in many kinds of containers. The tests compare what the invariant sees with the requests that
+have completed, or with the state that survives a crash.
+"""
 
 import math
 import queue
@@ -54,7 +58,7 @@ class Counting(list):
 
 
 class Summed:
-    """Its total is a memo."""
+    """Caches its total."""
 
     def __init__(self):
         self.items, self.memo = [], None
@@ -81,7 +85,7 @@ def add_and_sort(holder, item):
     holder.inner = sorted(holder.inner)
 
 
-HOLDERS = {  # how to wrap a value, and to get it back
+HOLDERS = {  # for each kind: functions that wrap and unwrap a value
     "dict": (lambda inner: {0: inner}, itemgetter(0)),
     "list": (lambda inner: [inner], itemgetter(0)),
     "deque": (lambda inner: deque([inner]), itemgetter(0)),
@@ -92,7 +96,7 @@ HOLDERS = {  # how to wrap a value, and to get it back
     "slots": (Slotted, attrgetter("inner")),
     "object": (Plain, attrgetter("child.parent.inner")),
 }
-STORES = {  # how to make one, to add a number to it, and to count these
+STORES = {  # for each kind: functions that create a store, add a number to it, and count its numbers
     "list": (list, list.append, len),
     "set": (set, set.add, len),
     "bytes": (bytearray, bytearray.append, len),
@@ -126,7 +130,7 @@ FLAT = "list", "set", "deque", "Counter"
 @pytest.mark.further
 @pytest.mark.parametrize("depth", [0, 1, pytest.param(2, marks=pytest.mark.slow)])
 @virtual
-async def test_a_writing_peer_is_shown_in_its_earlier_state_or_not_at_all_and_goes_on_unchanged(depth):
+async def test_invariant_sees_a_writing_peer_in_its_earlier_state_or_not_at_all_for_any_container(depth):
     class Payer(Node):
         durable, balance = ("balance",), 10  # the instance has no balance before its first write
 
@@ -169,7 +173,7 @@ async def test_a_writing_peer_is_shown_in_its_earlier_state_or_not_at_all_and_go
 @pytest.mark.parametrize("order", list(permutations([1, [], Plain([])], 2)))
 @pytest.mark.parametrize("replaces", [False, True])
 @virtual
-async def test_each_new_entry_of_a_log_is_looked_into(order, replaces):
+async def test_invariant_sees_consistent_states_if_log_entries_are_mutated_in_place(order, replaces):
     def sizes(node):
         return sum(len(getattr(entry, "inner", entry)) for entry in node.log if entry != 1)
 
@@ -197,7 +201,7 @@ async def test_each_new_entry_of_a_log_is_looked_into(order, replaces):
 
 
 @virtual
-async def test_a_log_of_dicts_is_shown_during_each_write():
+async def test_invariant_sees_the_written_part_of_a_log_of_dicts_during_each_write():
     class Logs(Node):
         durable = ("log",)
 
@@ -220,7 +224,7 @@ async def test_a_log_of_dicts_is_shown_during_each_write():
 
 
 class Replica(Node):
-    """Copies its values to the others, and each applies its own name: a mistake."""
+    """Has a bug: from the fourth request on, it applies its own name instead of the value."""
 
     durable = ("count",)
 
@@ -249,7 +253,7 @@ class Agree:
     "invariant", [agree, Agree(1), Agree(1).__call__, partial(agree, first=1), lambda nodes: agree(nodes, ())]
 )
 @virtual
-async def test_a_stateless_invariant_compares_any_nodes_on_busy_disks(invariant):
+async def test_stateless_invariant_compares_nodes_with_arbitrary_objects_on_busy_disks(invariant):
     cluster = Cluster(2, node=Replica, invariants=[invariant])
     for peer, seconds in ("a", 0.051), ("b", 0.067):
         cluster.slow_disk(peer, seconds)
@@ -374,14 +378,14 @@ def with_nonlocal():
     ],
 )
 @virtual
-async def test_only_a_function_without_any_place_for_a_memory_is_stateless(check, expected):
+async def test_invariant_is_detected_as_stateless_only_if_it_has_nowhere_to_keep_state(check, expected):
     cluster = Cluster(2, node=Ghostly)
     assert is_stateless(check, [host.node for host in nodes_of(cluster).hosts.values()]) == expected
 
 
 @pytest.mark.parametrize("holder", ["list", "object", None])
 @virtual
-async def test_what_nodes_share_gives_no_false_alarm(holder):
+async def test_object_shared_between_nodes_causes_no_false_violation_on_slow_disks(holder):
     wrap, unwrap = HOLDERS.get(holder, (lambda inner: inner,) * 2)
     shared, lengths = [], [0]
 
@@ -413,7 +417,7 @@ async def test_what_nodes_share_gives_no_false_alarm(holder):
 
 @pytest.mark.parametrize("make", [queue.Queue, queue.SimpleQueue])
 @virtual
-async def test_an_invariant_may_take_from_an_outside_queue_what_a_node_has_put_there(make):
+async def test_invariant_that_consumes_an_outside_queue_has_no_false_alarm_on_a_slow_disk(make):
     todo = make()
 
     class Reports(Node):
@@ -440,7 +444,7 @@ async def test_an_invariant_may_take_from_an_outside_queue_what_a_node_has_put_t
 
 
 @virtual
-async def test_a_violation_that_shows_only_once_and_needs_all_peers_is_reported_during_a_write():
+async def test_transient_violation_that_involves_all_peers_is_reported_during_a_disk_write():
     class Counts(Node):
         durable = ("writes",)
 
@@ -468,7 +472,7 @@ async def test_a_violation_that_shows_only_once_and_needs_all_peers_is_reported_
 
 
 @virtual
-async def test_an_invariant_with_the_history_sees_no_value_whose_answer_waits_for_the_disk():
+async def test_invariant_with_a_history_sees_no_value_whose_response_waits_for_the_disk():
     def all_answered(nodes, history):
         return all(node.count <= sum(call.ret is not None for call in history) for node in nodes)
 
@@ -479,7 +483,9 @@ async def test_an_invariant_with_the_history_sees_no_value_whose_answer_waits_fo
 
 
 @virtual
-async def test_blocks_that_share_their_parents_are_read_once():
+async def test_invariant_check_terminates_on_a_state_with_heavily_shared_objects():
+    """Each block refers to all 30 previous blocks, so visiting every path would take about 30 ** 12 steps."""
+
     class Chain(Node):
         durable = ("count",)
 

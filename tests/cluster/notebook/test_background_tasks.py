@@ -1,4 +1,4 @@
-"""In a real kernel, a task that has used groupkit and fails says so: once, and below its own cell."""
+"""Tests, in a real kernel, that a failed background task that uses groupkit is reported once, below its own cell."""
 
 import pytest
 
@@ -47,7 +47,7 @@ def front(kernel):
     return kernel
 
 
-def test_a_watcher_that_dies_between_cells_says_so_and_still_raises(front):
+def test_task_that_fails_between_cells_is_reported_and_still_raises_when_awaited(front):
     watcher = front.start("""
 label = ipywidgets.Label()
 async def follow():
@@ -72,7 +72,7 @@ task = asyncio.create_task(follow())
         "in_group(TimeoutError(), KeyError())",
     ],
 )
-def test_a_failure_during_another_cell_is_shown_once(front, awaitable):
+def test_task_that_fails_during_another_cell_is_reported_once_below_its_own_cell(front, awaitable):
     cell = front.finish(front.start(f"task = asyncio.ensure_future({awaitable})"))
     assert front.run(LET_FAIL) + front.run(f"del task; gc.collect(); {PAST_GRACE}") == ""
     assert front.text(cell).count(REPORT) == 1 and "KeyError" in front.text(cell)
@@ -87,7 +87,7 @@ def test_a_failure_during_another_cell_is_shown_once(front, awaitable):
         "fail(asyncio.CancelledError())",
         "fail(groupkit.GroupTerminated('closed'))",
         "in_group(TimeoutError(), groupkit.Offline('down'))",
-        "fail(KeyError(), asyncio.sleep(0))",  # it has nothing to do with groupkit
+        "fail(KeyError(), asyncio.sleep(0))",  # this task does not use groupkit
     ],
 )
 def test_exempt_task_failures_print_nothing_below_the_cell(front, coroutine):
@@ -96,17 +96,17 @@ def test_exempt_task_failures_print_nothing_below_the_cell(front, coroutine):
     assert front.text(cell) == ""
 
 
-def test_a_cell_may_handle_the_failure_late(front):
+def test_task_failure_is_not_reported_if_its_cell_handles_it_later(front):
     cell = front.finish(front.start(f"task = asyncio.create_task(fail(KeyError())); {LET_FAIL}{AWAIT}"))
     assert front.run(PAST_GRACE) == "" and front.text(cell) == "KeyError"
 
 
-def test_a_task_that_no_variable_holds_is_shown_too(front):
+def test_failure_of_a_task_that_no_variable_refers_to_is_reported(front):
     text = front.run(f"go.set(); await asyncio.wait([asyncio.create_task(fail(KeyError()))]); {PAST_GRACE}")
     assert text.count("Traceback") == 1 and REPORT in text
 
 
-def test_a_task_that_fails_before_its_first_future_is_shown(front):
+def test_task_that_fails_before_awaiting_its_first_future_is_reported(front):
     text = front.run(f"""
 async def typo():
     await group.when().leader_change()
@@ -114,7 +114,7 @@ task = asyncio.create_task(typo()); {LET_FAIL}""")
     assert text.count(REPORT) == 1 and "leader_change" in text
 
 
-def test_a_query_is_shown_if_the_machine_has_raised_and_not_if_a_kill_has_ended_it(front):
+def test_query_error_in_a_task_is_reported_if_the_machine_raised_but_not_after_a_kill(front):
     quiet = front.run(f"""
 async def read(query):
     while True:
@@ -133,7 +133,7 @@ cluster.at(0.5, "kill", "b"); {LET_FAIL}""")
     assert shown.count(REPORT) == 1 and "ZeroDivisionError" in shown
 
 
-def test_an_error_that_ends_many_tasks_is_shown_once(front):
+def test_error_that_ends_several_tasks_is_reported_once(front):
     text = front.run(f"""
 class Failing(groupkit.Node):
     def on_start(self):
@@ -148,7 +148,7 @@ await asyncio.wait(tasks); {PAST_GRACE}""")
     assert text.count(REPORT) == 1 and "NodeFailed" in text
 
 
-def test_a_failure_that_was_read_does_not_keep_its_cluster(front):
+def test_retrieved_task_failure_does_not_keep_its_cluster_alive(front):
     assert (
         front.run(f"""
 import weakref

@@ -1,4 +1,7 @@
-"""In a real kernel, a group says that it is left from an earlier cluster, unless the user keeps both."""
+"""Tests, in a real kernel, the note that a group belongs to an earlier cluster.
+
+The note does not appear if the user has deliberately kept both clusters.
+"""
 
 import pytest
 
@@ -10,7 +13,7 @@ STALE = "belongs to an earlier cluster, not to the present `cluster`: use cluste
 
 
 @pytest.mark.slow
-def test_a_group_of_a_replaced_cluster_says_so_once_and_in_the_hint_of_a_wait(tmp_path):
+def test_group_of_a_replaced_cluster_is_reported_once_and_in_the_hint_of_a_wait(tmp_path):
     with front_end(tmp_path) as front:
         front.run("from groupkit import Cluster, Counter, fork")
         for between, stale in [

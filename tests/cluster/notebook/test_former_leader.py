@@ -59,7 +59,7 @@ async def test_traceback_of_an_error_in_async_for_ends_at_the_loop():
 
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("fault", ["isolate", "remove", "crash", "follow"])
-def test_explanation_is_given_only_while_the_peer_knows_no_later_leader(fault, seed):
+def test_step_down_is_explained_only_while_the_peer_knows_no_later_leader(fault, seed):
     async def main():
         cluster = Cluster(3, seed=seed)
         leader = await cluster.when().leader_elected()
@@ -89,7 +89,7 @@ def test_explanation_is_given_only_while_the_peer_knows_no_later_leader(fault, s
 
 
 @virtual
-async def test_explanation_names_the_later_term_that_deposed_the_leader():
+async def test_step_down_explanation_names_the_later_term_that_deposed_the_leader():
     cluster, leader = await led()
     cluster[leader].group.transfer_leadership(others(cluster, leader)[0])
     await cluster[leader].group.when().is_follower()
@@ -97,7 +97,7 @@ async def test_explanation_names_the_later_term_that_deposed_the_leader():
 
 
 @pytest.mark.slow
-def test_note_appears_below_an_uncaught_error_and_leaves_the_error_unchanged(tmp_path):
+def test_step_down_note_appears_below_an_uncaught_error_and_leaves_the_error_unchanged(tmp_path):
     with front_end(tmp_path) as front:
         front.run("""
 from groupkit import Cluster, Counter, Offline

@@ -1,4 +1,7 @@
-"""For each argument of ``Cluster`` and of ``fork``: a fork equals the same timed script in a fresh cluster."""
+"""Tests forks and replays with the arguments of ``Cluster`` and of ``fork``.
+
+The expected result comes from running the same timed script in a fresh cluster.
+"""
 
 import asyncio
 import inspect
@@ -81,7 +84,7 @@ def outcome(cluster):
     return cluster.timeline.digest(), cluster.status(), cluster.history(failed=True)
 
 
-def test_each_argument_is_tried():
+def test_table_of_arguments_covers_the_parameters_of_cluster():
     tried = {name for arguments in ARGUMENTS for name in arguments}
     assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "misplaced", "pace", "record"}
 
@@ -91,7 +94,7 @@ class TestScripts:
     @pytest.mark.further
     @pytest.mark.parametrize("arguments", ARGUMENTS, ids=" ".join)
     @virtual
-    async def test_replay_and_fork_keep_each_argument(self, arguments, script, tmp_path):
+    async def test_replay_and_fork_preserve_each_cluster_argument(self, arguments, script, tmp_path):
         cluster = await play(script, **arguments)
         cluster.timeline.save(tmp_path / "run")
         code = {name: arguments[name] for name in ("machine", "node") if name in arguments}
@@ -102,14 +105,16 @@ class TestScripts:
     @pytest.mark.further
     @pytest.mark.parametrize("arguments, change", CHANGES)
     @virtual
-    async def test_a_changed_fork_equals_a_fresh_cluster(self, arguments, change, script):
+    async def test_fork_with_changed_arguments_equals_a_fresh_cluster_with_those_arguments(
+        self, arguments, change, script
+    ):
         other = fork((await play(script, **arguments)).timeline, 0, **change)
         await other.clock.advance(10)
         assert outcome(other) == outcome(await play(script, **change))
 
 
 @virtual
-async def test_a_leaders_job_with_a_timeout_replays_and_its_fork_has_virtual_time():
+async def test_fork_of_a_run_with_an_on_leader_app_keeps_virtual_app_time():
     cluster, leader = await led(app_time="virtual")
     writes = []
 
@@ -131,7 +136,7 @@ async def test_a_leaders_job_with_a_timeout_replays_and_its_fork_has_virtual_tim
 
 
 @virtual
-async def test_a_request_that_got_the_error_of_other_code_still_has_its_timeout():
+async def test_replay_keeps_the_timeout_of_a_request_whose_await_raised_an_unrelated_error():
     cluster, leader = await led()
     cluster.kill(others(cluster, leader))
     cluster.at(0.1, lambda _: 1 / 0)
@@ -142,7 +147,7 @@ async def test_a_request_that_got_the_error_of_other_code_still_has_its_timeout(
 
 
 @virtual
-async def test_a_fork_with_other_code_skips_a_call_that_has_become_impossible():
+async def test_fork_with_another_node_class_skips_a_call_that_has_become_impossible():
     cluster = Cluster(3, node=textbook.Raft)
     cluster[await cluster.when().leader_elected()].request("x")
     cluster.drop_message(cluster.in_flight()[-1])

@@ -1,4 +1,8 @@
-"""``fork`` beside independent answers: the recording, the script with one line less, a cluster with other rules."""
+"""Tests ``fork``.
+
+A fork is compared with an independent result: its recording, a live run of the same script without the omitted fault,
+or a cluster that was built with the changed settings.
+"""
 
 import gc
 import pickle
@@ -40,9 +44,11 @@ PROTOCOLS = pytest.mark.parametrize("node", [None, textbook.Raft], ids=["Raft", 
 
 
 def script(seed):
-    """Lines of a user's script. Times are round, so calls, planned faults and timeouts often share a moment.
+    """Returns the lines of a random script.
 
-    Their sums are exact: otherwise a sleep could end a rounding error later in one of two runs."""
+    The times are round, so calls, scheduled faults and timeouts often coincide. They are also exact in binary, because
+    otherwise a rounding error could make a sleep end later in one of two runs.
+    """
     random, lines = Random(seed), []
     for _ in range(40):
         a, b = random.sample(PEERS, 2)
@@ -60,7 +66,7 @@ def script(seed):
     return lines
 
 
-async def played(lines, seed, node=None, **options):
+async def run_script(lines, seed, node=None, **options):
     async with Cluster(5, seed=seed, **({"node": node} if node else {"machine": Counter}), **options) as cluster:
         for verb, *arguments in lines:
             if verb == "sleep":
@@ -79,9 +85,9 @@ async def played(lines, seed, node=None, **options):
 @SEEDS
 @PROTOCOLS
 @virtual
-async def test_an_unchanged_fork_is_its_recording(seeds, node):
+async def test_unchanged_fork_reproduces_its_recording(seeds, node):
     for seed in seeds:
-        recording = await played(script(seed), seed, node)
+        recording = await run_script(script(seed), seed, node)
         same(await finished(fork(recording), recording.end), recording)
         for at in (0, Random(seed).uniform(0, END), Random(seed).choice(recording.recorder.inputs)[1]):
             same(await finished(fork(recording, at), recording.end), recording)
@@ -93,9 +99,9 @@ async def test_an_unchanged_fork_is_its_recording(seeds, node):
 @pytest.mark.parametrize(
     "options", [{}, {"quorum": "bonded"}, {"node": textbook.Raft, "invariants": []}], ids=["Raft", "bonded", "nodes"]
 )
-def test_an_unchanged_fork_of_a_storm_is_that_storm(seeds, options):
+def test_unchanged_fork_of_a_storm_equals_its_replay(seeds, options):
     async def main(recording, at):
-        # A storm may end between two events of one moment, so both go on a little.
+        # A storm may end between two simultaneous events, so both runs continue a little longer.
         end = recording.end + 1
         same(await finished(fork(recording, at), end), await finished(replay(recording), end))
 
@@ -105,7 +111,7 @@ def test_an_unchanged_fork_of_a_storm_is_that_storm(seeds, options):
 
 
 def row_of_each_line(lines, recording):
-    """For the lines whose fault is the only one of its verb at its moment: the place of the line, and the row."""
+    """Returns (line number, row of ``faults()``) for each fault that is the only one of its verb at its time."""
     faults, now, moments = recording.faults(), 0.0, {}
     for place, (verb, *arguments) in enumerate(lines):
         if verb == "sleep":
@@ -118,7 +124,7 @@ def row_of_each_line(lines, recording):
 
 
 def repetitions(lines, place, row, faults):
-    """Returns the places of the lines that give the fault of line ``place`` again while it lasts."""
+    """Returns the numbers of the lines that repeat the fault of line ``place`` while it lasts."""
     now, calls = 0.0, {}
     for number, (verb, *arguments) in enumerate(lines):
         if verb == "sleep":
@@ -138,10 +144,10 @@ def repetitions(lines, place, row, faults):
 @SEEDS
 @PROTOCOLS
 @virtual
-async def test_omitting_a_fault_equals_the_script_without_that_line(seeds, node):
+async def test_fork_without_a_fault_equals_the_script_without_that_line(seeds, node):
     for seed in seeds:
         lines = script(seed)
-        recording = await played(lines, seed, node)
+        recording = await run_script(lines, seed, node)
         pairs = row_of_each_line(lines, recording)
         chosen = dict(Random(seed).sample(pairs, min(len(pairs), 1 + seed % 2)))
         left_out = set(chosen)
@@ -150,7 +156,7 @@ async def test_omitting_a_fault_equals_the_script_without_that_line(seeds, node)
         shorter = [line for place, line in enumerate(lines) if place not in left_out]
         other = fork(recording, without=recording.faults().loc[[row.Index for row in chosen.values()]])
         assert other.clock.paused and other.clock.now == min(row.time for row in chosen.values())
-        same(await finished(other, recording.end), await played(shorter, seed, node))
+        same(await finished(other, recording.end), await run_script(shorter, seed, node))
 
 
 @pytest.mark.sampled(1)
@@ -164,9 +170,9 @@ async def test_omitting_a_fault_equals_the_script_without_that_line(seeds, node)
 @virtual
 async def test_a_fork_with_other_settings_equals_a_cluster_built_with_them(seeds, other):
     for seed in seeds[::2]:
-        recording = await played(script(seed), seed)
+        recording = await run_script(script(seed), seed)
         forked = fork(recording, [None, 7.5][seed % 4 // 2], **other)
-        same(await finished(forked, recording.end), await played(script(seed), seed, **other))
+        same(await finished(forked, recording.end), await run_script(script(seed), seed, **other))
 
 
 @pytest.mark.slow
@@ -175,7 +181,7 @@ async def test_a_fork_with_other_settings_equals_a_cluster_built_with_them(seeds
 @virtual
 async def test_a_fork_can_be_saved_replayed_and_forked(seeds, node, tmp_path):
     for seed in seeds[::3]:
-        recording = await played([("random_faults", seed), *script(seed)], seed, node)
+        recording = await run_script([("random_faults", seed), *script(seed)], seed, node)
         later = recording.faults().query("time > 10 and verb in ('kill', 'isolate')").head(2)
         forked = await finished(fork(recording, 9, seed=1, without=later), END)
         assert forked.diff(recording).time >= 9 and not forked.until(8.99).diff(recording.until(8.99))
@@ -211,7 +217,7 @@ def test_a_new_seed_changes_only_random_draws_after_the_fork_point():
 
 
 @virtual
-async def test_the_fork_stands_just_before_the_fault_also_within_one_moment():
+async def test_fork_starts_just_before_the_omitted_fault_even_among_simultaneous_calls():
     cluster = Cluster(3, machine=Counter)
     leader = await cluster.when().leader_elected()
     cluster[leader].group.execute(INC(1))
@@ -224,7 +230,7 @@ async def test_the_fork_stands_just_before_the_fault_also_within_one_moment():
 
 
 @virtual
-async def test_of_equal_faults_in_one_moment_the_given_one_is_left_out():
+async def test_fork_omits_only_the_selected_one_of_similar_simultaneous_faults():
     cluster, _ = await led(3)
     for call in (("cut", "a", "b"), ("cut", "a", "c"), ("kill", "a"), ("kill", "a"), ("restart", "a")):
         getattr(cluster, call[0])(*call[1:])
@@ -235,7 +241,7 @@ async def test_of_equal_faults_in_one_moment_the_given_one_is_left_out():
 
 
 @virtual
-async def test_a_fork_without_any_faults_still_repeats_the_commands():
+async def test_fork_without_all_faults_keeps_earlier_faults_and_omits_later_ones():
     cluster, leader = await led(5)
     cluster.random_faults(3)
     cluster.at(100, "kill", leader)
@@ -264,7 +270,7 @@ async def test_requests_to_a_dead_peer_succeed_in_a_fork_without_the_kill():
 
 
 @virtual
-async def test_calls_that_have_become_impossible_are_named(caplog):
+async def test_fork_reports_recorded_calls_that_have_become_impossible(caplog):
     cluster, leader = await led(3)
     await cluster.clock.sleep(1)
     cluster.add_peer("new")
@@ -281,7 +287,7 @@ async def test_calls_that_have_become_impossible_are_named(caplog):
 
 
 @virtual
-async def test_a_fault_of_a_message_hits_that_message_whatever_its_number():
+async def test_fork_drops_the_same_message_even_if_its_number_has_changed():
     cluster, leader = await led(3)
     cluster.at(5, "kill", leader)
     cluster[leader].group.execute(INC(1))
@@ -315,7 +321,7 @@ async def test_forks_and_replays_say_that_apps_do_not_run_again():
 
 
 @virtual
-async def test_a_wait_in_a_fork_ends_by_a_call_that_is_still_to_come():
+async def test_wait_in_a_fork_is_fulfilled_by_a_recorded_fault_that_is_still_to_come():
     cluster, leader = await led(3)
     await cluster.clock.sleep(1000)
     cluster.kill(leader)
@@ -331,7 +337,7 @@ class Fails(Node):
 
 
 @virtual
-async def test_wrong_arguments_are_refused():
+async def test_fork_refuses_invalid_arguments():
     cluster = Cluster(2, node=Fails)
     await cluster.clock.sleep(1)
     cluster.freeze("b")
@@ -364,10 +370,10 @@ async def test_wrong_arguments_are_refused():
 
 
 @virtual
-async def test_a_stall_is_no_fault_to_leave_out():
+async def test_fork_refuses_to_omit_a_stall_alone_but_accepts_it_among_other_faults():
     cluster = Cluster(3, seed=7)
     leader = await cluster.when().leader_elected()
-    run_of(cluster).world.record("stall", None, 0.5)  # as the pump does; a real one would block the test
+    run_of(cluster).world.record("stall", None, 0.5)  # recorded as the pump would; a real stall would block the test
     cluster.kill(leader)
     faults = cluster.timeline.faults()
     with pytest.raises(ValueError, match=r"the stall at .* cannot be left out.*query\("):
@@ -378,10 +384,10 @@ async def test_a_stall_is_no_fault_to_leave_out():
 
 
 @virtual
-async def test_each_fork_compares_its_past_and_none_keeps_itself_alive(monkeypatch):
+async def test_every_fork_verifies_its_past_and_can_be_garbage_collected(monkeypatch):
     from groupkit.cluster.replays import fork as module
 
-    recording, compared = await played(script(1), 1), []
+    recording, compared = await run_script(script(1), 1), []
     monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]) or [])
     forgotten = [weakref.ref(fork(recording, at, seed=seed)) for at in (20, 10) for seed in range(3)]
     gc.collect()
@@ -420,7 +426,7 @@ async def test_timers_show_which_peer_starts_an_election_first(seed):
 
 
 @virtual
-async def test_diff_says_where_another_rule_first_matters():
+async def test_diff_finds_the_first_effect_of_a_rule_that_a_fork_has_changed():
     recording = await finished(Cluster(3), 5)
     other = await finished(fork(recording, rules=Rules().without("pre_vote")), 5)
     assert other.origin == 'A fork at 0 s, with Rules().without("pre_vote") from the start.'
@@ -438,7 +444,7 @@ async def test_a_run_that_was_closed_while_a_command_waited_can_be_replayed():
 @pytest.mark.parametrize("seed", [None, 3])
 @pytest.mark.parametrize("all_later", [False, True])
 @virtual
-async def test_a_random_fault_that_was_left_out_stays_out_of_a_fork_of_the_fork(seed, all_later):
+async def test_omitted_random_fault_stays_omitted_in_a_fork_of_the_fork(seed, all_later):
     cluster = Cluster(3, seed=7)
     cluster.random_faults(seed=1)
     recording = await finished(cluster, 1)

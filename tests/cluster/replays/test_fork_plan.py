@@ -1,4 +1,4 @@
-"""A fork of a changed fork inherits the change for the calls that are still to come."""
+"""Tests that a fork of a changed fork inherits the change for the recorded calls that are still to come."""
 
 import pytest
 

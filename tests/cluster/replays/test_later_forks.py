@@ -1,4 +1,4 @@
-"""A second fork, and a fork of a fork, are as exact as the first."""
+"""Tests that a second fork of a recording, and a fork of a fork, are as exact as the first fork."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""Runs whose recorder has dropped their beginning. ``test_together.py`` compares such runs with whole ones."""
+"""Tests replays, forks and histories of runs whose oldest rows the recorder has dropped.
+
+``test_together.py`` compares such runs with complete recordings.
+"""
 
 import warnings
 
@@ -34,20 +37,20 @@ def test_a_replay_of_a_trimmed_recording_still_detects_changed_code(again):
     assert error.value.difference.time > timeline.start > 0
 
 
-def test_a_replay_brings_back_the_beginning_and_says_that_it_was_not_compared():
+def test_replay_of_a_trimmed_recording_restores_the_beginning_and_says_it_was_not_compared():
     timeline = long_run().timeline
     early = replay(timeline, until=4)
     assert early.timeline.faults()["time"].tolist() == [3.0]
     assert f"dropped its rows before {timeline.start:.4g} s, so this past was not compared" in early.timeline.origin
 
 
-def test_a_replay_keeps_as_much_as_its_recording():
+def test_replay_inherits_the_recorder_limits_of_its_recording():
     cluster = long_run(keep_rows=10**8, keep_messages=10**9)
     recorder = replay(cluster.timeline).recorder
     assert (recorder.keep_rows, recorder.keep_messages) == (10**8, 10**9)
 
 
-def test_a_fault_whose_row_was_dropped_is_not_taken_for_an_effect():
+def test_fault_whose_row_was_trimmed_can_be_omitted_only_with_without_all():
     timeline = long_run().timeline
     with pytest.warns(RowsLetGo), pytest.raises(ValueError, match=r"it began earlier.* without=\"all\""):
         fork(timeline, without=timeline.faults())
@@ -56,7 +59,7 @@ def test_a_fault_whose_row_was_dropped_is_not_taken_for_an_effect():
     assert other["c"].alive
 
 
-def test_a_delay_whose_row_was_dropped_is_no_difference():
+def test_replay_does_not_diverge_if_the_row_of_a_message_delay_was_trimmed():
     cluster = Cluster(3, machine=Counter, seed=1)
     cluster.recorder.keep_rows = 100
     cluster.client(every=0.1)
@@ -67,7 +70,7 @@ def test_a_delay_whose_row_was_dropped_is_no_difference():
     assert replay(cluster.timeline).clock.now == cluster.clock.now
 
 
-def test_the_history_names_what_it_lacks_and_gets_no_verdict():
+def test_history_of_a_trimmed_recording_warns_and_its_linearizability_is_undecided():
     cluster = long_run()
     with pytest.warns(RowsLetGo, match=f"lacks the calls before {cluster.timeline.start:.4g} s") as caught:
         history = cluster.history(failed=True)
@@ -76,7 +79,7 @@ def test_the_history_names_what_it_lacks_and_gets_no_verdict():
         bool(check.linearizable(history, check.CounterModel))
 
 
-def test_the_invariant_misses_no_write_that_is_dropped_during_an_outage():
+def test_linearizable_invariant_misses_no_write_whose_row_is_trimmed_during_an_outage():
     cluster = Cluster(3, machine=Counter, seed=1, invariants=[check.Linearizable(check.CounterModel)])
     cluster.recorder.keep_rows = 40
     cluster.client(rate=10, timeout=1)
@@ -91,7 +94,7 @@ def test_the_invariant_misses_no_write_that_is_dropped_during_an_outage():
 
 
 @pytest.mark.slow
-def test_only_the_figure_of_messages_says_that_messages_were_dropped():
+def test_only_the_spacetime_plot_says_that_old_messages_were_trimmed():
     timeline = long_run(keep_rows=10**6).timeline
     assert timeline.dropped.messages and "dropped" not in timeline._repr_html_()
     for draw in (

@@ -1,4 +1,6 @@
-"""The time before a fork: it is compared with the recording, and what went wrong in it is reported once."""
+"""Tests the part of a run before the fork point: it is compared with the recording, and its violations are reported
+once.
+"""
 
 from itertools import product
 
@@ -20,7 +22,7 @@ async def with_rivals(seed, **options):
 
 
 def reported():
-    """The violations since the last call that would fail a test, because it has not read them."""
+    """Returns the unread violations since the last call, which would otherwise fail the test."""
     found = [(one.property, one.time) for one in unread_violations.end()]
     unread_violations.begin()
     return found

@@ -1,4 +1,7 @@
-"""``replay``: every input of a run is played again, live and out of a file; what cannot be is refused in words."""
+"""Tests ``replay``, from a live timeline and from a file, and the errors for runs that cannot be replayed.
+
+A replay is compared with the original run, usually by its digest.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,7 @@ class Paint:
 
 
 class Wall(StateMachine):
-    """A machine of somebody's own, whose commands are of types of its own."""
+    """A user's state machine, whose commands have user-defined types."""
 
     def __init__(self) -> None:
         self.painted: list[Any] = []
@@ -92,7 +95,7 @@ async def test_every_kind_of_input_is_replayed(tmp_path: Path) -> None:
 
 
 @virtual
-async def test_a_custom_machine_is_replayed_out_of_a_file_with_its_commands(tmp_path: Path) -> None:
+async def test_custom_machine_and_its_commands_are_replayed_from_a_file(tmp_path: Path) -> None:
     cluster, leader = await led(machine=Wall)
     for command in (
         Paint("door", frozenset({Colour.RED, Colour.BLUE})),
@@ -141,7 +144,7 @@ def any_command(random: Random, levels: int) -> Any:
 
 
 @virtual
-async def test_commands_of_all_kinds_come_back_as_they_were(tmp_path: Path) -> None:
+async def test_replay_restores_commands_of_standard_library_and_nested_types(tmp_path: Path) -> None:
     commands = [*LEAVES, *(any_command(Random(seed), 3) for seed in range(60))]
     cluster, leader = await led(machine=Wall)
     for command in commands:
@@ -152,7 +155,7 @@ async def test_commands_of_all_kinds_come_back_as_they_were(tmp_path: Path) -> N
         assert painted == commands and repr(painted) == repr(commands)
 
 
-def test_the_text_of_a_command_is_read_and_never_run() -> None:
+def test_stored_text_of_a_command_is_parsed_and_never_executed() -> None:
     form = {"type": f"{__name__}:Pair"}  # without fields, as 0.3.0 wrote it
     assert revived(Shown("Pair(left=Decimal('2'), right=[1])", form), Wall) == Pair(Decimal(2), [1])
     for text in ("print(1)", "Decimal(len('x'))", "Decimal(1).sqrt()", "bytearray(9)", "Fraction('1e9')", "("):
@@ -161,7 +164,7 @@ def test_the_text_of_a_command_is_read_and_never_run() -> None:
 
 
 @virtual
-async def test_a_command_whose_type_is_not_here_is_named(tmp_path: Path) -> None:
+async def test_replay_names_a_command_type_that_cannot_be_imported(tmp_path: Path) -> None:
     @dataclass(frozen=True)
     class Local:
         n: int
@@ -176,7 +179,7 @@ async def test_a_command_whose_type_is_not_here_is_named(tmp_path: Path) -> None
 
 
 @virtual
-async def test_a_machine_that_depends_on_more_than_its_commands_is_found_out() -> None:
+async def test_replay_of_a_nondeterministic_machine_raises_replay_diverged() -> None:
     numbers = itertools.count()
 
     class Moody(Counter):
@@ -222,7 +225,7 @@ async def test_an_impossible_replay_is_refused_with_a_hint() -> None:
 
 
 @virtual
-async def test_a_run_that_began_with_a_full_disk_cannot_be_replayed(tmp_path: Path) -> None:
+async def test_run_that_started_from_a_non_empty_disk_cannot_be_replayed(tmp_path: Path) -> None:
     from groupkit import SqliteLog
 
     def disk(name: str) -> SqliteLog:
@@ -240,7 +243,7 @@ async def test_a_run_that_began_with_a_full_disk_cannot_be_replayed(tmp_path: Pa
 
 
 class Votes(Node):
-    """A protocol of one's own with all that can be in its recording."""
+    """A user's protocol with durable state, printed output, timers, requests and a handler that can fail."""
 
     durable, shows = ("count",), ("count", "voters")
 
@@ -268,7 +271,7 @@ class Votes(Node):
 
 
 class Remembers:
-    """An invariant that is an object: no count goes back."""
+    """A stateful invariant: the highest count never decreases."""
 
     def __init__(self) -> None:
         self.most = 0
@@ -278,8 +281,8 @@ class Remembers:
         return before <= max(node.count for node in nodes)
 
 
-async def voted(**options: Any) -> Any:
-    """A cluster after requests, one of them given up, faults, a broken invariant and a handler that failed."""
+async def eventful_cluster(**options: Any) -> Any:
+    """Returns a cluster after requests, a timeout, faults, a violated invariant and a failed handler."""
     cluster: Any = Cluster(seed=4, invariants=[Remembers()], **options)
     given = [Paint("door", frozenset({Colour.RED})), {"k": (1, None)}]
     assert await cluster["a"].request(given) == 0
@@ -301,11 +304,11 @@ async def voted(**options: Any) -> Any:
 
 
 @virtual
-async def test_a_custom_protocol_is_replayed_live_and_out_of_a_file(tmp_path: Path) -> None:
-    cluster = await voted(peers=3, node=Votes)
+async def test_custom_protocol_is_replayed_from_a_live_timeline_and_from_a_file(tmp_path: Path) -> None:
+    cluster = await eventful_cluster(peers=3, node=Votes)
     timeline = cluster.timeline
     assert len(cluster.violations) == 1
-    for again in (replay(timeline), replay(timeline)):  # an invariant with a memory starts again each time
+    for again in (replay(timeline), replay(timeline)):  # a stateful invariant starts afresh in each replay
         assert again.timeline.digest() == timeline.digest() and again.violations == cluster.violations
         assert again.history() == cluster.history() and again.recorder.inputs == timeline.recorder.inputs
     timeline.save(tmp_path / "run.gz")
@@ -323,7 +326,9 @@ async def test_a_custom_protocol_is_replayed_live_and_out_of_a_file(tmp_path: Pa
 
 
 @virtual
-async def test_a_replay_may_print_more_but_not_do_more(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+async def test_replay_accepts_a_node_that_prints_more_but_not_one_that_behaves_differently(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     class Loud(Votes):
         def on_vote(self, sender: str, about: Any) -> None:
             print("a vote of", sender)
@@ -333,7 +338,7 @@ async def test_a_replay_may_print_more_but_not_do_more(tmp_path: Path, capsys: p
         def on_vote(self, sender: str, about: Any) -> None:
             self.count -= 1
 
-    cluster = await voted(peers=3, node=Votes)
+    cluster = await eventful_cluster(peers=3, node=Votes)
     assert cluster.violations
     capsys.readouterr()
     replay(cluster.timeline, node=Loud)
@@ -343,7 +348,7 @@ async def test_a_replay_may_print_more_but_not_do_more(tmp_path: Path, capsys: p
 
 
 @virtual
-async def test_a_run_of_several_protocols_takes_the_dict_of_its_cluster(tmp_path: Path) -> None:
+async def test_replay_of_a_run_with_several_protocols_takes_the_same_dict_of_nodes(tmp_path: Path) -> None:
     peers = {"asking": {"a": Votes}, "voting": {"b": Votes, "c": lambda: Votes()}}
     cluster: Any = Cluster(peers, seed=2)
     await cluster["b"].request("x")
@@ -361,7 +366,7 @@ async def test_a_run_of_several_protocols_takes_the_dict_of_its_cluster(tmp_path
 
 
 @virtual
-async def test_invariants_of_groupkits_own_raft_are_in_its_files_and_replays(tmp_path: Path) -> None:
+async def test_invariants_of_built_in_raft_are_checked_in_a_live_replay_but_not_from_a_file(tmp_path: Path) -> None:
     def quiet(nodes: Any) -> bool:
         return all(node.term == 0 for node in nodes)
 
@@ -374,8 +379,7 @@ async def test_invariants_of_groupkits_own_raft_are_in_its_files_and_replays(tmp
 
 
 @virtual
-async def test_a_run_whose_members_changed() -> None:
-    """Also the part of it before a peer joined."""
+async def test_run_with_an_added_voter_is_replayed_in_full_and_up_to_before_the_peer_joined() -> None:
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         leader = await cluster.when().leader_elected()
         await cluster[leader].group.execute(Counter.Increment(1))
@@ -404,7 +408,7 @@ class Ticket:
 
 
 @virtual
-async def test_a_command_from_a_file_keeps_the_number_that_it_has_drawn(tmp_path: Path) -> None:
+async def test_replay_from_a_file_keeps_a_command_field_that_came_from_a_default_factory(tmp_path: Path) -> None:
     cluster, leader = await led(machine=Wall)
     await cluster[leader].group.execute(ticket := Ticket())
     cluster.timeline.save(tmp_path / "run.gz")
@@ -412,7 +416,7 @@ async def test_a_command_from_a_file_keeps_the_number_that_it_has_drawn(tmp_path
 
 
 @virtual
-async def test_commands_are_found_beside_the_class_of_a_partial(tmp_path: Path) -> None:
+async def test_replay_from_a_file_finds_command_types_if_the_machine_is_a_partial(tmp_path: Path) -> None:
     cluster, leader = await led(machine=partial(Wall))
     await cluster[leader].group.execute(Box(1))
     cluster.timeline.save(tmp_path / "run.gz")
@@ -420,7 +424,7 @@ async def test_commands_are_found_beside_the_class_of_a_partial(tmp_path: Path) 
 
 
 @virtual
-async def test_a_replay_makes_the_calls_of_its_last_moment_despite_rounding() -> None:
+async def test_replay_until_a_time_includes_the_calls_at_that_time_despite_rounding() -> None:
     cluster = Cluster(3)
     for _ in range(3):
         await cluster.clock.sleep(0.1)  # the sum is 0.30000000000000004
@@ -439,7 +443,7 @@ class Cents:
 
 
 @virtual
-async def test_a_command_from_a_file_does_not_convert_its_field_twice(tmp_path: Path) -> None:
+async def test_replay_from_a_file_does_not_run_a_commands_post_init_again(tmp_path: Path) -> None:
     cluster, leader = await led(machine=Wall)
     await cluster[leader].group.execute(Cents(2))
     cluster.timeline.save(tmp_path / "run.gz")

@@ -1,4 +1,4 @@
-"""A run in which single messages, timers and latencies were meddled with plays again, live and out of a file."""
+"""Tests replays of runs with faults that affect single messages, timers and latencies."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from groupkit import Cluster, Counter, Timeline, replay
 from tests.helpers import INC, virtual
 
 
-async def meddled(seed: int, **options: Any) -> Cluster:
-    """A short run with many verbs, chosen by a die of its own."""
+async def run_with_random_faults(seed: int, **options: Any) -> Cluster:
+    """Returns a short run with many faults, which are chosen by a separate random generator."""
     dice = random.Random(seed)
     cluster = Cluster(5, machine=Counter, seed=seed, **options)
     for _ in range(60):
@@ -49,7 +49,7 @@ async def meddled(seed: int, **options: Any) -> Cluster:
 def test_a_run_with_faults_replays_to_any_time_with_the_same_result(seed: int, tmp_path: Path) -> None:
     @virtual
     async def test() -> None:
-        cluster = await meddled(seed, quorum="bonded" if seed == 5 else "members")
+        cluster = await run_with_random_faults(seed, quorum="bonded" if seed == 5 else "members")
         timeline = cluster.timeline
         verbs = {row[3] for row in cluster.recorder.rows if row[1] == "fault"}
         assert len(verbs & {"drop_message", "delay_message", "duplicate_message", "set_latency"}) >= 3
@@ -59,14 +59,14 @@ def test_a_run_with_faults_replays_to_any_time_with_the_same_result(seed: int, t
         loaded = Timeline.load(tmp_path / "run.gz")
         again = replay(loaded)
         assert loaded.digest() == timeline.digest() == again.timeline.digest() and not again.timeline.diff(loaded)
-        for part in range(12):  # also to moments at which what was delayed later was still in time
+        for part in range(12):  # includes times at which a message had not been delayed yet
             replay(loaded, until=timeline.end * part / 12)
 
     test()
 
 
 @virtual
-async def test_a_replay_goes_another_way_where_a_message_is_dropped() -> None:
+async def test_dropping_a_message_in_a_replay_shows_up_in_the_diff() -> None:
     cluster = Cluster(3, machine=Counter, seed=4)
     leader = await cluster.when().leader_elected()
     await cluster[leader].group.execute(INC())
@@ -80,7 +80,7 @@ async def test_a_replay_goes_another_way_where_a_message_is_dropped() -> None:
 
 
 @virtual
-async def test_that_a_message_was_delayed_is_the_first_difference_not_that_it_was_sent() -> None:
+async def test_diff_reports_the_delay_of_a_message_as_the_first_difference() -> None:
     one, other = Cluster(3, machine=Counter, seed=4), Cluster(3, machine=Counter, seed=4)
     for cluster in (one, other):
         await cluster.clock.advance(2.0)
@@ -93,7 +93,6 @@ async def test_that_a_message_was_delayed_is_the_first_difference_not_that_it_wa
 
 
 def test_replay_requires_a_timeline() -> None:
-    """A cluster is refused by name, with the way out, and so is what is no run at all."""
     for wrong in (Cluster(3), "run.jsonl.gz", None):
         with pytest.raises(TypeError, match=r"replay takes a Timeline, such as cluster\.timeline or Timeline\.load"):
             replay(wrong)  # type: ignore[arg-type]

@@ -1,4 +1,4 @@
-"""A replay or a fork accepts a recorded error whose message has changed, but no other change to the error."""
+"""Tests that replays and forks accept a recorded error whose message has changed, but no other change to it."""
 
 from contextlib import suppress
 from functools import partial
@@ -44,7 +44,7 @@ async def recorded_until(cluster, end):
 
 @pytest.mark.parametrize("repeat", [replay, fork])
 @virtual
-async def test_only_the_message_of_a_handlers_error_may_differ(repeat):
+async def test_replay_and_fork_allow_only_the_message_of_a_handler_error_to_differ(repeat):
     same, *others = product([1, 1.5], "ab", ["first", "second"], [ValueError, TypeError])
     run = await recorded_until(Cluster(2, node=failing_node(*same, "old: text"), seed=1), 2)
     assert "message" not in repeat(run).timeline.origin
@@ -60,7 +60,7 @@ async def test_only_the_message_of_a_handlers_error_may_differ(repeat):
 
 @pytest.mark.parametrize("repeat", [replay, fork, partial(fork, at=5, config=ConsensusConfig(election_timeout=9))])
 @virtual
-async def test_only_the_message_of_a_state_machines_error_may_differ(repeat):
+async def test_replay_and_fork_allow_only_the_message_of_a_state_machine_error_to_differ(repeat):
     cluster = Cluster(3, machine=failing_machine(ValueError("old")), seed=1)
     with suppress(GroupkitError):
         await cluster["b"].group.execute(INC(1), timeout=4)
@@ -80,6 +80,6 @@ class Settings(Node):
 
 @pytest.mark.parametrize("repeat", [replay, fork])
 @virtual
-async def test_a_run_of_0_15_with_an_error_that_groupkit_has_reworded_is_repeated(repeat):
+async def test_run_stored_by_0_15_is_replayed_although_its_error_was_reworded(repeat):
     run = Timeline.load(Path(__file__).parents[2] / "data" / "corners-0.15.0" / "reworded_error.jsonl.gz")
     assert repeat(run, node=Settings).timeline.origin.count("snapshot_every") == 2

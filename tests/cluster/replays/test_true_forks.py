@@ -1,4 +1,7 @@
-"""A fork equals its script with that change, or says that it may not. The other answer is always a live run."""
+"""Tests that a fork either equals its script with the same change, or has a caveat which says that it may not.
+
+The expected result comes from a live run of the changed script.
+"""
 
 import asyncio
 import pickle
@@ -18,7 +21,7 @@ LASTING = ("kill", "freeze", "isolate")
 
 
 def script(seed):
-    """The peers, and the lines of one or two tasks. Many calls, timeouts, faults and writes share a moment."""
+    """Returns the peers, and the lines of one or two tasks. Many calls, timeouts, faults and writes coincide."""
     random = Random(seed)
     peers, pauses = "abcde"[: random.choice([1, 3, 3, 5])], random.choice([[0.25, 0.5, 1.0], [0, 0.25, 0.5]])
 
@@ -45,8 +48,8 @@ def script(seed):
     return peers, [list(lines()) for _ in range(random.randint(1, 2))]
 
 
-async def played(seed, node, skipped=()):
-    """Returns the run of a script without the lines ``skipped``, and time, verb and arguments of each other line."""
+async def run_script(seed, node, skipped=()):
+    """Runs a script without the lines ``skipped``. Returns its timeline, and each line's time, verb and arguments."""
     (peers, tasks), effects = script(seed), {}
     cluster = Cluster(list(peers), seed=seed, **({"node": node} if node else {"machine": Counter}))
 
@@ -71,7 +74,7 @@ async def played(seed, node, skipped=()):
 
 
 def lines_of(row, faults, effects):
-    """Returns the line of a fault, and those that gave it again while it lasted."""
+    """Returns the line that caused a fault, and the lines that repeated it while it lasted."""
     others = {(other.time, other.verb, other.peer) for other in faults if other is not row}
     is_only_fault = sum(other.verb in LASTING for other in faults) == 1 and row.verb in LASTING
     lines = []
@@ -85,15 +88,15 @@ def lines_of(row, faults, effects):
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(30, first=5), marks=pytest.mark.long)], ids=str)
 @virtual
-async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
+async def test_fork_without_a_fault_equals_a_script_of_concurrent_tasks_without_that_line(seeds):
     for seed in seeds:
         node = textbook.Raft if seed % 8 == 7 else None
-        recording, effects = await played(seed, node)
+        recording, effects = await run_script(seed, node)
         faults, moments = list(recording.faults().itertuples()), [effect[:2] for effect in effects.values()]
         rows = [row for row in faults if moments.count((row.time, row.verb)) == 1]
         for row in Random(seed).sample(rows, min(1, len(rows))):
             forked = await finished(fork(recording, without=[row]), END + 1)
-            truth, _ = await played(seed, node, lines_of(row, faults, effects))
+            truth, _ = await run_script(seed, node, lines_of(row, faults, effects))
             assert forked.digest() == truth.digest() and not forked.caveat, (seed, forked.diff(truth))
             assert forked.commands().equals(truth.commands())
             same(await finished(replay(forked), END + 1), forked)
@@ -101,7 +104,7 @@ async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
 
 @pytest.mark.parametrize("early", [False, True], ids=["no event between two calls", "a sleep ends before a timeout"])
 @virtual
-async def test_the_order_within_one_moment_is_that_of_the_script(early):
+async def test_fork_keeps_the_scripts_order_of_simultaneous_calls_and_timeouts(early):
     async def run(kill):
         cluster = Cluster(3, machine=Counter, seed=7)
         await cluster.clock.sleep(3)
@@ -171,8 +174,8 @@ LOOKS = [
 ]
 
 
-async def story(write, fault, peer="b"):
-    """A loop calls ``write`` from 3 s on. At 4.1 s, ``fault`` hits the leader a."""
+async def run_write_loop(write, fault, peer="b"):
+    """Calls ``write`` in a loop from 3 s on, injects ``fault`` into the leader a at 4.1 s, and returns the timeline."""
     cluster = Cluster(3, machine=Counter, seed=7)
     await cluster.when().leader_elected()
     await cluster.clock.advance(3 - cluster.clock.now)
@@ -202,8 +205,10 @@ async def story(write, fault, peer="b"):
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]
 )
 @virtual
-async def test_with_any_client_a_fork_is_faithful_or_says_once_that_it_may_not_be(write, fault, peer, caplog):
-    faulty, healthy = await story(write, fault, peer), await story(write, None, peer)
+async def test_fork_matches_a_live_run_or_has_one_caveat_if_the_script_reacted_to_the_cluster(
+    write, fault, peer, caplog
+):
+    faulty, healthy = await run_write_loop(write, fault, peer), await run_write_loop(write, None, peer)
     removed, added = fork(faulty, without=faulty.faults()), fork(healthy, 4.1)
     assert not added.timeline.caveat
     getattr(added, fault)("a")
@@ -215,8 +220,8 @@ async def test_with_any_client_a_fork_is_faithful_or_says_once_that_it_may_not_b
 
 
 @virtual
-async def test_the_note_and_the_end_of_the_calls_stay_with_a_fork(tmp_path):
-    (await story(awaits, "kill")).save(tmp_path / "run")
+async def test_caveat_and_end_of_the_recorded_calls_survive_saving_replaying_and_forking(tmp_path):
+    (await run_write_loop(awaits, "kill")).save(tmp_path / "run")
     recording = Timeline.load(tmp_path / "run")
     assert not any(one.timeline.caveat for one in (fork(recording, 3), fork(recording, 9, seed=1), replay(recording)))
     assert not fork(recording, 5, without="all").timeline.caveat and fork(recording, 5, seed=1).timeline.caveat
@@ -228,13 +233,13 @@ async def test_the_note_and_the_end_of_the_calls_stay_with_a_fork(tmp_path):
 
 
 @virtual
-async def test_the_calls_of_an_earlier_release_may_have_reacted():
+async def test_changed_fork_of_a_run_from_an_earlier_release_has_a_caveat():
     recording = Timeline.load(Path(__file__).parents[2] / "data" / "0.4.0" / "faults.jsonl.gz")
     assert fork(recording, 1, seed=1).timeline.caveat and not fork(recording, 1).timeline.caveat
 
 
 @virtual
-async def test_a_fork_of_a_run_with_a_client_is_quiet_and_has_that_client(caplog):
+async def test_fork_of_a_run_with_a_client_reruns_the_client_and_has_no_caveat(caplog):
     cluster = Cluster(3, machine=Counter, seed=7)
     client = cluster.client()
     cluster.kill(await cluster.when().leader_elected())
@@ -249,7 +254,7 @@ async def test_a_fork_of_a_run_with_a_client_is_quiet_and_has_that_client(caplog
 
 @virtual
 async def test_a_fork_of_a_fresh_fork_keeps_the_calls_that_were_still_to_come(tmp_path):
-    recording = await story(blind, "kill")
+    recording = await run_write_loop(blind, "kill")
     for options in ({"at": 3.5}, {"without": recording.faults()}, {"at": 3.5, "seed": 1}):
         fresh = fork(recording, **options)
         fresh.timeline.save(tmp_path / "fork")
@@ -262,7 +267,7 @@ async def test_a_fork_of_a_fresh_fork_keeps_the_calls_that_were_still_to_come(tm
 
 
 @virtual
-async def test_the_origin_says_what_is_true_of_this_fork(caplog):
+async def test_origin_of_a_fork_describes_its_omitted_faults_and_changed_settings(caplog):
     cluster = Cluster(3, seed=7, config=ConsensusConfig(heartbeat_interval=0.25), rules=Rules().without("pre_vote"))
     for _ in range(2):
         await cluster.clock.sleep(5)
@@ -287,7 +292,7 @@ async def test_the_origin_says_what_is_true_of_this_fork(caplog):
 
 
 @virtual
-async def test_faults_that_followed_a_wait_are_said_to_keep_their_times():
+async def test_origin_of_a_fork_says_that_faults_injected_after_a_wait_keep_their_old_times():
     cluster = Cluster(3, seed=7)
     cluster.kill(leader := await cluster.when().leader_elected())
     await cluster.when().leader_changed()
@@ -298,7 +303,7 @@ async def test_faults_that_followed_a_wait_are_said_to_keep_their_times():
 
 
 @virtual
-async def test_save_uses_the_format_of_the_file_name_or_refuses(tmp_path):
+async def test_timeline_save_writes_html_for_an_html_name_and_refuses_png(tmp_path):
     timeline = await finished(Cluster(1), 1)
     timeline.save(tmp_path / "run.html")
     assert (tmp_path / "run.html").read_text(encoding="utf-8").lower().startswith("<!doctype html")

@@ -1,4 +1,7 @@
-"""Each future of ``when()`` against a poll of the getters: it ends when its condition comes true, and only then."""
+"""Tests that each future of ``when()`` resolves exactly when its condition becomes true.
+
+The expected answer comes from polling the getters after each step.
+"""
 
 from contextlib import suppress
 from random import Random
@@ -39,7 +42,7 @@ def conditions(cluster, group):
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(24))
 @virtual
-async def test_a_future_ends_exactly_when_a_poll_finds_its_condition(seed):
+async def test_wait_resolves_exactly_when_polling_finds_its_condition_true(seed):
     random = Random(seed)
     cluster = Cluster(4, machine=Counter, seed=seed, config=ConsensusConfig(snapshot_every=[None, 3][seed % 2]))
     cluster.client(every=0.5)
@@ -114,7 +117,7 @@ async def test_8_converged_peers_have_every_acknowledged_write(seed, fault):
 
 @pytest.mark.parametrize("had_own_entry", [False, True])
 @virtual
-async def test_7_a_snapshot_reverts_only_a_log_that_conflicts_with_it(had_own_entry):
+async def test_7_installing_a_snapshot_reverts_the_log_only_if_it_conflicts(had_own_entry):
     cluster, old = await led(config=ConsensusConfig(snapshot_every=2))
     cluster.isolate(old)
     if had_own_entry:

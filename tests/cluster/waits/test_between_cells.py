@@ -1,7 +1,8 @@
-"""A notebook gives the same answer, however slowly it is run. These tests use a real kernel.
+"""Tests, in a real kernel, that a wait gives the same result however long the user pauses between cells.
 
-No test sleeps. The cluster has pace inf, so its time stands still between cells. A person's pause is a click on a
-button that advances the clock while no cell runs."""
+No test sleeps. The cluster has infinite pace, so its clock does not advance between cells. To simulate a pause, a test
+clicks a button that advances the clock while no cell is running.
+"""
 
 import random
 
@@ -76,7 +77,7 @@ class Notebook:
         self.front.finish(self.front.click(self._kill))
 
     def outcomes(self, cells, slowly):
-        """What the awaits of these cells give."""
+        """Runs the cells, and returns the lines that report the outcomes of their waits."""
         lines = []
         for cell in cells:
             lines += self.front.text(self.front.finish(self.front.start(cell.strip()))).splitlines()
@@ -97,21 +98,21 @@ def notebook(kernel):
     return kernel
 
 
-def generated(seed):
-    """A fault and the wait for its new leader, with other cells in between; then a wait that nothing ends."""
+def generated_cells(seed):
+    """Returns cells that cause a failover and wait for it, followed by a wait that must time out."""
     chance = random.Random(seed)
     change = chance.choice([GROUP, CLUSTER])
     fault = FAULTS[seed % len(FAULTS)]
     between = chance.sample(HARMLESS, chance.randint(0, 2))
     waiting = chance.choice(AWAITS).format(change).split("\f")
-    if len(waiting) == 2 and chance.random() < 0.5:  # call first
+    if len(waiting) == 2 and chance.random() < 0.5:  # create the wait before the fault
         return [waiting[0], fault, *between, waiting[1], f"await outcome({change})"]
     return [fault, *between, *waiting, f"await outcome({change})"]
 
 
 @pytest.mark.parametrize("seed", seeds(8))
 def test_pausing_between_cells_does_not_change_the_result_of_a_wait(kernel, seed):
-    cells, leaders = generated(seed), set()
+    cells, leaders = generated_cells(seed), set()
     for slowly in (False, True):
         kernel.begin(seed)
         answers = kernel.outcomes(cells, slowly)
@@ -122,7 +123,7 @@ def test_pausing_between_cells_does_not_change_the_result_of_a_wait(kernel, seed
 
 
 @pytest.mark.in_ci
-def test_a_change_between_cells_prints_its_time(notebook):
+def test_leader_changed_prints_the_time_of_a_change_that_happened_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     said = notebook.run("new = await cluster[peer].group.when().leader_changed()")
@@ -150,14 +151,14 @@ def test_a_cell_that_causes_a_change_waits_for_that_change(notebook, cell):
     assert notebook.run(f"{cell}; new == cluster.leader() != first") == "True"
 
 
-def test_a_change_while_a_cell_ran_or_before_another_fault_is_missed(notebook):
+def test_leader_changed_ignores_a_change_during_an_earlier_cell_or_before_a_later_fault(notebook):
     assert notebook.outcomes(["cluster.kill(old)", "await cluster.clock.sleep(6)"], slowly=False) == []
     assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
     assert notebook.outcomes(["cluster.kill(cluster.leader())", "cluster.restart(old)"], slowly=True) == []
     assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
 
 
-def test_a_click_on_kill_supersedes_a_change_between_cells(notebook):
+def test_kill_from_a_button_supersedes_a_leader_change_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     notebook.click_kill()
@@ -185,14 +186,14 @@ def test_each_peer_reports_a_leader_change_between_cells(notebook):
     assert notebook.run(f"await asyncio.gather(*{waits}) == [cluster.leader()] * 6").endswith("True")
 
 
-def test_a_custom_protocol_and_a_run_that_is_not_recorded(kernel):
+def test_leader_change_between_cells_is_seen_with_a_custom_protocol_or_without_a_recording(kernel):
     for protocol in ("node=textbook.Raft", "record=False"):
         kernel.begin(protocol=protocol)
         got = kernel.outcomes(["cluster.kill(old)", f"await outcome({CLUSTER})"], slowly=True)
         assert got == [f"got {kernel.run('print(cluster.leader())')}"]
 
 
-def test_a_network_whose_peers_have_joined_one_by_one(kernel):
+def test_leader_change_between_cells_is_seen_in_a_network_built_peer_by_peer(kernel):
     kernel.run("""
 cluster, key = Network(pace=math.inf), GroupKey.from_secret("s")
 groups = {name: cluster.peer(name).groups().with_key(key).join() for name in "abc"}
@@ -204,7 +205,7 @@ group = next(group for name, group in groups.items() if name != old)""")
     assert kernel.run("await group.when().leader_changed(timeout=1) == group.leader() != old").endswith("True")
 
 
-def test_a_cell_that_waits_in_vain_gets_the_hint(notebook):
+def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_create_the_wait_first(notebook):
     notebook.run("group = cluster[peer].group; group.execute(Counter.Increment(1))")
     notebook.pause()
     cell = notebook.front.start("await group.when().committed().advanced()")
@@ -213,7 +214,7 @@ def test_a_cell_that_waits_in_vain_gets_the_hint(notebook):
     assert "only a command or a fault" not in notebook.front.text(notebook.front.finish(cell))
 
 
-def test_a_wait_for_another_leader_gets_its_hint_while_a_client_writes(notebook):
+def test_cell_that_waits_for_a_leader_change_gets_a_hint_even_while_a_client_writes(notebook):
     notebook.run("group = cluster[peer].group; cluster.client(every=0.01); cluster.clock.pace = 1")
     cell = notebook.front.start("await group.when().leader_changed()")
     notebook.front.wait_text(cell, "all running peers follow it")

@@ -1,4 +1,4 @@
-"""``cluster.when()``: the cluster as a whole."""
+"""Tests ``cluster.when()``, whose conditions apply to the cluster as a whole."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_leader_elected_needs_a_majority_that_follows() -> None:
+async def test_cluster_leader_elected_waits_until_a_majority_follows_the_leader() -> None:
     cluster = Cluster(5)
     leader = await cluster.when().leader_elected()
     following = [peer.id for peer in cluster if peer.group.leader() == leader]
@@ -21,7 +21,7 @@ async def test_leader_elected_needs_a_majority_that_follows() -> None:
 
 
 @virtual
-async def test_the_leader_of_the_cluster_is_that_of_the_highest_term() -> None:
+async def test_cluster_leader_is_the_leader_with_the_highest_term() -> None:
     cluster, leader = await led(5)
     cluster.isolate(leader)
     changed = cluster.when().leader_changed()
@@ -31,7 +31,7 @@ async def test_the_leader_of_the_cluster_is_that_of_the_highest_term() -> None:
 
 
 @virtual
-async def test_leader_changed_is_edge_triggered() -> None:
+async def test_cluster_leader_changed_waits_for_the_next_change() -> None:
     cluster, leader = await led()
     changed = cluster.when().leader_changed()
     await cluster.clock.advance(10)
@@ -41,7 +41,7 @@ async def test_leader_changed_is_edge_triggered() -> None:
 
 
 @virtual
-async def test_no_majority_no_leader() -> None:
+async def test_cluster_has_no_leader_without_a_connected_majority() -> None:
     cluster, leader = await led()
     for name in others(cluster, leader):
         cluster.isolate(name)
@@ -51,7 +51,7 @@ async def test_no_majority_no_leader() -> None:
 
 
 @virtual
-async def test_converged_is_level_triggered_and_means_equal_committed() -> None:
+async def test_converged_resolves_as_soon_as_all_commit_indexes_are_equal() -> None:
     cluster, leader = await led()
     assert cluster.when().converged().done()
     await cluster[leader].group.execute(INC())
@@ -62,7 +62,7 @@ async def test_converged_is_level_triggered_and_means_equal_committed() -> None:
 
 
 @virtual
-async def test_converged_leaves_out_who_is_dead_or_cut_off() -> None:
+async def test_converged_ignores_killed_and_isolated_peers() -> None:
     cluster, leader = await led(5)
     dead, away = others(cluster, leader)[:2]
     cluster.kill(dead)
@@ -73,7 +73,7 @@ async def test_converged_leaves_out_who_is_dead_or_cut_off() -> None:
 
 
 @virtual
-async def test_converged_waits_for_two_sides_to_agree_again() -> None:
+async def test_converged_waits_until_both_sides_of_a_partition_agree() -> None:
     cluster, leader = await led(5)
     cluster.partition({leader, others(cluster, leader)[0]})
     await cluster.when().leader_changed()
@@ -84,7 +84,7 @@ async def test_converged_waits_for_two_sides_to_agree_again() -> None:
 
 
 @virtual
-async def test_a_timeout_reports_the_state_of_each_peer() -> None:
+async def test_timeout_of_a_cluster_wait_reports_the_state_of_each_peer() -> None:
     cluster = Cluster(2, config=ConsensusConfig(election_timeout=50))
     with pytest.raises(TimeoutError) as caught:
         await cluster.when().leader_elected(timeout=1)
@@ -94,7 +94,7 @@ async def test_a_timeout_reports_the_state_of_each_peer() -> None:
 
 
 @virtual
-async def test_peers_report_their_changes_only_while_somebody_waits_for_the_cluster() -> None:
+async def test_peers_have_a_change_listener_only_while_a_cluster_wait_is_pending() -> None:
     cluster = Cluster(3, seed=1)
     hosts = [peer.group._host for peer in cluster]
     assert [host.listener for host in hosts] == [None] * 3
@@ -122,7 +122,7 @@ async def test_peers_that_follow_one_leader_in_different_terms_have_not_converge
 @pytest.mark.parametrize("node", [None, pytest.param(textbook.Raft, marks=pytest.mark.slow)], ids=["Raft", "nodes"])
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_under_random_faults_a_wait_ends_at_the_first_moment_at_which_a_new_one_would_be_done(seed, node):
+async def test_cluster_wait_is_never_pending_while_its_condition_holds_under_random_faults(seed, node):
     cluster = Cluster(3, seed=seed, node=node)
     cluster.client(every=0.7)
     cluster.random_faults(seed)

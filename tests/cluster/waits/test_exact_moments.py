@@ -1,4 +1,4 @@
-"""A wait ends neither before its condition holds nor after that."""
+"""Tests that a wait resolves neither before nor after the time at which its condition becomes true."""
 
 import asyncio
 from random import Random
@@ -22,7 +22,7 @@ async def test_a_leader_counts_as_elected_when_more_than_half_follow_it(size):
 
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
-async def test_each_target_is_reached_by_its_own_commit_although_most_are_cancelled(seed):
+async def test_each_reaches_wait_resolves_at_its_own_commit_even_if_most_others_are_cancelled(seed):
     cluster, name = await led(1)
     group, random = cluster[name].group, Random(seed)
     targets, kept = list(range(1, 151)), {}
@@ -40,7 +40,7 @@ async def test_each_target_is_reached_by_its_own_commit_although_most_are_cancel
 
 
 @pytest.mark.parametrize("blocked", [0.002, 0.008, 0.015])
-def test_a_busy_cell_never_reads_a_time_after_a_fault_that_has_not_happened(blocked):
+def test_clock_in_a_blocking_cell_never_passes_a_scheduled_fault_that_is_still_pending(blocked):
     async def main(loop):
         async with Cluster(1, pace=1) as cluster:
             await cluster.clock.sleep(3)

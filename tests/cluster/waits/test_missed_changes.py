@@ -1,4 +1,8 @@
-"""A wait that is called too late says what it has missed, and no other wait does."""
+"""Tests the hint that a wait was created too late, and has missed the change that it waits for.
+
+Each scenario runs twice. The waits that resolve if they are created before the change are the ones that must give the
+hint if they are created after it.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ WAITS = [
 
 
 async def cause(cluster: Cluster, leader: str, peer: str, number: int) -> None:
-    """Prepare one of several changes, and start it with the last call."""
+    """Prepares one of several changes, and starts it with the last call."""
     group = cluster[peer].group
     if number == 0:
         group.execute(INC())
@@ -49,7 +53,7 @@ async def cause(cluster: Cluster, leader: str, peer: str, number: int) -> None:
 
 
 async def scenario(seed: int, early: list[str]) -> tuple[dict[str, Any], dict[str, float]]:
-    """A run whose change is long over. Returns its names, and when those of the ``early`` waits ended that did."""
+    """Runs a change to completion. Returns the namespace for ``eval``, and when each ``early`` wait resolved."""
     cluster, leader = await led(5, seed=seed)
     await cluster.clock.advance(1)
     peer = random.Random(seed).choice(others(cluster, leader))
@@ -67,7 +71,7 @@ async def scenario(seed: int, early: list[str]) -> tuple[dict[str, Any], dict[st
 
 @pytest.mark.parametrize("seed", range(18))
 @virtual
-async def test_a_late_wait_has_missed_a_change_if_an_early_one_ends(seed: int) -> None:
+async def test_late_wait_reports_a_missed_change_exactly_if_an_early_wait_would_have_resolved(seed: int) -> None:
     _, ended = await scenario(seed, early=WAITS)
     names, _ = await scenario(seed, early=[])
     clock, late, called = names["cluster"].clock, {}, {}
@@ -81,7 +85,7 @@ async def test_a_late_wait_has_missed_a_change_if_an_early_one_ends(seed: int) -
             if found:
                 assert (
                     0 < float(found[1]) <= called[code] - ended[code] + 0.1
-                )  # it names the last change, not the first
+                )  # the hint refers to the last change, not the first
                 assert f"write change = {code.format('')} first" in str(wait.exception())
 
 
@@ -102,7 +106,7 @@ def test_the_error_in_a_script_reports_the_missed_change() -> None:
 
 
 @virtual
-async def test_a_change_that_was_returned_or_is_older_than_a_lasting_fault_was_not_missed() -> None:
+async def test_change_is_not_reported_as_missed_if_it_was_awaited_or_precedes_a_lasting_fault() -> None:
     async def text_of(wait: Any) -> str:
         with pytest.raises(TimeoutError) as caught:
             await wait

@@ -1,4 +1,4 @@
-"""A wait ends with its own change, and with nothing else."""
+"""Tests that neither an event that changes nothing nor the cancellation of another wait ends a wait."""
 
 import asyncio
 
@@ -7,7 +7,7 @@ from tests.helpers import virtual
 
 
 @virtual
-async def test_a_kill_changes_the_bonds_only_of_a_peer_that_has_some():
+async def test_kill_resolves_bonds_changed_only_if_the_peer_had_bonds():
     for peers in (1, 2):
         async with Cluster(peers) as cluster:
             await cluster.clock.advance(5)
@@ -18,7 +18,7 @@ async def test_a_kill_changes_the_bonds_only_of_a_peer_that_has_some():
 
 
 @virtual
-async def test_a_cancelled_display_does_not_cancel_another_one_of_the_same_latest():
+async def test_cancelling_one_task_that_awaits_latest_changed_does_not_cancel_the_others():
     async with Cluster(3) as cluster:
         latest = cluster.when().latest()
 

@@ -1,4 +1,4 @@
-"""Who leads in a protocol that has other names for its roles than Raft."""
+"""Tests how waits find the leader of a custom protocol, whose roles and terms may differ from those of Raft."""
 
 import asyncio
 
@@ -9,7 +9,9 @@ from tests.helpers import virtual
 
 
 def protocol(first, then):
-    """Returns a node class. A peer that takes over has the role ``first``, and a second later ``then``."""
+    """Returns a node class. A peer that takes over has the role ``first`` for one second, and the role ``then``
+    afterwards.
+    """
 
     class Replica(Node):
         def __init__(self):
@@ -39,7 +41,7 @@ def protocol(first, then):
 
 @pytest.mark.parametrize("role", ["leader", "primary", "Primary", "MASTER", "coordinator"])
 @virtual
-async def test_waits_status_apps_forks_and_frames_name_the_same_leaders(role):
+async def test_waits_status_apps_forks_and_timeline_recognise_other_names_for_the_leader_role(role):
     cluster, jobs = Cluster(3, node=protocol(role, role)), []
 
     @cluster.on_leader
@@ -57,7 +59,7 @@ async def test_waits_status_apps_forks_and_frames_name_the_same_leaders(role):
 
 
 @virtual
-async def test_a_leader_that_still_recovers_ends_no_wait_and_the_status_says_why():
+async def test_leader_elected_waits_while_the_leader_has_a_recovering_role_and_the_status_says_why():
     cluster = Cluster(3, node=protocol("recovering", "leader"))
     elected = cluster.when().leader_elected()
     await cluster.clock.advance(1.5)
@@ -104,7 +106,7 @@ async def test_nodes_converge_only_when_the_last_one_has_committed(first, record
 
 
 @virtual
-async def test_nodes_may_get_their_role_in_on_start():
+async def test_leader_is_found_if_nodes_set_their_role_in_on_start():
     class Fixed(Node):
         def on_start(self):
             self.role, self.term, self.leader = "leader" if self.id == "a" else "follower", 1, "a"

@@ -18,7 +18,7 @@ FED, OTHER = Counter.Increment(1000), Counter.Increment(1)
 
 
 @pytest.mark.parametrize("seed", seeds(12))
-def test_hint_is_logged_exactly_if_the_fed_commands_were_not_applied(seed, caplog):
+def test_reaches_logs_a_hint_exactly_if_the_fed_commands_were_replaced(seed, caplog):
     random = Random(seed)
 
     async def main():
@@ -66,7 +66,7 @@ async def test_only_the_replaced_one_of_two_equal_indexes_gets_a_hint_and_only_o
 
 
 @virtual
-async def test_wait_that_times_out_gets_no_hint(caplog):
+async def test_reaches_logs_no_hint_about_replaced_entries_if_it_times_out(caplog):
     cluster, leader = await led(machine=Counter)
     cluster.isolate(leader)
     fed = await cluster[leader].group.feed(FED)
@@ -76,7 +76,7 @@ async def test_wait_that_times_out_gets_no_hint(caplog):
 
 
 @pytest.mark.slow
-def test_each_cell_gets_one_note(tmp_path):
+def test_each_cell_gets_one_note_about_replaced_entries(tmp_path):
     with front_end(tmp_path) as front:
         front.run("""
 from groupkit import Cluster, Counter

@@ -1,4 +1,8 @@
-"""The reasons against a wait beside a client are compared with what the run does next."""
+"""Tests the diagnosis of why a wait cannot end, mostly while a client is running.
+
+``stuck()`` returns a reason that is certain, and ``_overdue()`` one that is likely. Most tests compare the diagnosis
+with what the run does next.
+"""
 
 from itertools import product
 
@@ -15,15 +19,15 @@ async def started(peers=3, **options):
 
 
 async def ends_without_a_reason(cluster, wait):
-    """Whether ``wait`` ends, and has no reason against it after any event until then."""
-    end = cluster.clock.now + 30  # with ``timeout=`` no reason would be certain
+    """Returns whether ``wait`` resolves without being diagnosed as stuck after any event."""
+    end = cluster.clock.now + 30  # passing ``timeout=`` instead would make every diagnosis uncertain
     await cluster.when().holds(lambda nodes: wait.done() or bool(wait.stuck()) or cluster.clock.now > end)
     return wait.done()
 
 
 @pytest.mark.parametrize(("check_quorum", "client_at"), list(product([True, False], range(3))))
 @virtual
-async def test_in_a_split_group_exactly_the_positions_that_stay_have_a_reason(check_quorum, client_at):
+async def test_in_a_partition_exactly_the_waits_whose_position_cannot_advance_get_a_diagnosis(check_quorum, client_at):
     cluster, *peers = await started(5, rules=Rules(check_quorum=check_quorum))
     cluster.partition(peers[:2], peers[2:])  # the leader keeps one follower
     cluster.client(every=0.5, peer=peers[client_at], timeout=0.5)
@@ -37,7 +41,7 @@ async def test_in_a_split_group_exactly_the_positions_that_stay_have_a_reason(ch
 
 @pytest.mark.parametrize(("writer", "watcher"), list(product(range(2), range(3))))
 @virtual
-async def test_a_single_write_beside_a_reader_is_awaited_until_the_peer_has_committed_it(writer, watcher):
+async def test_commit_wait_beside_a_read_only_client_is_not_stuck_while_a_write_is_pending(writer, watcher):
     cluster, *peers = await started()
     cluster.client(every=1, reads=1)
     group = cluster[peers[watcher]].group
@@ -49,12 +53,12 @@ async def test_a_single_write_beside_a_reader_is_awaited_until_the_peer_has_comm
 
 @pytest.mark.parametrize(("lost", "later"), [(1, 3), (6, 1)])
 @virtual
-async def test_a_log_that_differs_from_the_leaders_may_be_reverted_beside_a_client(lost, later):
+async def test_log_reverted_is_not_stuck_while_the_log_conflicts_with_the_leaders(lost, later):
     cluster, old, follower, _ = await started()
     cluster.isolate(old)
     for _ in range(lost):
         cluster[old].group.feed(Counter.Increment(1))
-    for _ in range(2):  # a second leader knows nothing of the old one's log
+    for _ in range(2):  # the second new leader knows nothing about the old leader's log
         await cluster.clock.advance(8)
         for _ in range(later):
             await cluster[follower].group.execute(Counter.Increment(1))
@@ -68,7 +72,7 @@ async def test_a_log_that_differs_from_the_leaders_may_be_reverted_beside_a_clie
 
 @pytest.mark.parametrize("changed", range(3))
 @virtual
-async def test_a_peer_that_lacks_a_change_of_the_voters_may_get_it_beside_a_client(changed):
+async def test_voters_changed_is_not_stuck_while_the_peer_lacks_a_voter_change(changed):
     cluster, leader, late, *rest = await started(5)
     cluster.client(every=5, reads=1, peer=leader)
     for change in (cluster[leader].group.remove_voter, cluster[leader].group.add_voter):
@@ -80,7 +84,7 @@ async def test_a_peer_that_lacks_a_change_of_the_voters_may_get_it_beside_a_clie
 
 
 @virtual
-async def test_only_the_reasons_beside_a_client_speak_of_clients():
+async def test_diagnosis_of_a_wait_mentions_clients_only_if_a_client_is_running():
     cluster, leader, *_ = await started()
     group = cluster[leader].group
     waits = [group.when().committed().advanced(), cluster.when().holds(lambda nodes: False)]
@@ -92,7 +96,7 @@ async def test_only_the_reasons_beside_a_client_speak_of_clients():
 
 
 @virtual
-async def test_a_wait_of_the_cluster_for_any_change_has_a_reason_only_without_writes():
+async def test_cluster_changed_is_stuck_only_if_no_client_writes():
     cluster, *_ = await started()
     cluster.client(every=1, reads=1)
     assert "only reads" in cluster.when().changed().stuck()
@@ -101,7 +105,7 @@ async def test_a_wait_of_the_cluster_for_any_change_has_a_reason_only_without_wr
 
 
 @virtual
-async def test_a_bond_to_the_other_side_of_a_partition_may_end_beside_a_client():
+async def test_bonds_changed_is_not_stuck_while_a_bond_to_an_isolated_peer_is_still_up():
     cluster, leader, follower, _ = await started()
     cluster.client(every=1, peer=leader)
     cluster.isolate(follower)
@@ -110,7 +114,7 @@ async def test_a_bond_to_the_other_side_of_a_partition_may_end_beside_a_client()
 
 @pytest.mark.parametrize("with_client", [False, True])
 @virtual
-async def test_no_client_is_blamed_while_the_group_has_work_of_its_own(with_client):
+async def test_overdue_wait_gets_no_diagnosis_during_a_failover_or_a_pending_command(with_client):
     cluster, leader, *_ = await started()
     if with_client:
         cluster.client(every=1)
@@ -121,7 +125,7 @@ async def test_no_client_is_blamed_while_the_group_has_work_of_its_own(with_clie
 
 
 @virtual
-async def test_a_planned_restart_may_end_a_wait_without_a_majority():
+async def test_wait_without_a_majority_is_not_stuck_if_a_restart_is_scheduled():
     cluster, leader, *followers = await started()
     for peer in followers:
         cluster.kill(peer)
@@ -132,7 +136,7 @@ async def test_a_planned_restart_may_end_a_wait_without_a_majority():
 
 
 @virtual
-async def test_a_client_that_waits_at_a_frozen_peer_is_a_likely_reason():
+async def test_client_waiting_at_a_frozen_peer_is_a_likely_but_not_certain_cause_of_a_stuck_wait():
     cluster = Cluster(3, machine=Counter, seed=1)
     client = cluster.client(timeout=10_000)
     cluster.freeze(client.peer)
@@ -142,7 +146,7 @@ async def test_a_client_that_waits_at_a_frozen_peer_is_a_likely_reason():
 
 
 @virtual
-async def test_without_a_majority_the_log_grows_only_at_peers_that_the_leader_reaches():
+async def test_without_a_majority_log_advanced_is_stuck_only_on_peers_that_the_leader_cannot_reach():
     cluster, leader, near, far, *rest = await started(7, rules=Rules(check_quorum=False))
     for peer in rest:
         cluster.kill(peer)
@@ -157,7 +161,7 @@ async def test_without_a_majority_the_log_grows_only_at_peers_that_the_leader_re
 
 @pytest.mark.parametrize("how", ["restarted", "removed"])
 @virtual
-async def test_a_former_leader_appends_nothing_although_a_peer_still_follows_it(how):
+async def test_log_advanced_is_stuck_on_a_peer_that_still_follows_a_former_leader(how):
     cluster, leader, third, follower = await started()
     if how == "removed":
         await cluster[leader].group.remove_voter(leader)
@@ -165,7 +169,7 @@ async def test_a_former_leader_appends_nothing_although_a_peer_still_follows_it(
         cluster.kill(leader)
         cluster.restart(leader)
         cluster.cut(follower, leader, one_way=True)
-    cluster.kill(third)  # a removed leader hands over to this peer
+    cluster.kill(third)  # a removed leader would hand over to this peer
     cluster.client(every=0.5, peer=follower, timeout=0.5)
     await cluster.clock.advance(0.1)
     assert cluster[follower].group.leader() == leader

@@ -1,4 +1,7 @@
-"""In random runs with every call that changes a group, watching misses nothing and changes nothing."""
+"""Tests that watching a cluster misses no change and does not affect the run.
+
+In random runs, the streamed statuses are compared with polling, and the digest with that of an unwatched run.
+"""
 
 import copy
 import inspect
@@ -59,7 +62,8 @@ async def random_run(seed, kind, pace, watched):
         stream, latest = aiter(cluster.when()), cluster.when().latest()
     await cluster.when().leader_elected()
     for _ in range(60):
-        with suppress(TypeError, ValueError, LookupError, RuntimeError, GroupTerminated):  # refused in this state
+        # The call is invalid in this state.
+        with suppress(TypeError, ValueError, LookupError, RuntimeError, GroupTerminated):
             random_call(cluster, random, kind)
         if watched:
             assert latest.get() == polled[-1] == cluster.status()
@@ -79,7 +83,7 @@ async def random_run(seed, kind, pace, watched):
 @pytest.mark.parametrize(
     "seed", [*range(4), *[pytest.param(seed, marks=pytest.mark.long) for seed in seeds(12, first=4)]]
 )
-def test_streams_equal_polling_and_the_digest_stays(seed, kind, monkeypatch):
+def test_status_streams_match_polling_and_watching_does_not_change_the_digest(seed, kind, monkeypatch):
     monkeypatch.setattr(status, "LONG", 1)
 
     async def main(loop):
@@ -124,7 +128,7 @@ async def test_a_status_can_be_copied_and_pickled(again):
 
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @virtual
-async def test_converged_does_not_count_a_leader_that_is_gone(fault):
+async def test_converged_waits_for_a_new_leader_after_the_old_one_fails(fault):
     cluster = Cluster(3)
     await cluster.when().converged()
     getattr(cluster, fault)(old := cluster.leader())

@@ -1,4 +1,8 @@
-"""Each condition of ``when()``: LEVEL resolves at once if it holds, EDGE only by a later transition."""
+"""Tests the conditions of ``group.when()``.
+
+A *level-triggered* wait resolves immediately if its condition already holds. An *edge-triggered* wait resolves only on
+a later transition.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +52,7 @@ async def test_leader_changed_is_edge_triggered() -> None:
 
 
 @virtual
-async def test_leader_changed_from_no_leader_takes_the_first() -> None:
+async def test_leader_changed_resolves_on_the_first_election() -> None:
     cluster = Cluster(3)
     changed = cluster["a"].group.when().leader_changed()
     assert await changed == cluster["a"].group.leader() is not None
@@ -68,7 +72,7 @@ async def test_losing_and_regaining_the_same_leader_is_not_a_leader_change() -> 
 
 
 @virtual
-async def test_leader_changed_sees_a_leadership_that_came_and_went_between_call_and_await() -> None:
+async def test_leader_changed_sees_a_temporary_leader_between_the_call_and_the_await() -> None:
     cluster, leader = await led(5)
     watcher = cluster[others(cluster, leader)[0]].group
     second = others(cluster, leader, watcher.peer_id())[0]
@@ -99,7 +103,7 @@ async def test_leader_is_is_level_triggered() -> None:
 
 
 @virtual
-async def test_leader_is_of_an_unknown_peer_is_refused_at_the_call() -> None:
+async def test_leader_is_refuses_an_unknown_peer_at_the_call() -> None:
     cluster, _ = await led()
     with pytest.raises(UnknownPeer, match="there is no peer 'zoe' here; the peers are: a, b, c"):
         cluster["a"].group.when().leader_is("zoe")
@@ -167,7 +171,7 @@ async def test_online_and_offline_are_level_triggered() -> None:
 
 
 @virtual
-async def test_offline_of_a_killed_peer() -> None:
+async def test_offline_resolves_on_a_kill_and_online_after_the_restart() -> None:
     cluster, leader = await led()
     offline = cluster[leader].group.when().offline()
     cluster.kill(leader)
@@ -189,7 +193,7 @@ async def test_an_isolated_leader_goes_offline_within_an_election_timeout() -> N
 @pytest.mark.parametrize(
     "name", ["leader_elected", "leader_changed", "is_leader", "is_follower", "online", "offline", "bonds", "leader_is"]
 )
-def test_every_wait_times_out_saying_what_and_how_things_stand(name: str) -> None:
+def test_timeout_of_a_wait_reports_its_condition_and_the_state_of_the_peer(name: str) -> None:
     @virtual
     async def run() -> None:
         cluster, leader = await led()
@@ -210,7 +214,7 @@ def test_every_wait_times_out_saying_what_and_how_things_stand(name: str) -> Non
 
 
 @virtual
-async def test_a_timeout_that_was_not_needed_leaves_no_trace() -> None:
+async def test_timeout_does_not_affect_a_wait_that_has_already_resolved() -> None:
     cluster, leader = await led()
     wait = cluster["a"].group.when().leader_changed(timeout=5)
     cluster.kill(leader)
@@ -240,7 +244,7 @@ def test_bad_timeouts_are_refused_at_the_call(bad: Any) -> None:
 
 
 @virtual
-async def test_closing_ends_everything_pending_with_group_terminated() -> None:
+async def test_closing_the_cluster_fails_all_pending_waits_with_group_terminated() -> None:
     cluster, leader = await led()
     group = cluster[others(cluster, leader)[0]].group
     cluster.isolate(group)
@@ -258,7 +262,7 @@ async def test_closing_ends_everything_pending_with_group_terminated() -> None:
 
 
 @virtual
-async def test_after_the_end_every_call_says_so() -> None:
+async def test_calls_on_a_closed_cluster_raise_group_terminated() -> None:
     cluster, _ = await led()
     group, when, cwhen = cluster["a"].group, cluster["a"].group.when(), cluster.when()
     await cluster.close()
@@ -275,7 +279,7 @@ async def test_after_the_end_every_call_says_so() -> None:
 
 
 @virtual
-async def test_leaving_ends_what_is_pending_on_that_handle_only() -> None:
+async def test_leave_fails_only_the_pending_waits_of_the_peer_that_left() -> None:
     cluster, leader = await led()
     here, there = (cluster[name].group for name in others(cluster, leader))
     mine, yours = here.when().leader_changed(), there.when().leader_changed()

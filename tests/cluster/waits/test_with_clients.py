@@ -1,4 +1,7 @@
-"""Waits in a script while clients run: they end if a client can fulfil them, and else fail with their reason."""
+"""Tests waits in a script while clients are running.
+
+A wait resolves if a client can fulfil it. Otherwise, it fails with an error that gives the reason.
+"""
 
 from functools import wraps
 from random import Random
@@ -33,7 +36,7 @@ def impatient(monkeypatch):
 
 
 def script(test):
-    """Unlike ``virtual`` it sets no timer on the event loop, which could still end a wait."""
+    """Runs an async test. Unlike ``virtual``, it sets no timer on the event loop, because a timer could end a wait."""
     return wraps(test)(lambda **arguments: run(lambda: test(**arguments)))
 
 
@@ -46,10 +49,10 @@ async def started(seed=1, **options):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(9))
 @script
-async def test_a_wait_that_writes_fulfil_ends_when_a_running_clock_shows_its_condition(seed):
+async def test_wait_fulfilled_by_client_writes_resolves_at_the_same_time_with_or_without_a_sleep(seed):
     random, wait = Random(seed), list(BY_WRITES.values())[seed % 3]
     every, peer = random.choice([0.2, 1, 7]), random.choice([None, "a", "c"])
-    seconds = 70 if seed % 3 == 2 else 100  # only ``holds`` is given up after ``OVERDUE``
+    seconds = 70 if seed % 3 == 2 else 100  # only ``holds`` fails after ``OVERDUE`` seconds
     index = int(seconds / every)
     ends = []
     for with_clock in (False, True):
@@ -65,7 +68,7 @@ async def test_a_wait_that_writes_fulfil_ends_when_a_running_clock_shows_its_con
 
 @pytest.mark.parametrize("wait", BY_FAULTS)
 @script
-async def test_a_wait_for_a_fault_fails_however_busy_the_client_is(wait):
+async def test_wait_that_needs_a_fault_fails_even_while_a_client_writes(wait):
     cluster, leader, follower = await started()
     await cluster.clock.sleep(1)
     cluster.client(every=0.001)
@@ -77,7 +80,7 @@ async def test_a_wait_for_a_fault_fails_however_busy_the_client_is(wait):
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @pytest.mark.parametrize("position", ["committed", "log"])
 @script
-async def test_a_client_that_stays_at_a_lost_peer_fulfils_no_wait(fault, position):
+async def test_wait_for_writes_fails_if_the_only_client_is_pinned_to_an_unreachable_peer(fault, position):
     cluster, leader, follower = await started()
     cluster.client(peer=follower)
     getattr(cluster, fault)(follower)
@@ -90,7 +93,7 @@ async def test_a_client_that_stays_at_a_lost_peer_fulfils_no_wait(fault, positio
 
 @pytest.mark.parametrize("check_quorum", [True, False])
 @script
-async def test_without_a_majority_only_the_log_of_a_leader_that_stays_grows(check_quorum):
+async def test_without_a_majority_commit_waits_fail_and_log_waits_resolve_only_without_check_quorum(check_quorum):
     cluster, leader, _ = await started(rules=Rules(check_quorum=check_quorum))
     cluster.client(timeout=0.5)
     for peer in others(cluster, leader):
@@ -106,27 +109,28 @@ async def test_without_a_majority_only_the_log_of_a_leader_that_stays_grows(chec
 
 
 @script
-async def test_a_condition_that_the_writes_never_fulfil_fails_after_an_hour_unless_it_has_a_timeout():
+async def test_holds_condition_that_writes_never_fulfil_fails_after_an_hour_unless_it_has_a_timeout():
     cluster, _, _ = await started()
     cluster.client(every=5)
     with pytest.raises(RuntimeError, match=r"within an hour .* calls of clients\. To wait longer, give timeout="):
         await cluster.when().holds(lambda nodes: nodes["a"].term > 9)
     assert cluster.clock.now > stuck_waits.OVERDUE
     await cluster.when().holds(lambda nodes: nodes["a"].committed > 100, timeout=5000)
-    await cluster["a"].group.when().committed().reaches(200)  # it comes nearer with each write, so it has no limit
+    # Each write brings this wait closer, so it has no time limit.
+    await cluster["a"].group.when().committed().reaches(200)
 
 
 @script
-async def test_a_group_gets_time_to_react_to_a_fault_that_was_planned_long_before(monkeypatch):
+async def test_wait_allows_the_group_time_to_react_to_a_fault_that_was_scheduled_long_before(monkeypatch):
     monkeypatch.setattr(stuck_waits, "SETTLED", 8.0)
     cluster, leader, follower = await started()
     cluster.client(rate=100, peer=leader)
     cluster.at(12, "freeze", follower)
-    await cluster[leader].group.bonds().changed()  # after some seconds without heartbeats
+    await cluster[leader].group.bonds().changed()  # resolves after some seconds without heartbeats
 
 
 @script
-async def test_a_client_that_only_reads_commits_nothing():
+async def test_commit_wait_is_stuck_if_the_only_client_just_reads():
     cluster, leader, _ = await started()
     cluster.client(rate=200, reads=1)
     wait = cluster[leader].group.when().committed().advanced()
@@ -168,7 +172,7 @@ def a_slow_write_of_a_cell_beside_a_reader(cluster, leader, follower):
     ],
 )
 @script
-async def test_a_wait_that_ends_late_has_no_reason_against_it_meanwhile(late_end):
+async def test_wait_that_resolves_late_is_never_diagnosed_as_stuck(late_end):
     cluster, leader, follower = await started(rules=Rules(check_quorum=False))
     await cluster.clock.sleep(1)
     start, waiting = cluster.clock.now, late_end(cluster, leader, follower)
@@ -180,7 +184,7 @@ async def test_a_wait_that_ends_late_has_no_reason_against_it_meanwhile(late_end
 
 
 @script
-async def test_a_wait_beside_a_client_lasts_until_a_fault_that_is_planned_after_more_than_an_hour():
+async def test_wait_beside_a_client_lasts_until_a_fault_scheduled_more_than_an_hour_ahead():
     cluster, leader, _ = await started()
     cluster.client(every=5)
     cluster.at(3 * stuck_waits.OVERDUE, "kill", leader)
@@ -192,7 +196,7 @@ async def test_a_wait_beside_a_client_lasts_until_a_fault_that_is_planned_after_
 
 
 @script
-async def test_a_slow_request_is_not_blamed_on_the_clients():
+async def test_pending_query_is_not_diagnosed_as_stuck_beside_a_read_only_client():
     cluster, _, follower = await started()
     cluster.client(every=1, reads=1)
     await cluster.clock.sleep(1)
@@ -202,7 +206,7 @@ async def test_a_slow_request_is_not_blamed_on_the_clients():
 
 
 @script
-async def test_a_change_of_the_voters_that_is_under_way_may_end_a_wait_beside_a_client():
+async def test_voters_changed_is_not_stuck_while_a_voter_change_is_in_progress():
     cluster, leader, follower = await started()
     cluster.client(every=1)
     await cluster.clock.sleep(1.5)
@@ -217,7 +221,7 @@ async def test_a_change_of_the_voters_that_is_under_way_may_end_a_wait_beside_a_
 
 @pytest.mark.parametrize("asked_at_leader", [False, True])
 @script
-async def test_a_transfer_that_waits_behind_many_changes_of_the_voters_ends_a_wait_for_the_leader(asked_at_leader):
+async def test_leader_changed_is_not_stuck_while_a_transfer_is_queued_behind_voter_changes(asked_at_leader):
     cluster, leader, follower = await started(latency=0.05)
     cluster.client()
     group, (_, other) = cluster[leader if asked_at_leader else follower].group, others(cluster, leader)
