@@ -8,12 +8,12 @@ from groupkit.cluster.network import run_of
 from groupkit.cluster.run import VERBS
 from groupkit.timeline.verbs import undo
 
-# An example for each name of an argument. A verb with known names needs no line in this file.
+# An example value for each parameter name. A new verb needs no entry here if it uses only these names.
 EXAMPLES = {
     "peer": "a", "a": "a", "b": "b", "sides": ["a"], "rate": 2.0, "seconds": 0.25, "name": "loss", "value": 0.5,
     "latency": 0.02, "predicate": lambda message: False,
 }  # fmt: skip
-LASTING = [verb for verb in VERBS if undo(verb, "a")]  # tests/browser/test_stand_ins.py has their live pictures
+LASTING = [verb for verb in VERBS if undo(verb, "a")]  # tests/browser/test_stand_ins.py tests their live display
 
 
 def cause(cluster, verb):
@@ -23,7 +23,7 @@ def cause(cluster, verb):
 
 
 def settings(network):
-    """Everything that a fault can set."""
+    """Returns the settings of the peers, links and network that a fault can change."""
     world = run_of(network).world
     parts = [*world.processes.values(), *[world.link(*ends) for ends in permutations(world.processes, 2)]]
     changing = ("boots", "lives", "hosts", "last")

@@ -1,4 +1,4 @@
-"""What users see of two new verbs. ``test_new_verbs.py`` adds them to a copy of groupkit, and runs this file."""
+"""Tests how two new verbs are displayed. ``test_new_verbs.py`` adds them to a copy of groupkit, and runs this file."""
 
 from matplotlib.figure import Figure
 from matplotlib.text import Text
@@ -26,7 +26,7 @@ def texts_of(draw, run):
 
 
 @virtual
-async def test_deafen_the_leader():
+async def test_new_verb_deafen_on_the_leader_is_shown_as_the_cause_of_the_outage():
     cluster = await led_by_a(3)
     cluster.deafen("a")
     await cluster.clock.advance(6)
@@ -50,7 +50,7 @@ async def test_deafen_the_leader():
 
 
 @virtual
-async def test_deafen_the_peer_of_a_client():
+async def test_new_verb_deafen_on_a_clients_peer_is_shown_as_the_cause_of_a_client_outage():
     cluster = await led_by_a(3)
     cluster.deafen("b")
     cluster.client(peer="b")
@@ -61,7 +61,7 @@ async def test_deafen_the_peer_of_a_client():
 
 
 @virtual
-async def test_line_up_all_peers():
+async def test_new_verb_line_up_is_shown_with_the_links_that_it_cuts():
     cluster = await led_by_a(4)
     cluster.line_up()
     await cluster.clock.advance(6)

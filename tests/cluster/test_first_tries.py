@@ -1,6 +1,4 @@
-"""Tests the calls that new users tend to try first. Each one either works, or raises an error that shows the right
-call.
-"""
+"""Tests the calls that new users tend to try first. Each one works, or raises an error that shows the right call."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Adds two faults of links to a copy of groupkit, by the steps of docs/contributing/extending.md and no others."""
+"""Tests the guide to adding a fault, in docs/contributing/extending.md.
+
+The test adds two link faults to a copy of groupkit by following only the guide's steps, and then runs ``new_verbs.py``
+and ``test_every_verb.py`` against that copy.
+"""
 
 import os
 import re
@@ -10,7 +14,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-# For each step: its file, and the code that goes after some of its lines.
+# For each step: the file, and the code to insert after the lines that start with the given text.
 STEPS = {
     "sim/faults.py": {
         "# -- links ---": """
@@ -63,7 +67,7 @@ def test_the_tested_steps_match_the_guide_to_adding_a_fault():
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
+def test_link_fault_added_by_following_the_guide_appears_in_dataframes_events_and_plots(tmp_path):
     # Files come and go in __pycache__ while other tests import modules.
     shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit", ignore=shutil.ignore_patterns("__pycache__"))
     for name, additions in STEPS.items():
@@ -75,7 +79,7 @@ def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
         path.write_text("\n".join(lines), encoding="utf-8")
     files = [str(ROOT / "tests" / "cluster" / name) for name in ("new_verbs.py", "test_every_verb.py")]
     options = ["-q", "-n0", "-m", "", "-p", "no:cacheprovider", "-k", "(deafen or line_up or each_verb) and not nodes"]
-    options += ["-W", "ignore::DeprecationWarning"]  # of the old libraries in `.ci/versions lowest`
+    options += ["-W", "ignore::DeprecationWarning"]  # raised by the old libraries in `.ci/versions lowest`
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [sys.executable, "-m", "pytest", *files, *options, "-o", f"pythonpath={tmp_path.as_posix()!r}"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, encoding="utf-8", check=False)

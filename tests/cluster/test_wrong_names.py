@@ -1,6 +1,4 @@
-"""Tests that the error for a name that does not exist suggests the right call, and that tab completion offers valid
-names.
-"""
+"""Tests that the error for an unknown name suggests the right call, and that tab completion offers valid names."""
 
 import codecs
 import gzip

@@ -1,6 +1,4 @@
-"""Tests the methods that return the state of a group and its bonds without waiting, and how these objects are
-displayed.
-"""
+"""Tests the methods that return the state of a group and its bonds, and how these objects are displayed."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""Tests the part of a run before the fork point: it is compared with the recording, and its violations are reported
-once.
-"""
+"""Tests that the time before the fork point is compared with the recording, and its violations are reported once."""
 
 from itertools import product
 

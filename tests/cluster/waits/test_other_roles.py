@@ -9,9 +9,7 @@ from tests.helpers import virtual
 
 
 def protocol(first, then):
-    """Returns a node class. A peer that takes over has the role ``first`` for one second, and the role ``then``
-    afterwards.
-    """
+    """Returns a node class. A peer that takes over has the role ``first``, and one second later the role ``then``."""
 
     class Replica(Node):
         def __init__(self):
