@@ -1,4 +1,4 @@
-"""Plots are drawn of the same hand-made runs that the tests of the timeline read."""
+"""Makes the timeline tests' fixtures for hand-written runs available to the plot tests."""
 
 from tests.timeline.conftest import run, story
 

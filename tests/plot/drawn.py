@@ -1,4 +1,4 @@
-"""The shapes of the figure of a run, without matplotlib."""
+"""Computes the shapes that make up the figure of a run, without using matplotlib."""
 
 from groupkit.pictures.figure.commit_lane import index_range
 from groupkit.pictures.figure.layout import Layout
@@ -20,6 +20,6 @@ def labels(shapes):
 
 
 def spans(shapes, colour, opacity=None):
-    """The left and the right edge of each area whose colour begins like this."""
+    """Returns the left and right edges of each area whose colour name starts with ``colour``."""
     areas = [one for one in shapes if isinstance(one, Area) and one.colour.startswith(colour)]
     return [(min(one.points)[0], max(one.points)[0]) for one in areas if opacity in (None, one.opacity)]

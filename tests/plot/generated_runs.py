@@ -1,4 +1,4 @@
-"""Generates a run with random faults, a partition and a client."""
+"""Generates runs with random faults, a partition and regular writes."""
 
 from functools import cache
 
@@ -7,7 +7,7 @@ from groupkit import Cluster, Counter, run
 
 @cache
 def generated(seed):
-    """Random faults and a partition, under load."""
+    """Returns the timeline of a 30 s run. The seed also selects the number of peers and the quorum rule."""
 
     async def main():
         peers, quorum = (3, 5, 9, 25)[seed // 2 % 4], ("members", "bonded")[seed % 2]

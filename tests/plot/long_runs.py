@@ -1,4 +1,4 @@
-"""Generated runs at the pace of a reader: a few faults, with pauses of a minute or two between them."""
+"""Generates runs that resemble a notebook session: a few faults, separated by pauses of 30 to 100 seconds."""
 
 import random
 from contextlib import suppress
@@ -6,11 +6,11 @@ from functools import cache
 
 from groupkit import Cluster, CommandError, Counter, run
 
-LOADS = (None, 0.5, None, 5.0)  # seconds between the writes of a client, by seed; None: single writes
+LOADS = (None, 0.5, None, 5.0)  # seconds between a client's writes, by seed; None means no client
 
 
 async def play(cluster, seed, turns=4):
-    """Returns the times of the calls, each with what it did."""
+    """Performs random actions, and returns (time, action, leader at that time) for each one."""
     draw, calls = random.Random(seed), []
     if every := LOADS[seed % len(LOADS)]:
         cluster.client(every=every)
@@ -34,7 +34,7 @@ async def play(cluster, seed, turns=4):
 
 @cache
 def long_run(seed):
-    """The timeline of a run, and its calls."""
+    """Returns the timeline of a generated run, and the actions that were performed in it."""
 
     async def main():
         async with Cluster((3, 5)[seed // 2 % 2], machine=Counter, seed=seed) as cluster:

@@ -1,4 +1,7 @@
-"""Outages and their close-ups in generated long runs. The answers come from the frames and from the calls."""
+"""Tests the close-ups of outages that are drawn below the figure of a long run.
+
+The expected values come from ``Timeline.outages``, from the live cluster, or from the gaps in a hand-written run.
+"""
 
 import random
 
@@ -22,7 +25,10 @@ TIMEOUT = {"config": {"election_timeout": 2.0, "election_timeout_jitter": 0.5}}
 
 
 def with_gaps(gaps, end=1000.0, idle=()):
-    """A run in which "a" leads, except for these seconds from these times on. It commits then, unless ``idle``."""
+    """Returns a run in which "a" is the leader, except during ``gaps``, which maps start times to durations.
+
+    An entry is committed at the end of each gap, unless the gap's start time is in ``idle``.
+    """
     story = Story("abc", **TIMEOUT).at(2.0).everybody(1, "a")
     for term, (start, seconds) in enumerate(sorted(gaps.items()), 2):
         story.at(start).state("a", "follower", term - 1).at(start + seconds).everybody(term, "a")
@@ -31,12 +37,12 @@ def with_gaps(gaps, end=1000.0, idle=()):
     return story.at(end)
 
 
-def windows(ax):
+def close_up_windows(ax):
     return [other.get_xlim() for other in ax.figure.axes if other is not ax]
 
 
-def shown(ax, times):
-    return [time for low, high in windows(ax) for time in sorted(times) if low < time < high]
+def times_in_close_ups(ax, times):
+    return [time for low, high in close_up_windows(ax) for time in sorted(times) if low < time < high]
 
 
 def texts(ax):
@@ -45,16 +51,16 @@ def texts(ax):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_close_up_has_its_outage_with_the_true_duration(seed):
+def test_each_close_up_is_numbered_and_labelled_with_the_duration_of_its_outage(seed):
     timeline, _ = long_run(seed)
-    ax = timeline.plot(closeups=True)  # also of the runs without a client
+    ax = timeline.plot(closeups=True)  # This also adds close-ups to runs without a client.
     ax.figure.draw_without_rendering()
     _, *below = ax.figure.axes
     assert plt.gca() is ax and ax.get_xlim() == (0, timeline.end) and 1 <= len(below) <= 3
     assert {axis.get_scale() for one in ax.figure.axes for axis in (one.xaxis, one.yaxis)} == {"linear"}
-    scales = [one.bbox.width / (high - low) for one, (low, high) in zip(below, windows(ax))]
+    scales = [one.bbox.width / (high - low) for one, (low, high) in zip(below, close_up_windows(ax))]
     assert scales == pytest.approx([scales[0]] * len(below), rel=0.01)
-    for number, (near, (low, high)) in enumerate(zip(below, windows(ax)), 1):
+    for number, (near, (low, high)) in enumerate(zip(below, close_up_windows(ax)), 1):
         assert str(number) in texts(near) and str(number) in texts(ax)
         assert not [text for text in texts(near) if text.isdigit() and text != str(number)], "it has no total"
         inside = timeline.outages().query(f"{low} < start and end < {high}")
@@ -65,7 +71,7 @@ def test_each_close_up_has_its_outage_with_the_true_duration(seed):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
-async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_its_writes(seed):
+async def test_close_up_of_lost_writes_is_captioned_with_the_time_at_which_the_old_leader_drops_them(seed):
     async with Cluster(3, node=CommitsAlone, seed=seed, strict=False) as cluster:
         await cluster.clock.advance(40)
         old = cluster[cluster.leader()]
@@ -88,7 +94,7 @@ async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
-def test_violations_and_the_longest_are_preferred_and_all_are_marked(seed):
+def test_close_ups_prefer_violations_and_then_the_longest_outages(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 6)}
     story, longest = with_gaps(gaps, 950), sorted(gaps, key=gaps.get, reverse=True)[:3]
@@ -96,42 +102,46 @@ def test_violations_and_the_longest_are_preferred_and_all_are_marked(seed):
         story.row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
         longest = [950, *longest[:2]]
     ax = story.at(1000).timeline.plot()
-    assert shown(ax, [*gaps, 950]) == longest
+    assert times_in_close_ups(ax, [*gaps, 950]) == longest
     assert len(ax.artists[0].pane.content.outages) == len(gaps)
 
 
-def test_an_outage_that_would_be_too_narrow_on_the_common_scale_or_is_wide_gets_no_close_up():
+def test_outage_gets_no_close_up_if_it_is_already_wide_or_too_narrow_on_the_shared_scale():
     gaps = {100: 2, 200: 40, 400: 30, 600: 200}
     timeline = with_gaps(gaps).timeline
-    assert shown(timeline.plot(), gaps) == [200, 400]
-    assert windows(timeline.plot(start=50)) == windows(timeline.plot(figsize=(8, 2.5))) == []
+    assert times_in_close_ups(timeline.plot(), gaps) == [200, 400]
+    assert close_up_windows(timeline.plot(start=50)) == close_up_windows(timeline.plot(figsize=(8, 2.5))) == []
 
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
-def test_a_close_up_of_a_flat_line_is_left_out_unless_close_ups_are_asked_for(seed):
+def test_close_up_without_commits_is_omitted_unless_close_ups_are_requested(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 5)}
     longest = sorted(gaps, key=gaps.get, reverse=True)
     idle = luck.sample(longest, seed + 2)
     timeline = with_gaps(gaps, idle=idle).timeline
-    assert shown(timeline.plot(), gaps) == [start for start in longest if start not in idle]
-    assert shown(timeline.plot(closeups=True), gaps) == shown(plot.leadership(timeline), gaps) == longest[:3]
+    assert times_in_close_ups(timeline.plot(), gaps) == [start for start in longest if start not in idle]
+    assert (
+        times_in_close_ups(timeline.plot(closeups=True), gaps)
+        == times_in_close_ups(plot.leadership(timeline), gaps)
+        == longest[:3]
+    )
 
 
-def test_an_outage_that_can_be_read_in_the_whole_run_leaves_the_close_up_to_a_narrow_one():
+def test_close_up_goes_to_a_short_outage_if_the_long_one_is_readable_in_the_main_plot():
     gaps = {350: 55, 800: 2}
-    assert shown(with_gaps(gaps).timeline.plot(), gaps) == [800]
+    assert times_in_close_ups(with_gaps(gaps).timeline.plot(), gaps) == [800]
 
 
 @pytest.mark.slow
-def test_the_arguments_decide_how_many_close_ups_there_are():
+def test_number_of_close_ups_depends_on_the_closeups_fold_figsize_and_window_arguments():
     timeline = with_gaps({100: 2, 200: 2, 300: 2, 400: 2}).timeline
 
     def count(draw=plot.committed, **options):
         plt.close("all")
-        return len(windows(draw(timeline, **options)))
+        return len(close_up_windows(draw(timeline, **options)))
 
     assert [count(), count(closeups=False), count(closeups=2), count(closeups=4), count(closeups=0)] == [3, 0, 2, 4, 0]
     assert [count(fold=True), count(fold=False), count(plot.leadership), count(plot.roles)] == [3, 0, 3, 3]
@@ -139,10 +149,10 @@ def test_the_arguments_decide_how_many_close_ups_there_are():
     assert count(start=50) == count(end=900) == count(around=100) == count(ax=plt.figure()) == 0
     assert count(end=250, closeups=True) == count(ax=plt.subplots()[1], closeups=2) == 2
     assert timeline.plot().figure.get_figheight() > 1.4 * timeline.plot(closeups=False).figure.get_figheight()
-    assert windows(with_gaps({10: 0.2}, end=25).timeline.plot()) == [], "a short run has none"
+    assert close_up_windows(with_gaps({10: 0.2}, end=25).timeline.plot()) == [], "a short run has none"
 
 
-def test_wrong_arguments_are_refused():
+def test_invalid_closeups_and_fold_arguments_are_rejected():
     timeline, inset = with_gaps({100: 2}).timeline, plt.subplots()[1].inset_axes((0, 0, 1, 1))
     with pytest.raises(TypeError, match=r"fold \(the old name of closeups\) must be .* not 'yes'"):
         timeline.plot(fold="yes")
@@ -157,7 +167,7 @@ def test_wrong_arguments_are_refused():
 
 
 @pytest.mark.further
-def test_a_figure_under_bonded_quorum_says_so():
+def test_figure_and_its_alt_text_mention_bonded_quorum_only_if_the_run_uses_it():
     for quorum in ("bonded", "members"):
         ax = Story("abc", quorum=quorum).everybody(1, "a").at(9.0).timeline.plot()
         ax.figure.draw_without_rendering()
@@ -168,7 +178,7 @@ def test_a_figure_under_bonded_quorum_says_so():
         )
 
 
-def test_in_a_part_of_a_run_an_earlier_fault_has_a_pointed_end_and_no_duration():
+def test_fault_that_began_before_an_excerpt_has_an_arrowhead_and_no_duration():
     part = Story("abc").everybody(1, "a").at(2.0).state("c", "down", 1).at(9.0).timeline.last(4)
     (bar,) = content_of(part, 5, 9).faults
     assert bar.labels[0] == "c down" and Scale(5, 9, 0, 100).cuts(bar.start, bar.end) == (True, False)
@@ -188,7 +198,7 @@ class PrimaryBackup(Node):
 
 
 @virtual
-async def test_a_primary_leads_also_when_it_is_alone():
+async def test_primary_is_drawn_as_the_leader_even_if_it_is_the_only_peer_that_is_up():
     cluster = Cluster(2, node=PrimaryBackup)
     await cluster.clock.advance(2)
     cluster.kill("a")
@@ -200,13 +210,13 @@ async def test_a_primary_leads_also_when_it_is_alone():
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("layout", [None, "tight", "constrained"])
-def test_close_ups_leave_room_for_a_twin_and_go_when_the_axes_are_cleared(layout):
+def test_close_ups_do_not_overlap_twin_axes_and_are_removed_when_the_axes_are_cleared(layout):
     timeline = with_gaps({100: 2, 200: 2}).timeline
     figure, (ax, beside) = plt.subplots(1, 2, figsize=(12, 6), layout=layout)
     twin, place = ax.twinx(), ax.get_subplotspec()
     for clear in ("clear", "cla"):
         timeline.plot(ax=ax, closeups=2)
-        figure.draw_without_rendering()  # a warning of the layout is an error
+        figure.draw_without_rendering()  # A layout warning would fail the test.
         _, _, _, *below = figure.axes
         assert len(below) == 2 and twin.bbox.bounds == pytest.approx(ax.bbox.bounds)
         assert not any(near.get_tightbbox().overlaps(other.bbox) for near in below for other in (twin, beside))
@@ -215,7 +225,7 @@ def test_close_ups_leave_room_for_a_twin_and_go_when_the_axes_are_cleared(layout
 
 
 @pytest.mark.slow
-def test_a_figure_with_close_ups_takes_the_tight_layout_and_each_way_to_clear_it():
+def test_figure_with_close_ups_supports_tight_layout_clear_and_clf():
     timeline = with_gaps({100: 2, 200: 2}).timeline
     figure = plt.figure(figsize=(8, 6))
     ax = timeline.plot(ax=figure, closeups=2)

@@ -1,4 +1,4 @@
-"""The figure of generated runs: labels are clear of each other and true."""
+"""Tests that the labels in the figures of generated runs do not overlap, and agree with the timeline's DataFrames."""
 
 import re
 from itertools import combinations
@@ -16,7 +16,7 @@ SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2,
 
 
 def labels_of(draw, timeline, size):
-    """The texts that are drawn, with their boxes; the axes; and the figure."""
+    """Draws a plot, and returns its (text, bounding box) pairs, its axes and its figure."""
     figure = Figure(figsize=size, dpi=100, layout="constrained")
     ax = draw(timeline, ax=figure)
     FigureCanvasAgg(figure).draw()
@@ -39,7 +39,7 @@ def test_no_label_overlaps_another_or_leaves_the_figure(seed):
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", SEEDS)
-def test_every_number_in_a_label_equals_the_frames(seed):
+def test_every_number_in_a_figure_label_matches_the_dataframes(seed):
     timeline = generated(seed)
     led, roles, committed = timeline.leadership(), timeline.roles(), timeline.committed(corners=False)
     labels, ax, _ = labels_of(plot.committed, timeline, (16, 4.5))

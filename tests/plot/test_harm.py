@@ -1,6 +1,7 @@
-"""Outages, stuck clients and faults in the figures of generated runs, against the frames.
+"""Tests the bars for outages, stuck clients and faults in the figure. The expected values come from the DataFrames.
 
-The runs have a reader's pauses, bursts of faults, and clients that pause, stay at a peer, keep a rate, or also read.
+The generated runs contain pauses and bursts of faults. Their clients pause between requests, use a fixed peer, send at
+a fixed rate, or mix reads with writes.
 """
 
 import random
@@ -24,7 +25,7 @@ from tests.plot.drawn import labels, spans
 from tests.seeds import seeds
 from tests.timeline.conftest import Story
 
-MAIN = (2, 5, 11)  # they have reads, reverted writes, and stuck clients
+MAIN = (2, 5, 11)  # These runs contain reads, reverted writes and stuck clients.
 SEEDS = [seed if seed in MAIN else pytest.param(seed, marks=pytest.mark.long) for seed in seeds(24)]
 CLIENTS = [
     [{"every": 0.4}, {"every": 0.7, "peer": "a"}],
@@ -38,7 +39,7 @@ ELECTION = 2.0
 
 @cache
 def generated(seed):
-    """Returns a run. Its periods were read now and then while it went on, as a live picture does."""
+    """Returns the timeline of a run whose periods were read repeatedly while it ran, as a live widget does."""
     luck = random.Random(seed)
 
     async def main():
@@ -87,7 +88,7 @@ def bars_of(timeline, *styles):
 
 
 def laid_out(timeline, width, end=None):
-    """The layout of a run, and the texts of its labels."""
+    """Returns the layout of a run's figure, and the texts of its labels."""
     layout = Layout(content_of(timeline, 0, timeline.end), Scale(0, end or timeline.end, 0, width), 400, text_width)
     return layout, labels(layout.bars())
 
@@ -95,7 +96,7 @@ def laid_out(timeline, width, end=None):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_grey_bands_are_the_rows_of_outages(seed):
+def test_grey_bands_in_the_figure_match_the_rows_of_outages(seed):
     timeline = generated(seed)
     outages, (layout, _) = timeline.outages(), laid_out(timeline, 20_000)
     expected = [[layout.time.pixel(row.start), layout.time.pixel(row.end)] for row in outages.itertuples()]
@@ -107,7 +108,7 @@ def test_the_grey_bands_are_the_rows_of_outages(seed):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_longest_outage_has_its_duration_at_every_width(seed):
+def test_longest_outage_is_labelled_with_its_duration_at_every_figure_width(seed):
     timeline = generated(seed)
     for width, end in product((200, 300, 400, 700), (timeline.end, 5 * timeline.end)):
         _, texts = laid_out(timeline, width, end)
@@ -116,11 +117,11 @@ def test_the_longest_outage_has_its_duration_at_every_width(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_works(seed):
+def test_client_that_is_stuck_while_the_group_works_gets_a_bar_for_its_whole_wait(seed):
     timeline = generated(seed)
     stuck, clients = bars_of(timeline, "stuck"), list(timeline.outages(clients=True).itertuples())
     unserved = [(0, timeline.leadership()["start"].min()), *timeline.outages()[["start", "end"]].to_numpy()]
-    for bar in stuck:  # the calls of a cell wait only until their last error
+    for bar in stuck:  # For requests without a client, the bar ends at the last error.
         assert any(row.start == bar.start and (row.end == bar.end or not row.client) for row in clients)
         assert not any(start <= bar.start and bar.end <= end for start, end in unserved)
     for row in clients:
@@ -131,7 +132,7 @@ def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_wo
 
 @pytest.mark.further
 @virtual
-async def test_one_event_has_one_duration():
+async def test_figure_states_the_duration_of_a_partition_and_of_its_outage_once_each():
     cluster, leader = await led(5)
     harmless, *rest = others(cluster, leader)
     cluster.client(every=0.2)
@@ -150,7 +151,7 @@ async def test_one_event_has_one_duration():
 
 
 @virtual
-async def test_what_has_just_begun_has_no_duration():
+async def test_outage_and_fault_that_have_just_begun_are_labelled_without_a_duration():
     cluster, leader = await led(3)
     await cluster.clock.advance(5)
     cluster.kill(leader)
@@ -162,7 +163,7 @@ async def test_what_has_just_begun_has_no_duration():
 @pytest.mark.sampled(5)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(10))
-def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
+def test_burst_of_short_faults_is_drawn_as_one_bar_and_no_fault_is_omitted(seed):
     luck, names = random.Random(seed), "abcdefghijkl"
     story, short, long = Story(names).everybody(1, "a"), luck.randint(8, 40), luck.randint(0, 9)
     kills = {}
@@ -181,7 +182,7 @@ def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_reverted_writes_are_counted(seed):
+def test_figure_counts_the_same_reverted_writes_as_commands(seed):
     timeline = generated(seed)
     reverted, bars = timeline.commands().query("outcome == 'reverted'"), bars_of(timeline, "reverted")
     counts = [reverted["committed"].between(bar.start, bar.end).sum() for bar in bars]
@@ -190,7 +191,7 @@ def test_reverted_writes_are_counted(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_peers_share_a_bar_exactly_if_they_share_its_times(seed):
+def test_peers_share_a_fault_bar_only_if_their_faults_start_and_end_together(seed):
     timeline = generated(seed)
     frames = {"down": timeline.roles().query("role == 'down'"), "frozen": timeline.faults().query("verb == 'freeze'")}
     for kind, frame in frames.items():
@@ -205,13 +206,13 @@ def test_peers_share_a_bar_exactly_if_they_share_its_times(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_bars_do_not_depend_on_when_a_picture_looked(seed, tmp_path):
+def test_bars_of_a_run_that_was_watched_live_equal_those_of_its_saved_file(seed, tmp_path):
     timeline, styles = generated(seed), ("outage", "stuck", "down", "fault", "reverted")
     timeline.save(tmp_path / "run.jsonl")
     assert bars_of(Timeline.load(tmp_path / "run.jsonl"), *styles) == bars_of(timeline, *styles)
 
 
-def test_peers_that_go_down_together_and_restart_apart_have_a_bar_each():
+def test_peers_that_crash_together_but_restart_at_different_times_get_separate_bars():
     story = Story("abcde").everybody(1, "e").at(1.0)
     for peer in "abcd":
         story.state(peer, "down", 1)

@@ -1,4 +1,4 @@
-"""The lane of the committed index has room for the line of the group, and for each fall from its top to its tip."""
+"""Tests the range of the commit index axis, and the arrows that mark a drop of the index, on hand-built lines."""
 
 from random import Random
 
@@ -12,7 +12,7 @@ from groupkit.timeline.content.chart import Commits, Content, Fall
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_the_lane_holds_the_group_and_each_fall(seed):
+def test_index_axis_includes_the_group_line_and_both_ends_of_each_drop(seed):
     random, falls = Random(seed), []
     peers = {name: Steps([0.0], [0]) for name in "abc"}
     for time in range(1, 30):
@@ -33,7 +33,7 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
 
 
 @pytest.mark.parametrize("before, after", [(100, 0), (80, 30), (50, 40), (50, 49)])
-def test_the_arrow_of_a_fall_ends_at_the_new_index_unless_it_would_be_too_short_to_see(before, after):
+def test_arrow_of_an_index_drop_ends_at_the_new_index_unless_it_would_be_too_short_to_see(before, after):
     line = Steps([0.0, 5.0], [before, after])
     commits = Commits(line, {"a": line}, {"a": Steps([0.0], [0])}, [Fall(5.0, "a", before, after)])
     layout = Layout(Content(None, commits, [], 10), Scale(0, 10, 0, 100), 100, lambda text, size: len(text) * size)

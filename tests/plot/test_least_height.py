@@ -1,4 +1,7 @@
-"""Whether a ``figsize`` has room for close-ups decides the number of axes, so it is the same in every release."""
+"""Tests that the minimum heights of a figure's panes are the same as in version 0.13.0.
+
+These heights decide whether a ``figsize`` has space for close-ups, and therefore how many axes a figure has.
+"""
 
 import functools
 import random
@@ -11,7 +14,7 @@ from groupkit.plot.over_time import _index_pane, _roles_pane
 from groupkit.timeline.content.bars.bursts import as_one
 from groupkit.timeline.content.chart import content_of
 
-# By seed: what 0.13.0 computed for the index and for the roles, each whole and as a close-up, at two widths.
+# By seed: the heights in 0.13.0 of the index pane and the roles pane, each whole and as a close-up, at two widths.
 HEIGHTS = {
     0: [250.2, 250.2, 159.9, 159.9, 199.6, 199.6, 124.8, 124.8],
     1: [274.9, 274.9, 184.6, 184.6, 199.6, 199.6, 149.5, 149.5],
@@ -46,11 +49,11 @@ def heights(timeline):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", HEIGHTS)
-def test_the_least_heights_stay(seed):
+def test_minimum_pane_heights_equal_those_of_version_0_13(seed):
     assert list(heights(with_faults(seed))) == HEIGHTS[seed]
 
 
-def test_labels_count_without_the_words_that_came_later():
+def test_label_length_for_the_minimum_height_ignores_the_words_network_and_packet():
     timeline = with_faults(4)
     faults = content_of(timeline, 0, timeline.end).faults
     bursts = [as_one(faults[first : first + size], "short fault") for first in range(len(faults)) for size in (4, 9)]

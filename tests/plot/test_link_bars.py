@@ -1,4 +1,4 @@
-"""The bars of faults of links, against the calls that have caused them."""
+"""Tests the labels of the bars for link faults. The expected links are those that the test cut or made lossy."""
 
 import random
 import re
@@ -12,7 +12,7 @@ from tests.helpers import virtual
 
 @pytest.mark.parametrize("fault", ["cut", "loss"])
 @virtual
-async def test_the_bar_of_a_fault_of_links_names_exactly_their_directions(fault):
+async def test_label_of_a_link_fault_names_exactly_the_affected_directions(fault):
     luck, pairs = random.Random(0), ["ab", "ac", "bc"]
     for ways in [">>>", "=<=", *("".join(luck.choices("<>= ", k=3)) for _ in range(6))]:
         expected = {pair for pair, way in zip(pairs, ways) if way in ">="}

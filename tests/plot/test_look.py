@@ -1,4 +1,7 @@
-"""What programs do with the figure: count its axes, read and restyle its line, and give it a title."""
+"""Tests the appearance of the figure, and the matplotlib objects that programs can count, read and restyle.
+
+The expected axis limits are those of version 0.11. The other expected values follow from each test's scenario.
+"""
 
 from itertools import pairwise
 
@@ -39,7 +42,7 @@ INDEXES = [(*WHOLE, -24.92, 380.92), (*FIRST, 68.58, 75.42), (*SECOND, 286.58, 2
         (plot.roles, {"figsize": (6, 4)}, [(*times, 2.5, -0.5) for times in (WHOLE, FIRST, SECOND)]),
     ],
 )
-def test_the_axes_and_the_line_are_those_of_version_0_11(draw, options, limits):
+def test_axis_limits_and_line_data_equal_those_of_version_0_11(draw, options, limits):
     ax = draw(long_run(1)[0], **options)
     found = [(*one.get_xlim(), *one.get_ylim()) for one in ax.figure.axes]
     assert found == [pytest.approx(one, abs=0.01) for one in limits]
@@ -50,7 +53,7 @@ def test_the_axes_and_the_line_are_those_of_version_0_11(draw, options, limits):
 
 @pytest.mark.further
 @virtual
-async def test_faults_whose_labels_took_rows_in_version_0_11_leave_the_same_room_for_a_close_up():
+async def test_figure_with_many_faults_needs_the_same_height_for_a_close_up_as_in_version_0_11():
     async with Cluster(3, seed=7) as cluster:
         faults = [(5, "kill", "a"), (13, "restart", "a"), (20, "cut", "b", "c"), (24, "heal")]
         for fault in [*faults, (39, "set_latency", 0.05), (48, "isolate", "b"), (60, "heal")]:
@@ -60,7 +63,7 @@ async def test_faults_whose_labels_took_rows_in_version_0_11_leave_the_same_room
 
 
 def two_terms():
-    """The index is 10 from 1 s on. The leader changes at 4 s, without a pause."""
+    """Returns a run whose commit index is 10 from 1 s on, and whose leader changes at 4 s without an outage."""
     return Story("abc").everybody(1, "a").at(1.0).committed(10).at(4.0).everybody(2, "b").at(8.0).timeline
 
 
@@ -84,10 +87,10 @@ def colours_at(ax, *points):
         (lambda line: line.remove(), 9.97, ["white"] * 2),
     ],
 )
-def test_the_line_that_is_drawn_is_the_one_that_users_restyle(restyle, index, colours):
+def test_restyling_the_line_in_ax_lines_changes_the_rendered_pixels(restyle, index, colours):
     ax = two_terms().plot(figsize=(3, 2.5), headline=False)
     ax.figure.set_dpi(200)
-    ax.set_yticks([])  # and so no grid
+    ax.set_yticks([])  # This also removes the grid.
     restyle(ax.lines[0])
     assert [to_rgb(one) for one in colours_at(ax, (2.5, index), (6, index))] == [to_rgb(one) for one in colours]
 
@@ -96,7 +99,7 @@ def test_the_line_that_is_drawn_is_the_one_that_users_restyle(restyle, index, co
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("draw", [plot.committed, plot.leadership, plot.roles])
 @pytest.mark.parametrize("figsize", [None, (3, 3)])
-def test_the_headline_can_be_left_out_and_no_title_touches_it(draw, figsize):
+def test_headline_can_be_disabled_and_does_not_overlap_axes_titles(draw, figsize):
     timeline, _ = long_run(1)
     for headline in True, False:
         ax = draw(timeline, headline=headline, closeups=False, figsize=figsize)
@@ -113,18 +116,18 @@ def test_the_headline_can_be_left_out_and_no_title_touches_it(draw, figsize):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
-def test_a_window_outside_the_run_has_no_headline(start, end, has_one):
+def test_plot_of_a_window_outside_the_run_has_no_headline(start, end, has_one):
     ax = two_terms().plot(start=start, end=end)
     ax.figure.draw_without_rendering()
     assert any("outage" in text.get_text() for text in ax.artists[0].findobj(Text)) == has_one
 
 
-def test_a_headline_of_ones_own_is_refused():
+def test_plot_rejects_a_string_as_headline_and_suggests_set_title():
     with pytest.raises(TypeError, match=r"headline must be True or False, not 'Mine'\. .* ax.set_title"):
         two_terms().plot(headline="Mine")
 
 
-def test_the_line_is_grey_and_level_during_an_outage():
+def test_commit_line_is_grey_and_flat_during_an_outage():
     timeline, _ = long_run(1)
     shapes = figure_shapes(timeline)
     for left, right in spans(shapes, "band"):
@@ -136,14 +139,14 @@ def test_the_line_is_grey_and_level_during_an_outage():
 
 
 @pytest.mark.parametrize(("seconds", "is_drawn"), [(0.5, False), (0.7, True)])
-def test_a_lag_is_drawn_with_its_name_if_it_is_long_enough(seconds, is_drawn):
+def test_lagging_peer_is_drawn_and_labelled_only_if_it_lags_for_long_enough(seconds, is_drawn):
     story = Story("abc").everybody(1, "a").at(1.0).committed(10).at(4.0).committed(20, "ab").at(4.0 + seconds)
     shapes = figure_shapes(story.committed(20).at(10.0).timeline, width=1000)
     assert ("c behind" in labels(shapes)) == any(getattr(one, "width", 0) == 1.1 for one in shapes) == is_drawn
 
 
 @virtual
-async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
+async def test_consecutive_client_delays_are_merged_into_one_bar_with_a_count():
     async with Cluster(3, machine=Counter, seed=16) as cluster:
         leader = await cluster.when().leader_elected()
         cluster.client(every=0.1, peer=leader)
@@ -159,7 +162,7 @@ async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
 
 
 @virtual
-async def test_a_history_is_named_after_all_its_peers_also_if_one_changes_sides_at_the_end():
+async def test_history_label_lists_all_its_peers_even_if_one_changes_sides_at_the_end():
     async with Cluster(5, machine=Counter, seed=31, quorum="bonded") as cluster:
         cluster.client(every=0.25, peer="b")
         cluster.client(every=0.5, peer="e")
@@ -172,7 +175,7 @@ async def test_a_history_is_named_after_all_its_peers_also_if_one_changes_sides_
     assert {text for text in texts if "history" in text} == {"lost history of a, b, c", "history of d, e"}
 
 
-def test_a_stall_stays_level_in_a_long_slope():
+def test_short_stall_is_drawn_flat_within_a_long_rising_commit_line():
     story = Story("abc").everybody(1, "a")
     for index in range(1, 296):
         story.at(index + 4.0 * (index > 80)).committed(index)
@@ -181,7 +184,7 @@ def test_a_stall_stays_level_in_a_long_slope():
     assert levels == [pytest.approx((160, 170), abs=2)]
 
 
-def test_a_leadership_keeps_its_row():
+def test_leader_bar_stays_in_one_row_when_leaderships_overlap():
     story = Story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a")
     story.at(5.0).fault("heal").everybody(2, "b").at(7.0).fault("isolate", "b").at(8.0).everybody(3, "c", but="b")
     bars = [one for one in figure_shapes(story.at(10.0).timeline) if isinstance(one, Area) and len(one.points) == 14]
@@ -190,7 +193,7 @@ def test_a_leadership_keeps_its_row():
 
 
 @virtual
-async def test_a_peer_that_stays_down_after_a_loss_does_not_keep_the_lost_entries():
+async def test_line_of_a_peer_that_stays_down_after_data_loss_drops_to_the_tip_of_the_arrow():
     async with Cluster(3, machine=Counter, seed=77, strict=False) as cluster:
         cluster.client(rate=5)
         for peer in cluster:
@@ -205,7 +208,7 @@ async def test_a_peer_that_stays_down_after_a_loss_does_not_keep_the_lost_entrie
 
 
 @pytest.mark.parametrize("lasting", [0, 1, 2, None])
-def test_merged_waits_last_while_any_of_their_clients_is_stuck(lasting):
+def test_merged_wait_bar_is_ongoing_if_any_of_its_clients_is_still_stuck(lasting):
     waits = [Bar(STUCK, start, start + 2, STUCK, None, ["stuck"]) for start in (1, 2, 3)]
     if lasting is not None:
         waits[lasting] = waits[lasting]._replace(end=10, lasts=True)
@@ -213,6 +216,6 @@ def test_merged_waits_last_while_any_of_their_clients_is_stuck(lasting):
     assert (bar.start, bar.end, bar.lasts) == ((1, 5, False) if lasting is None else (1, 10, True))
 
 
-def test_a_moment_has_two_significant_digits():
+def test_moment_text_formats_a_time_with_two_significant_digits():
     times = 0, 0.0012, 0.0451, 0.5, 0.987, 0.996, 4.24, 27.4
     assert " ".join(map(moment_text, times)) == "0.0 s 0.0012 s 0.045 s 0.5 s 0.99 s 1.0 s 4.2 s 27 s"

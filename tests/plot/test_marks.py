@@ -1,4 +1,7 @@
-"""What the figure marks beside leaders and faults: a violation, and the original, note and last call of a fork."""
+"""Tests how the figure marks a violation and compares a fork with its original, and how its alt text describes a run.
+
+The expected values come from hand-written runs, and from the DataFrames of the original run.
+"""
 
 import re
 
@@ -39,7 +42,7 @@ async def crashed(load):
 @pytest.mark.slow
 @pytest.mark.parametrize("load", ["loop", "client"])
 @virtual
-async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load, tmp_path):
+async def test_plot_of_a_fork_shows_the_original_and_notes_if_requests_keep_their_recorded_times(load, tmp_path):
     original, leader = await crashed(load)
     other = fork(original, without="all")
     await other.clock.advance(original.end - other.clock.now)
@@ -58,7 +61,7 @@ async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load
 
 
 @pytest.mark.further
-def test_a_violation_is_marked_in_the_picture_and_in_its_words():
+def test_violation_is_marked_in_the_figure_and_in_its_alt_text():
     story = Story("abc").everybody(1, "a").at(4.0).row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
     story.at(6.0).fault("restart", "c", "wipe").at(9.0)
     assert {"Election Safety violated", "c restarts with an empty disk"} <= set(texts(story.timeline))
@@ -71,10 +74,10 @@ def test_a_violation_is_marked_in_the_picture_and_in_its_words():
     assert alternative(figure) == ""
 
 
-def test_the_words_of_a_part_say_which_numbers_count_more():
+def test_alt_text_of_a_window_says_if_a_duration_includes_time_outside_the_window():
     story, figure = Story("abc", rules={"pre_vote": False}).everybody(1, "a"), Figure()
     story.at(1.0).state("a", "follower", 1).at(6.0).everybody(2, "a").at(9.0)
     story.timeline.plot(ax=figure, start=2, end=4)
     assert "rules off: pre_vote." in alternative(figure)
     assert "From 2 to 4 s: outage 5.0 s in all: " in alternative(figure)
-    story.timeline.plot(ax=Figure(), around=9.0004)  # a rounded end
+    story.timeline.plot(ax=Figure(), around=9.0004)  # A time just after the end of the run is accepted.

@@ -1,4 +1,7 @@
-"""Every plot is drawn, at 3 and 25 peers, light and dark; what it must not hide is looked for in it."""
+"""Tests the functions of ``groupkit.plot`` that draw a run: their arguments, their errors and their labels.
+
+Most runs are written row by row with ``Story``, so the expected labels follow directly from each scenario.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ from groupkit.timeline.content.names import short_names
 
 Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]
-OF_A_RUN = [name for name in plot.__all__ if name not in ("cdf", "heatmap")]  # those two draw sweeps
+TIMELINE_PLOTS = [name for name in plot.__all__ if name not in ("cdf", "heatmap")]  # those two draw sweeps
 SIZES = {"3": LETTERS[:3], "25": LETTERS}
 
 
@@ -37,8 +40,8 @@ def texts(ax: Axes) -> list[str]:
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("style, peers", [("default", "25"), ("dark_background", "3")])
-@pytest.mark.parametrize("name", OF_A_RUN)
-def test_each_plot_is_drawn(run: Make, name: str, style: str, peers: str) -> None:
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
+def test_each_plot_renders_with_25_peers_and_on_a_dark_background(run: Make, name: str, style: str, peers: str) -> None:
     with plt.style.context(style):
         ax = getattr(plot, name)(run(SIZES[peers], 10.0).timeline)
         ax.figure.canvas.draw()
@@ -48,7 +51,7 @@ def test_each_plot_is_drawn(run: Make, name: str, style: str, peers: str) -> Non
         assert set(ax.get_yticklabels()[0].get_text().split()[0]) <= set("abcdefghijklmnopqrstuvwxyz")
 
 
-def test_peers_of_one_place_have_lanes_side_by_side() -> None:
+def test_spacetime_puts_the_peers_of_one_datacentre_in_adjacent_lanes() -> None:
     async def main() -> None:
         cluster = Cluster(4, seed=1, places={"west": ["a", "d"], "east": ["b"]})
         await cluster.when().leader_elected()
@@ -60,8 +63,8 @@ def test_peers_of_one_place_have_lanes_side_by_side() -> None:
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("name", OF_A_RUN)
-def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
+def test_dollar_signs_in_names_and_commands_are_not_rendered_as_mathtext(run: Make, name: str) -> None:
     names = ["node_$1_$2", r"$\frac{$", "_$a$"]
     story = run(names, 10.0)
     story.put(names[0], 1, (5, r"$1_$ \$"), (5, "$x_$y"))
@@ -74,8 +77,8 @@ def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
-@pytest.mark.parametrize("name", OF_A_RUN)
-def test_axes_in_axes_out(run: Make, name: str) -> None:
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
+def test_each_plot_draws_into_the_axes_that_are_passed_and_returns_them(run: Make, name: str) -> None:
     _, axes = plt.subplots(2)
     timeline = run(LETTERS[:3], 10.0).timeline
     assert getattr(plot, name)(timeline, ax=axes[1], start=1.0, end=5.0) is axes[1]
@@ -85,16 +88,16 @@ def test_axes_in_axes_out(run: Make, name: str) -> None:
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("name", OF_A_RUN)
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
 @pytest.mark.parametrize("peers", [[], ["a"]])
-def test_a_run_in_which_nothing_happened(story: Make, name: str, peers: list[str]) -> None:
+def test_each_plot_renders_a_run_without_events(story: Make, name: str, peers: list[str]) -> None:
     s = story(peers)
     getattr(plot, name)(s.timeline).figure.canvas.draw()
     getattr(plot, name)(s.at(2.0).timeline).figure.canvas.draw()
 
 
-@pytest.mark.parametrize("name", [n for n in OF_A_RUN if n != "logs"])
-def test_an_empty_window_is_refused(run: Make, name: str) -> None:
+@pytest.mark.parametrize("name", [n for n in TIMELINE_PLOTS if n != "logs"])
+def test_plots_reject_an_empty_time_window(run: Make, name: str) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     with pytest.raises(ValueError, match=r"from 5 s to 4 s is empty: .* the run goes from 0 s to 10 s"):
         getattr(plot, name)(timeline, start=5.0, end=4.0)
@@ -103,8 +106,8 @@ def test_an_empty_window_is_refused(run: Make, name: str) -> None:
     assert plt.get_fignums() == []
 
 
-@pytest.mark.parametrize("name", OF_A_RUN)
-def test_a_moment_is_a_number(run: Make, name: str) -> None:
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
+def test_plots_reject_a_time_that_is_not_a_finite_number(run: Make, name: str) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     for which in ("start", "end", *(["at"] if name == "logs" else [])):
         for wrong in ("2", True, [1]):
@@ -120,7 +123,7 @@ def test_a_moment_is_a_number(run: Make, name: str) -> None:
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "spacetime", "elections"])
-def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: str) -> None:
+def test_plot_around_a_crash_shows_the_next_election_even_in_a_long_run(name: str) -> None:
     async def main() -> None:
         cluster = Cluster(3)
         leader = await cluster.when().leader_elected()
@@ -145,16 +148,16 @@ def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: 
 
 
 @pytest.mark.slow
-def test_rules_that_were_off_are_in_every_picture(story: Make) -> None:
+def test_every_plot_mentions_disabled_rules(story: Make) -> None:
     s = story("abc", rules={"pre_vote": False, "log_matching": True}).at(2.0)
-    for name in OF_A_RUN:
+    for name in TIMELINE_PLOTS:
         assert re.search("(rules off:|without) pre_vote", " ".join(texts(getattr(plot, name)(s.timeline))))
     for options in {"headline": False}, {"figsize": (4, 2)}:
         assert "rules off: pre_vote" in texts(s.timeline.plot(**options))
 
 
 @pytest.mark.further
-def test_the_theme_follows_the_axes(run: Make) -> None:
+def test_plot_uses_the_dark_theme_on_dark_axes_and_the_light_theme_otherwise(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     with plt.style.context("dark_background"):
         dark = plot.leadership(timeline)
@@ -165,11 +168,11 @@ def test_the_theme_follows_the_axes(run: Make) -> None:
         assert any(same_color(face, theme.deep[0]) for face in faces)
 
 
-# -- protocols of users: see what they record in ``conftest.Story`` ------------------------------------------------
+# Custom protocols (see ``tests.timeline.conftest.Story`` for the rows that they record)
 
 
 @pytest.mark.further
-def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(story: Make) -> None:
+def test_only_spacetime_can_plot_a_protocol_without_terms_leaders_or_logs(story: Make) -> None:
     s = story("abc", quorum=None).state("a", "peer", None).state("b", "peer", None).state("c", "peer", None)
     s.at(1.0).send("a", "b", Vote(0, 0, 0))
     s.at(2.0).state("c", "down", None)
@@ -191,7 +194,7 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "logs", "spacetime"])
-def test_a_protocol_without_terms_has_none_in_its_plots(story: Make, name: str) -> None:
+def test_plots_of_a_protocol_without_terms_do_not_mention_terms_or_elections(story: Make, name: str) -> None:
     s = story("abc", quorum=None)
     for peer in "abc":
         s.state(peer, "worker", None)
@@ -205,7 +208,7 @@ def test_a_protocol_without_terms_has_none_in_its_plots(story: Make, name: str) 
     ) in words
 
 
-def test_a_peer_leads_that_is_its_own_leader(story: Make) -> None:
+def test_leadership_plot_treats_a_peer_that_names_itself_as_leader_as_the_leader(story: Make) -> None:
     s = story("ab", quorum=None).state("a", "peer", None).state("b", "peer", None)
     s.at(2.0).state("a", "peer", None, "b").state("b", "peer", None, "b")
     assert {"b leads", "no leader"} <= set(texts(plot.leadership(s.at(8.0).timeline)))
@@ -213,9 +216,8 @@ def test_a_peer_leads_that_is_its_own_leader(story: Make) -> None:
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("name", OF_A_RUN)
-def test_there_is_room_for_a_title_of_ones_own(run: Make, name: str) -> None:
-    """Also on axes of one's own, and with a label of one's own."""
+@pytest.mark.parametrize("name", TIMELINE_PLOTS)
+def test_each_plot_leaves_space_for_a_users_title_and_x_label(run: Make, name: str) -> None:
     _, ax = plt.subplots(figsize=(7, 4), layout="constrained")
     assert getattr(plot, name)(run(LETTERS[:3], 10.0).timeline, ax=ax) is ax
     ax.set_title("My title, which is nearly as long as the axes are wide")
@@ -228,16 +230,16 @@ def test_there_is_room_for_a_title_of_ones_own(run: Make, name: str) -> None:
         assert not [text for text in others if text.get_window_extent().overlaps(place)]
 
 
-def test_spacetime_is_a_function_and_no_module() -> None:
+def test_plot_spacetime_is_a_function_and_not_a_module() -> None:
     assert importlib.util.find_spec("groupkit.plot.spacetime") is None
     assert callable(plot.spacetime)
 
 
-# -- committed ---------------------------------------------------------------------------------------------------
+# plot.committed
 
 
 @pytest.mark.further
-def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
+def test_drop_of_the_commit_index_gets_a_red_label(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(9).at(2.0).committed(4, "de").at(3.0).committed(9).at(4.0)
     ax = s.timeline.plot()
     assert "d, e fall back: 9 → 4" in texts(ax)
@@ -246,14 +248,14 @@ def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
 
 
 @pytest.mark.further
-def test_a_restart_is_shown_and_is_no_step_down(story: Make) -> None:
+def test_restart_is_drawn_as_a_lag_and_not_as_a_drop_of_the_commit_index(story: Make) -> None:
     s = story("a").everybody(1, "a").at(1.0).committed(9).at(2.0).state("a", "down", 1)
     written = texts(s.at(4.0).committed(0).state("a", "follower", 1).at(8.0).timeline.plot())
     assert {"a down 2 s", "a behind", "9"} <= set(written) and "→" not in "".join(written)
 
 
 @pytest.mark.further
-def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
+def test_figure_labels_the_leader_a_crashed_peer_and_a_partition(story: Make) -> None:
     s = story("abc").at(1.0).everybody(1, "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
     s.at(5.0).fault("heal").fault("kill", "c").state("c", "down", 1)
     assert {"c down since 5 s", "b leads term 1", "network split a b | c for 3 s"} <= set(
@@ -262,33 +264,33 @@ def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
 
 
 @pytest.mark.further
-def test_faults_of_one_kind_and_time_share_a_bar(story: Make) -> None:
+def test_simultaneous_faults_of_the_same_kind_share_a_bar(story: Make) -> None:
     s = story("abcd").at(1.0).everybody(1, "b").at(2.0).fault("isolate", "a").fault("isolate", "c").at(8.0)
     assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == ["a, c isolated since 2 s"]
 
 
 @pytest.mark.further
-def test_who_lags_is_named_at_its_line_also_after_it_was_down(story: Make) -> None:
+def test_lagging_peers_are_labelled_including_one_that_was_down_earlier(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(40).at(2.0).state("d", "down", 1).committed(0, "d")
     s.at(4.0).state("d", "follower", 1, "a").at(4.5).committed(40, "d").at(5.0).committed(80, "abe")
     assert "c, d behind" in texts(s.at(8.0).committed(80).at(10.0).timeline.plot())
 
 
 @pytest.mark.further
-def test_a_peer_that_is_behind_for_a_moment_is_not_named_with_one_that_stays(story: Make) -> None:
+def test_peer_that_lags_briefly_is_not_labelled_together_with_one_that_stays_behind(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).committed(9, "a").at(2.1).committed(9, "b").at(8.0)
     assert [text for text in texts(s.timeline.plot()) if "behind" in text] == ["c behind"]
 
 
 @pytest.mark.further
-def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
+def test_brief_lag_of_the_followers_is_labelled_only_in_a_zoomed_in_window(story: Make) -> None:
     timeline = story("abc").everybody(1, "a").at(5.0).committed(1, "a").at(5.01).committed(1).at(10.0).timeline
     assert "b, c behind" in texts(timeline.plot(start=4.98, end=5.03))
     assert "behind" not in "".join(texts(timeline.plot()))
 
 
 @pytest.mark.slow
-def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> None:
+def test_simultaneous_leaders_are_both_labelled_and_the_isolated_one_lacks_a_majority(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a").at(9.0)
     wanted = {"a leads term 1", "a leads term 1 without a majority", "b leads term 2"}
     for draw in (plot.committed, plot.leadership, plot.roles):
@@ -296,7 +298,7 @@ def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> 
 
 
 @pytest.mark.further
-def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
+def test_follower_label_in_a_term_without_a_leader_uses_the_text_colour_of_the_theme(story: Make) -> None:
     s = story("ab").at(0.0).everybody(0).at(5.0).everybody(1, "a").at(10.0)
     with plt.style.context("dark_background"):
         dark = plot.roles(s.timeline)
@@ -306,7 +308,7 @@ def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
 
 
 @pytest.mark.slow
-def test_sizes_and_subfigures(run: Make) -> None:
+def test_plots_accept_either_a_figsize_or_a_subfigure_but_not_both(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     for draw in (plot.committed, plot.leadership, plot.roles):
         assert draw(timeline, figsize=(5, 2)).figure.get_size_inches().tolist() == [5, 2]
@@ -318,25 +320,25 @@ def test_sizes_and_subfigures(run: Make) -> None:
         timeline.plot(figsize=5)
 
 
-def test_names_are_gathered() -> None:
+def test_short_names_abbreviates_long_lists_of_peers() -> None:
     assert short_names(["a", "b", "c", "e"]) == "a b c e"
     assert short_names(LETTERS) == "a–y"
     assert short_names(["n1", "n2"]) == "n1 n2"
     assert short_names([f"n{i}" for i in range(20)]) == "n0 n1 n2 n3 n4 … (20)"
 
 
-# -- the others --------------------------------------------------------------------------------------------------
+# The other plots
 
 
 @pytest.mark.further
-def test_leadership_says_how_long_the_group_was_out_of_service(story: Make) -> None:
+def test_leadership_plot_states_how_long_the_group_was_out_of_service(story: Make) -> None:
     s = story("ab").at(2.0).everybody(1, "a").at(8.0)
     s.state("b", "follower", 9).state("a", "follower", 9).state("c", "follower", 9).at(10.0)
     assert {"out of service for 2.0 s of 10.0 s", "no leader"} <= set(texts(plot.leadership(s.timeline)))
 
 
 @pytest.mark.slow
-def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_column(story: Make) -> None:
+def test_elections_plot_shows_the_newest_36_columns_and_merges_identical_rounds(story: Make) -> None:
     s = story("ab")
     for i in range(100):
         s.at(i + 1.0).row("election", "a", i, False, "")
@@ -348,7 +350,7 @@ def test_elections_of_very_many_the_newest_are_drawn_and_equal_rounds_share_a_co
 
 
 @pytest.mark.slow
-def test_logs_at_a_moment(run: Make) -> None:
+def test_logs_plot_shows_the_requested_time_and_indexes_and_rejects_invalid_ones(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     early = log_chart.logs(timeline, at=1.1)
     assert early.get_title(loc="left").startswith("Logs at 1.1 s")
@@ -371,7 +373,7 @@ def _one_entry(timeline: Any) -> Any:
 
 
 @pytest.mark.slow
-def test_spacetime_shows_a_window_and_says_what_it_left_out(story: Make) -> None:
+def test_spacetime_limits_the_number_of_messages_and_reports_the_omitted_ones(story: Make) -> None:
     s = story("abc").everybody(1, "a")
     for i in range(1000):
         s.at(i * 0.1)
@@ -396,7 +398,7 @@ def test_spacetime_marks_crash_restart_and_lost_messages(run: Make) -> None:
 
 
 @pytest.mark.slow
-def test_spacetime_names_a_snapshot_and_the_calls_of_clients(tmp_path: Any) -> None:
+def test_spacetime_labels_snapshots_and_client_requests(tmp_path: Any) -> None:
     async def main() -> Any:
         cluster = Cluster(3, machine=Counter, config=ConsensusConfig(snapshot_every=2))
         leader = cluster[await cluster.when().leader_elected()]
@@ -414,7 +416,7 @@ def test_spacetime_names_a_snapshot_and_the_calls_of_clients(tmp_path: Any) -> N
         assert {"vote request", "vote"} <= {text.get_text() for text in ax.get_legend().get_texts()}
 
 
-def test_a_message_whose_name_begins_with_lost_arrives() -> None:
+def test_spacetime_draws_a_message_whose_kind_starts_with_lost_as_delivered() -> None:
     class Lock(Node):
         def on_start(self) -> None:
             self.broadcast("lost_lock")
@@ -431,7 +433,7 @@ def test_a_message_whose_name_begins_with_lost_arrives() -> None:
 
 
 @pytest.mark.further
-def test_a_window_without_a_won_election_has_the_usual_margin(story: Make) -> None:
+def test_leadership_plot_has_the_usual_left_margin_in_a_window_without_a_won_election(story: Make) -> None:
     timeline = story().at(1.0).everybody(1, "a").at(9.0).timeline
     both = [plot.leadership(timeline, start=start) for start in (0.0, 2.0)]
     for ax in both:
@@ -439,7 +441,7 @@ def test_a_window_without_a_won_election_has_the_usual_margin(story: Make) -> No
     assert both[1].get_position().x0 == pytest.approx(both[0].get_position().x0, abs=0.005)
 
 
-def test_logs_at_the_end_of_ten_small_steps() -> None:
+def test_logs_plot_accepts_the_end_time_of_a_run_despite_rounding_errors() -> None:
     async def main() -> Timeline:
         cluster = Cluster(1)
         for _ in range(10):
@@ -449,7 +451,7 @@ def test_logs_at_the_end_of_ten_small_steps() -> None:
     assert plot.logs(play(main), at=1).get_title("left") == "Logs at 1 s"
 
 
-def test_logs_with_indexes_beyond_their_end() -> None:
+def test_logs_plot_clips_indexes_that_are_beyond_the_end_of_the_logs() -> None:
     class Eight(Node):
         def __init__(self) -> None:
             self.term, self.log = 1, [(1, "x")] * 8
@@ -462,7 +464,7 @@ def test_logs_with_indexes_beyond_their_end() -> None:
         assert plot.logs(play(main), indexes=(9, last)).get_title("left") == "Logs at 0 s, which end at index 8"
 
 
-def test_a_moment_has_time_around_it_in_a_network_without_latency() -> None:
+def test_plot_around_a_time_has_a_non_empty_window_if_the_latency_is_zero() -> None:
     async def main() -> Timeline:
         cluster = Cluster(2, node=Node, latency=0)
         await cluster.clock.advance(2)
@@ -472,7 +474,7 @@ def test_a_moment_has_time_around_it_in_a_network_without_latency() -> None:
     assert start < 1 < end
 
 
-def test_the_indexes_of_logs_may_come_from_a_frame() -> None:
+def test_logs_plot_accepts_an_index_taken_from_a_dataframe() -> None:
     async def main() -> Timeline:
         cluster = Cluster(1)
         await cluster["a"].group.execute_many(["x", "y", "z"])
@@ -483,7 +485,7 @@ def test_the_indexes_of_logs_may_come_from_a_frame() -> None:
     assert plot.logs(timeline, indexes=(2, last)).get_title("left").endswith("indexes 2 to 3 of 3")
 
 
-def test_logs_have_no_row_for_a_peer_that_has_left(story: Make) -> None:
+def test_logs_plot_has_no_row_for_a_peer_that_has_left(story: Make) -> None:
     timeline = story("abc").everybody(1, "a").at(2.0).row("leave", "c").at(4.0).timeline
     for at, rows in (1.0, ["a leads", "b", "c"]), (2.0, ["a leads", "b"]):
         assert [tick.get_text() for tick in plot.logs(timeline, at=at).get_yticklabels()] == rows

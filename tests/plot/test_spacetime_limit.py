@@ -1,4 +1,4 @@
-"""``plot.spacetime`` draws no more messages than it is asked for, however slow the links are."""
+"""Tests the ``messages`` limit and the default window of ``plot.spacetime``, by counting the messages that it draws."""
 
 from random import Random
 
@@ -21,7 +21,7 @@ class Chatty(Node):
 @pytest.mark.slow
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(6))
-def test_at_most_so_many_messages_are_drawn_and_a_third_before_the_moment(seed):
+def test_spacetime_obeys_the_message_limit_and_draws_a_third_before_the_around_time(seed):
     random = Random(seed)
     most, latency = random.choice((3, 20, 45)), random.choice((0.4, 1.0))
 
@@ -40,7 +40,7 @@ def test_at_most_so_many_messages_are_drawn_and_a_third_before_the_moment(seed):
 
 
 @pytest.mark.parametrize(("latency", "seconds"), [(0.01, 0), (0, 1)])
-def test_messages_that_are_all_of_one_moment(latency, seconds):
+def test_spacetime_draws_messages_that_were_all_sent_at_the_same_time(latency, seconds):
     class Hello(Node):
         def on_start(self):
             self.broadcast("hello")

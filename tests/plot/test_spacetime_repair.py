@@ -1,4 +1,7 @@
-"""The repair of a log can be read in a space-time diagram, also in a narrow one."""
+"""Tests that the space-time diagram of a log repair is readable, even if it is narrow.
+
+The expected labels follow from the scenario of the ``repair`` fixture.
+"""
 
 import matplotlib.pyplot as plt
 import pytest
@@ -9,7 +12,10 @@ from groupkit import Cluster, Counter, plot
 
 @pytest.fixture(scope="module")
 def repair():
-    """d and a have the entries 2 and 3 of term 1. The others have 2 to 5 of term 2."""
+    """Returns a run, and the time at which its partition is healed.
+
+    At that time, d and a have entries 2 and 3 of term 1, and the others have entries 2 to 5 of term 2.
+    """
 
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
@@ -28,7 +34,7 @@ def repair():
 
 
 @pytest.mark.further
-def test_each_refusal_and_each_retry_has_its_indexes(repair):
+def test_spacetime_labels_each_rejected_append_and_each_retry_with_its_indexes(repair):
     timeline, healed = repair
     ax = plot.spacetime(timeline, start=healed, end=healed + 0.12)
     labels = sorted((text for text in ax.texts if "[" in text.get_text()), key=lambda text: text.xy[0])
@@ -37,7 +43,7 @@ def test_each_refusal_and_each_retry_has_its_indexes(repair):
 
 
 @pytest.mark.further
-def test_no_two_kinds_of_arrows_look_alike(repair):
+def test_spacetime_draws_pre_votes_and_votes_in_different_styles(repair):
     timeline, _ = repair
     legend = plot.spacetime(timeline, start=2.1, end=2.2).get_legend()
     styles = {line.get_label(): (line.get_color(), line.get_linewidth()) for line in legend.get_lines()}
@@ -47,7 +53,7 @@ def test_no_two_kinds_of_arrows_look_alike(repair):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count", [pytest.param(1, marks=pytest.mark.slow), 2, pytest.param(3, marks=pytest.mark.slow)])
-def test_a_legend_never_squeezes_its_axes(repair, count):
+def test_spacetime_legend_does_not_shrink_or_overflow_narrow_axes(repair, count):
     timeline, healed = repair
     figure = plt.figure(figsize=(9, 5), layout="constrained")
     for ax in figure.subplots(1, count, squeeze=False)[0]:

@@ -1,4 +1,7 @@
-"""A space-time diagram shows the roles of any protocol, and its labels can be read."""
+"""Tests the roles, faults and labels in space-time diagrams of custom protocols.
+
+The expected positions and labels follow from the timers and messages of the small protocols in this module.
+"""
 
 from itertools import combinations
 from random import Random
@@ -30,8 +33,8 @@ class Pair(Node):
         self.role = self.chief
 
 
-def places(ax, text):
-    """The time and the lane of each label with this text."""
+def label_positions(ax, text):
+    """Returns the time and the lane of each label with this text."""
     return sorted((round(label.xy[0], 1), label.xy[1]) for label in ax.texts if label.get_text() == text)
 
 
@@ -41,20 +44,20 @@ def legend_of(ax):
 
 @pytest.mark.further
 @virtual
-async def test_each_role_stands_in_the_line_of_its_peer_and_heartbeats_only_in_the_legend():
+async def test_spacetime_labels_roles_on_the_peers_lanes_and_heartbeats_only_in_the_legend():
     cluster = Cluster(2, node=Pair, latency=0.1)
     cluster.at(0.6, "cut", "a", "b")
     await cluster.clock.advance(3)
     ax = plot.spacetime(cluster.timeline)
-    assert places(ax, "primary") == [(0.0, 0), (1.5, 1)]
-    assert places(ax, "backup") == [(0.0, 1)]
-    assert not places(ax, "alive")
+    assert label_positions(ax, "primary") == [(0.0, 0), (1.5, 1)]
+    assert label_positions(ax, "backup") == [(0.0, 1)]
+    assert not label_positions(ax, "alive")
     assert {"primary", "backup", "alive", "alive, never arrived"} <= legend_of(ax)
 
 
 @pytest.mark.further
 @virtual
-async def test_the_leader_that_causes_a_violation_is_marked_like_the_first():
+async def test_spacetime_of_a_violation_draws_the_second_leader_like_the_first():
     class Leaders(Pair):
         chief = "leader"
 
@@ -75,7 +78,7 @@ async def test_the_leader_that_causes_a_violation_is_marked_like_the_first():
 
 @pytest.mark.further
 @virtual
-async def test_a_fault_of_a_peer_lies_on_its_line():
+async def test_spacetime_draws_a_freeze_on_the_lane_of_the_frozen_peer():
     cluster = Cluster(2, node=Pair)
     cluster.at(0.5, "freeze", "b")
     cluster.at(0.9, "thaw", "b")
@@ -89,7 +92,7 @@ async def test_a_fault_of_a_peer_lies_on_its_line():
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 @virtual
-async def test_no_label_covers_another(seed):
+async def test_spacetime_labels_do_not_overlap(seed):
     random = Random(seed)
 
     class Chatter(Node):
@@ -116,7 +119,7 @@ async def test_no_label_covers_another(seed):
 
 
 @virtual
-async def test_requests_and_their_replies_have_their_key():
+async def test_spacetime_labels_requests_and_their_responses_with_the_request_key():
     class Asking(Node):
         def on_start(self):
             if self.id == "a":

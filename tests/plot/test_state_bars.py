@@ -1,4 +1,7 @@
-"""Without ``role``, the bars of the figure name what each peer shows."""
+"""Tests the bars that display the ``shows`` attributes of nodes that have no ``role``.
+
+The expected labels come from the live nodes, or from the values that the test assigned.
+"""
 
 from itertools import pairwise
 from random import Random
@@ -47,7 +50,7 @@ def views(count, seconds, status="normal"):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_a_bar_has_what_the_live_node_had_and_equal_states_have_equal_colours(seed):
+def test_state_bars_match_the_live_nodes_and_equal_states_have_the_same_colour(seed):
     random, seen = Random(seed), []
 
     async def main():
@@ -79,20 +82,20 @@ def test_a_bar_has_what_the_live_node_had_and_equal_states_have_equal_colours(se
 @pytest.mark.parametrize(
     ("count", "window", "label"),
     [
-        (3, (), "view=3, status=normal"),  # in the last moment of the run
-        (3, (1.8, 2.3), "view=1, status=normal"),  # there would be room for ticks
+        (3, (), "view=3, status=normal"),  # set at the very end of the run
+        (3, (1.8, 2.3), "view=1, status=normal"),  # ticks is omitted although it would fit
         (3, (2.25, 2.55), "view=1, status=normal, ticks=26"),
         (30, (), "view=30, status=normal"),
         (50, (), "status=normal"),
         (50, (9, 15), "view=7, status=normal"),
     ],
 )
-def test_attributes_that_change_all_the_time_are_left_out(count, window, label):
+def test_state_bars_omit_attributes_that_change_too_often(count, window, label):
     assert [bar for bar in bars_of(views(count, 2), *window) if bar.subject == "a"][-1].labels[0] == label
 
 
 @pytest.mark.slow
-def test_the_figure_and_its_alternative_have_the_states():
+def test_figure_and_its_alt_text_include_the_shown_attributes():
     figure = views(2, 2, "$x^$").plot(ax=Figure(figsize=(9, 3))).figure
     figure.draw_without_rendering()
     texts = {text.get_text() for text in figure.findobj(Text)}
@@ -102,7 +105,7 @@ def test_the_figure_and_its_alternative_have_the_states():
 
 @pytest.mark.further
 @pytest.mark.parametrize("status, drawn", [("提交", "\\u63d0\\u4ea4"), ("ok ✅", "ok \\u2705"), ("Ärger ж", "Ärger ж")])
-def test_a_character_that_the_font_lacks_is_escaped_without_a_warning(status, drawn):
+def test_character_that_the_font_lacks_is_escaped_in_a_plot_without_a_warning(status, drawn):
     figure = views(2, 1, status).plot().figure
     diagram = figure_of_shapes([Label(status, 50, 10, "ink")], text_width(status, 11) + 100, 20, status).figure
     for one in figure, diagram:

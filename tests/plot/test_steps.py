@@ -1,4 +1,4 @@
-"""The diagram of a counter-example has the numbers of its steps."""
+"""Tests the step numbers in the diagram of a counter-example from ``explore``, against ``messages()``."""
 
 import pytest
 from matplotlib.figure import Figure
@@ -17,7 +17,7 @@ class Greets(Node):
         self.greeted = True
 
 
-def test_an_arrow_ends_at_the_number_of_its_step():
+def test_counter_example_plot_puts_a_step_number_at_the_arrival_of_its_message():
     result = explore(Greets, invariants=[lambda nodes: not any(node.greeted for node in nodes)], requests={"a": 1})
     ax = result.plot(ax=Figure().subplots())
     assert [label.get_text() for label in ax.get_xticklabels()] == ["1", "2"] and "hello" in result.steps[1]

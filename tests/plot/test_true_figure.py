@@ -1,4 +1,7 @@
-"""The colours, lines, counts and texts of the figure mean what they seem to."""
+"""Tests that the colours, lines, counts and labels of the figure are not misleading.
+
+The expected values come from the live cluster, and from the faults that each test injects.
+"""
 
 import re
 from itertools import combinations
@@ -57,7 +60,7 @@ async def test_rival_leaders_and_their_histories_differ_in_colour(seed):
 
 
 @virtual
-async def test_each_primary_has_a_full_bar_in_a_colour_of_its_own():
+async def test_each_simultaneous_primary_gets_a_solid_bar_in_its_own_colour():
     async with Cluster(3, node=Replica, seed=1) as cluster:
         cluster.partition({"a"}, {"b"}, {"c"})
         await cluster.clock.advance(3)
@@ -68,7 +71,7 @@ async def test_each_primary_has_a_full_bar_in_a_colour_of_its_own():
 
 @pytest.mark.parametrize("wipe", [False, True])
 @virtual
-async def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_entries(wipe):
+async def test_line_of_a_restarted_peer_drops_only_if_its_disk_was_wiped(wipe):
     async with quick() as cluster:
         leader = await cluster.when().leader_elected()
         cluster.client(every=0.1, peer=leader)
@@ -86,7 +89,7 @@ async def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_entrie
 
 @seeds(8)
 @virtual
-async def test_the_count_of_faults_is_that_of_the_faults_that_were_made(seed):
+async def test_label_of_grouped_faults_counts_the_injected_faults(seed):
     async with Cluster(9, machine=Counter, seed=seed) as cluster:
         cluster.random_faults(seed)
         await cluster.clock.advance(30)
@@ -99,7 +102,7 @@ async def test_the_count_of_faults_is_that_of_the_faults_that_were_made(seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("is_needed", [False, True])
 @virtual
-async def test_a_crowded_close_up_has_only_the_faults_with_a_part_in_its_outage(is_needed):
+async def test_crowded_close_up_shows_only_the_faults_that_contributed_to_its_outage(is_needed):
     async with quick(7) as cluster:
         cluster.client(every=0.1, peer=await cluster.when().leader_elected())
         await cluster.clock.advance(20)
@@ -126,14 +129,14 @@ async def test_a_crowded_close_up_has_only_the_faults_with_a_part_in_its_outage(
 
 
 @pytest.mark.parametrize(("text", "is_dark"), [("black", False), ("white", True)])
-def test_the_text_decides_the_theme_of_a_transparent_figure(text, is_dark):
+def test_theme_of_a_transparent_figure_depends_on_the_text_colour(text, is_dark):
     plt.rcParams.update({"figure.facecolor": "none", "axes.facecolor": (0, 0, 0, 0), "text.color": text})
     assert theme_of(plt.axes()).dark == is_dark
 
 
 @pytest.mark.slow
 @virtual
-async def test_a_name_outside_the_font_has_one_spelling_and_no_label_stops_latex():
+async def test_plot_labels_contain_no_characters_that_the_font_lacks_or_that_break_latex():
     plt.rcParams["font.family"] = "DejaVu Sans"
     async with Cluster(["东京", "大阪", "北京"], machine=Counter, seed=7) as cluster:
         cluster.client()
@@ -152,7 +155,7 @@ async def test_a_name_outside_the_font_has_one_spelling_and_no_label_stops_latex
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [3.4, 5, 8])
 @virtual
-async def test_a_rate_stands_over_its_own_time(width):
+async def test_commit_rate_label_is_centred_within_the_interval_that_it_describes(width):
     async with Cluster(5, machine=Counter, seed=7) as cluster:
         cluster.client(every=0.05)
         for loss in 0, 0.4, 0:

@@ -1,6 +1,6 @@
-"""Reads each label and mark back from the shapes of generated runs, and checks it at that place on the time axis.
+"""Reads each label and mark from the figures of generated runs, and checks that it is true at its position in time.
 
-The answers come from the frames, and from looks at the running cluster.
+The expected values come from the DataFrames, and from samples of the live cluster's state.
 """
 
 import random
@@ -29,8 +29,8 @@ SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 14)]
 WIDTH, HEIGHT = 1400, 520
 
 
-class Look(NamedTuple):
-    """What a running cluster was like: (colour, has a majority) of each leader, its members, and the frozen ones."""
+class Sample(NamedTuple):
+    """The state of a live cluster: (colour, has a majority) for each leader, the members, and the frozen peers."""
 
     time: float
     leaders: list
@@ -38,7 +38,7 @@ class Look(NamedTuple):
     frozen: list
 
 
-def look_at(cluster):
+def sample_of(cluster):
     hosts = [host for host in raft_of(cluster).election_hosts() if not host.left]
     leaders = [host for host in hosts if host.process.alive and host.node.role == "leader"]
     running = [host.id for host in hosts if host.awake]
@@ -47,7 +47,7 @@ def look_at(cluster):
         if not (hosts[0].world.link(a, b).cut and hosts[0].world.link(b, a).cut):
             sides |= dict.fromkeys(sides[a] | sides[b], sides[a] | sides[b])
     assert bool(network_split(hosts)) == (len({min(side) for side in sides.values() if len(side) > 1}) > 1)
-    return Look(
+    return Sample(
         cluster.clock.now,
         sorted((colour_of_leader(host.node.term), has_majority(host, hosts)) for host in leaders),
         {host.id for host in hosts},
@@ -86,7 +86,7 @@ def disturb(cluster, what, members, chance):
 
 @cache
 def generated(seed):
-    """Returns a run with faults, members, clients and long pauses, and the looks at it."""
+    """Returns a run with faults, membership changes, clients and long pauses, and the samples taken during it."""
     chance, styles = random.Random(seed), []
 
     async def main():
@@ -96,7 +96,7 @@ def generated(seed):
             async def pause(seconds):
                 for _ in range(6):
                     await cluster.clock.advance(seconds / 6)
-                    styles.append(look_at(cluster))
+                    styles.append(sample_of(cluster))
 
             members = [peer.id for peer in cluster]
             cluster.client(every=0.3)
@@ -118,7 +118,7 @@ def generated(seed):
 
 
 class Drawing:
-    """The shapes of a part of a run, and the way back from a pixel to a time or an index."""
+    """The shapes drawn for a window of a run, with the scales that convert pixels back to times and indexes."""
 
     def __init__(self, timeline, start, end):
         content = content_of(timeline, start, end)
@@ -131,19 +131,19 @@ class Drawing:
         return self.time.low + x * self.time.unit
 
     def labels(self):
-        """Yields each text in the lanes, with the pixels that it speaks of: those under it, or its bar's middle."""
+        """Yields each label's text and the pixel range that it describes: its own extent, or the middle of its bar."""
         for label in (shape for shape in self.bars + self.middle if isinstance(shape, Label) and 0 <= shape.x <= WIDTH):
             width = text_width(label.text, label.size)
             left = label.x - width * {"left": 0, "right": 1}.get(label.align, 0.5)
             if label.colour == "soft" or (
                 re.search("majority|frozen", label.text) and label in self.bars
-            ):  # it stands above a bar, and may be wider
+            ):  # The label is above a bar, and may be wider than it.
                 areas = [one for one in self.bars if isinstance(one, Area) and 0 < one.points[0][1] - label.y < 12]
                 below = [(max(0, first), min(WIDTH, last)) for first, last in spans(areas, "")]
                 first, last = max(below, key=lambda ends: min(ends[1], left + width) - max(ends[0], left))
                 assert first < left + width + 9 and left - 9 < last, label
                 yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
-            elif label.colour == "ink":  # above the band that is nearest to its middle
+            elif label.colour == "ink":  # The label is above the band that is nearest to its middle.
                 first, last = min(spans(self.bars, "band"), key=lambda ends: max(ends[0] - label.x, label.x - ends[1]))
                 assert first <= left + width + 1 and left - 1 <= last, label
                 yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
@@ -166,13 +166,13 @@ def drawings(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
+def test_leader_bar_is_pale_while_the_leader_has_no_majority_in_the_live_cluster(seed):
     timeline, styles = generated(seed)
     pale = 0
     for drawing in drawings(seed):
         bars, met = drawing.areas("leader"), set()
         for style in styles:
-            own = [colour for colour, _ in style.leaders]  # of their terms. One that has met a rival's may differ
+            own = [colour for colour, _ in style.leaders]  # by term; a clash with a rival can change it
             met = set(own) if len(set(own)) < len(own) or met.intersection(own) else set()
             x = drawing.time.pixel(style.time) - 1e-6
             if 2 < x < WIDTH - 2 and all(abs(x - edge) > 2 for left, right, _ in bars for edge in (left, right)):
@@ -184,12 +184,15 @@ def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
     assert pale
     committed = timeline.committed(corners=False)
     for bar in content_of(timeline, 0, timeline.end).leaders:
-        if bar.style == "minority":  # answers that were on their way may still commit
+        if bar.style == "minority":  # Replies that were in flight may still commit entries.
             assert committed.loc[bar.start + 0.1 : bar.end - 1e-6, bar.subject.split()[-1]].nunique() <= 1, bar
 
 
 class Facts:
-    """One method for each kind of label. It gets the times under the label, those near it, and its parts."""
+    """Checks labels against the run, with one method for each kind of label.
+
+    Each method receives the times under the label, a query for the times near it, and the parts of its text.
+    """
 
     def __init__(self, timeline, styles):
         self.timeline, self.styles = timeline, styles
@@ -231,7 +234,7 @@ class Facts:
         self.share_a_bar(self.faults.query("verb == 'freeze'"), under, names, duration)
 
     def share_a_bar(self, frame, under, names, duration):
-        """The named peers are all those whose fault has these times."""
+        """Asserts that the label names exactly the peers whose fault has the same start and end."""
         slack = 0.3 * (under[0] == under[-1])  # a bar is at least two pixels wide
         now = frame[(frame["start"] <= under[0] + slack) & (under[-1] - slack <= frame["end"])]
         assert any(
@@ -296,7 +299,7 @@ CLAIMS = {
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_label_is_true_where_it_stands(seed):
+def test_each_figure_label_is_true_at_its_position_on_the_time_axis(seed):
     facts, checked = Facts(*generated(seed)), Tally()
     for drawing in drawings(seed):
         for text, left, right in drawing.labels():
@@ -305,7 +308,7 @@ def test_each_label_is_true_where_it_stands(seed):
             for pattern, claim in CLAIMS.items():
                 if match := re.fullmatch(pattern, text):
                     parts = [part for part in match.groups() if part or claim in ("gap", "falls", "pale")]
-                    print(text, under)  # names the label if it fails
+                    print(text, under)  # This identifies the label if the check fails.
                     getattr(facts, claim)(under, near, *parts)
                     checked[claim] += 1
                     break
@@ -314,7 +317,7 @@ def test_each_label_is_true_where_it_stands(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_mark_stands_at_its_event(seed):
+def test_each_figure_mark_is_drawn_at_the_time_of_its_event(seed):
     facts = Facts(*generated(seed))
     for drawing in drawings(seed):
         inside = f"{drawing.time.low} < time <= {drawing.time.high}"
@@ -337,7 +340,7 @@ def test_each_mark_stands_at_its_event(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_width_of_a_bar_is_its_share_of_the_time_and_a_cut_end_has_an_arrowhead(seed):
+def test_crash_bar_spans_its_interval_and_has_an_arrowhead_where_the_window_cuts_it(seed):
     timeline, _ = generated(seed)
     down = timeline.roles().query("role == 'down'")
     for drawing in drawings(seed):
@@ -353,8 +356,8 @@ def test_the_width_of_a_bar_is_its_share_of_the_time_and_a_cut_end_has_an_arrowh
             assert (*(pytest.approx(x, abs=2) for x in edges), start < low, end > high) in shown
 
 
-def test_the_generated_runs_have_what_is_checked():
-    """A small side commits under bonded quorum, and later falls back."""
+def test_generated_run_for_the_label_checks_contains_a_split_brain_and_an_index_drop():
+    """Under bonded quorum, the smaller side commits entries, and its commit index later drops."""
     timeline, _ = generated(1)
     assert any(len(style.leaders) == 2 and all(strong for _, strong in style.leaders) for style in generated(1)[1])
     assert content_of(timeline, 0, timeline.end).commits.falls

@@ -1,4 +1,7 @@
-"""What any window of a figure has: round ticks, and the bars, absences and writes that the run had in that time."""
+"""Tests the ticks, bars and marks in a time window of the figure.
+
+The expected values come from the faults that each test injects, and from the live cluster.
+"""
 
 from itertools import pairwise, permutations, product
 from random import Random
@@ -17,7 +20,7 @@ from groupkit.timeline.content.chart import content_of
 from tests.helpers import INC, led, others, virtual
 
 
-def test_ticks_are_inside_not_negative_and_neither_crowded_nor_sparse():
+def test_time_ticks_are_inside_the_window_non_negative_and_reasonably_spaced():
     random = Random(1)
     for _ in range(100):
         length = 10 ** random.uniform(-2, 4)
@@ -30,7 +33,7 @@ def test_ticks_are_inside_not_negative_and_neither_crowded_nor_sparse():
 
 @pytest.mark.parametrize("setting, value", [("loss", 0.25), ("latency", 0.125)])
 @virtual
-async def test_a_setting_of_the_links_has_a_bar_in_each_window_that_it_reaches(setting, value):
+async def test_link_loss_or_latency_has_a_bar_in_every_window_that_it_overlaps(setting, value):
     cluster = Cluster(3)
     await cluster.clock.advance(1)
     setattr(cluster.link("a", "b"), setting, value)
@@ -41,7 +44,7 @@ async def test_a_setting_of_the_links_has_a_bar_in_each_window_that_it_reaches(s
 
 
 @virtual
-async def test_a_peer_is_absent_exactly_before_it_joins_and_after_it_leaves():
+async def test_peer_is_drawn_as_absent_only_before_it_joins_and_after_it_leaves():
     cluster, leader = await led(3)
     gone, joined_at, new = others(cluster, leader)[0], cluster.clock.now, cluster.add_peer().id
     await cluster.clock.advance(1)
@@ -53,7 +56,7 @@ async def test_a_peer_is_absent_exactly_before_it_joins_and_after_it_leaves():
 
 
 @virtual
-async def test_a_healthy_group_has_a_leader_with_a_majority_and_nothing_red_or_amber():
+async def test_figure_of_a_healthy_group_has_a_leader_and_no_outages_or_stuck_clients():
     cluster = Cluster(3, machine=Counter)
     await cluster.when().converged()
     for peer in cluster:
@@ -65,7 +68,7 @@ async def test_a_healthy_group_has_a_leader_with_a_majority_and_nothing_red_or_a
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_cut_links_and_their_bars_do_not_depend_on_earlier_looks(seed):
+async def test_bars_of_cut_links_are_correct_if_the_run_was_read_incrementally(seed):
     cluster, random, cut = Cluster(3), Random(seed), []
     for _ in range(12):
         random.choice([cluster.cut, cluster.heal])(*random.sample("abc", 2))
@@ -77,7 +80,7 @@ async def test_cut_links_and_their_bars_do_not_depend_on_earlier_looks(seed):
     assert content_of(cluster.timeline, 0, 12).faults == content_of(replay(cluster.timeline).timeline, 0, 12).faults
 
 
-def test_marks_that_share_a_label_look_like_a_violation_if_one_of_them_is():
+def test_merged_mark_is_styled_as_a_violation_if_any_of_its_marks_is_one():
     for styles in product([MARK, VIOLATION], repeat=3):
         bars = [Bar("a", 1.0, 1.0, style, None, [name]) for name, style in zip("xyz", styles)]
         (mark,) = merged_marks(bars, Scale(0, 2, 0, 200))

@@ -1,4 +1,4 @@
-"""Hand-made runs: a recorder that is filled, row by row."""
+"""Builds hand-written runs by adding rows directly to a recorder, without running a simulation."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from groupkit.timeline.timeline import Timeline
 
 
 class Story:
-    """Writes what a world would write. ``t`` is the virtual time; every verb happens at it."""
+    """Writes rows in the simulator's format. Each method records its event at the virtual time ``t``."""
 
     def __init__(self, peers: str | list[str] = "abc", **meta: Any) -> None:
         self.t = 0.0
@@ -55,7 +55,7 @@ class Story:
         return self
 
     def put(self, peer: str, start: int, *entries: tuple[int, Any]) -> Story:
-        """``entries`` are (term, command) from ``start`` on."""
+        """Replaces the peer's log from index ``start`` on with ``entries``, which are (term, command) pairs."""
         last = start + len(entries) - 1
         term = entries[-1][0] if entries else 0
         self.log[peer] = last
@@ -75,12 +75,15 @@ class Story:
 
 @pytest.fixture
 def story() -> Callable[..., Story]:
-    """Makes an empty story."""
+    """Returns the ``Story`` class, which creates an empty run."""
     return Story
 
 
 def long_run(names: list[str], seconds: float, seed: int = 7) -> Story:
-    """Elections, commands, a kill, a partition and losses, drawn from ``seed``: the look of a run, not its rules."""
+    """Returns a story with elections, commands, a crash, a partition and lost messages.
+
+    The rows resemble those of a real run, but do not necessarily obey the rules of Raft.
+    """
     draw = random.Random(seed)
     story = Story(names)
     for peer in names:
@@ -107,7 +110,7 @@ def long_run(names: list[str], seconds: float, seed: int = 7) -> Story:
 
 
 def _in_order(story: Story) -> Story:
-    """Rows and messages in order of their time, as a world would have written them."""
+    """Sorts the rows and messages by time, which is the order in which the simulator records them."""
     recorder = story.recorder
     recorder.rows.sort(key=lambda row: row[0])
     recorder.messages.sort(key=lambda sent: sent[1])
@@ -153,5 +156,5 @@ def _commit(story: Story, leader: str, term: int, index: int, down: str, draw: r
 
 @pytest.fixture
 def run() -> Callable[..., Story]:
-    """Makes the story of a longer run: ``run(["a", "b", "c"], 10.0)``."""
+    """Returns a function that creates the story of a longer run, such as ``run(["a", "b", "c"], 10.0)``."""
     return long_run

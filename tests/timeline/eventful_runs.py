@@ -1,11 +1,11 @@
-"""Generated runs with faults and changes of members, for tests that compare frames with the running cluster."""
+"""Generates runs with faults and membership changes, for tests that compare DataFrames with the live cluster."""
 
 from contextlib import suppress
 from random import Random
 
 from groupkit import ChangeFailed, Cluster, ConsensusConfig, Counter, textbook
 
-STEP = 0.125  # seconds between two looks; its sums are exact
+STEP = 0.125  # seconds between two samples; its multiples are exact floats
 QUICK = {"heartbeat_interval": 0.1, "heartbeat_jitter": 0.02, "election_timeout": 0.5, "election_timeout_jitter": 0.25}
 KINDS = ("members", "changes", "bonded", "nodes")
 
@@ -19,7 +19,7 @@ def cluster_of(kind, seed):
 
 
 def disturb(cluster, kind, random):
-    """Makes one fault, repair or change of the members."""
+    """Performs one random fault, repair or membership change."""
     names = list(cluster.status().peers)  # without those that have left
     running = [name for name in names if cluster[name].alive and not cluster[name].frozen]
     if not running or random.random() < 0.3:
@@ -50,13 +50,13 @@ def disturb(cluster, kind, random):
 
 
 def quietly(future):
-    """Lets a call fail without a warning."""
+    """Retrieves the future's exception, so that a failed request causes no warning. Returns the future."""
     future.add_done_callback(lambda done: done.cancelled() or done.exception())
     return future
 
 
 async def play(cluster, kind, seed, seconds, look):
-    """Disturbs a cluster now and then, between the multiples of ``STEP``. At each of these it calls ``look``."""
+    """Runs the cluster, and calls ``look`` every ``STEP`` seconds. Random faults happen between these calls."""
     random = Random(seed)
     for _ in range(int(seconds / STEP)):
         await cluster.clock.advance(STEP / 2)

@@ -1,4 +1,7 @@
-"""Generated runs with a ledger, which is polled from the live cluster after each event. No recorded row is read."""
+"""Generates runs together with a ledger, which is polled from the live cluster after each event.
+
+Tests use the ledger as a reference for what is derived from the recording.
+"""
 
 from bisect import bisect_right
 from functools import cache
@@ -12,12 +15,12 @@ from tests.timeline.eventful_runs import QUICK
 
 KINDS = ("raft", "slow", "no client", "random", "nodes", "fork", "two harms")
 HARMS = ("outage", "stuck", "slowdown")
-PAUSE = 0.1  # of each client, between an answer and its next call
+PAUSE = 0.1  # seconds between a response and the client's next request
 PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
 
 
 class Look(NamedTuple):
-    """The cluster after the last event of one time."""
+    """The state of the cluster after the last event at one point in time."""
 
     time: float
     leaders: frozenset
@@ -36,7 +39,7 @@ class Ledger:
         self.is_node = "protocol" in cluster.timeline.meta
         self.latency = self.links["a", "b"].latency
         self.looks, self.stood, self.clients, self.live = [], {}, [], []
-        self.harms = []  # (kind, start, end) of each that ``two_harms`` has done
+        self.harms = []  # (kind, start, end) of each problem that ``two_harms`` has caused
         self.look()
 
     def look(self):
@@ -44,7 +47,7 @@ class Ledger:
         peers = {str(peer.id): peer.node if self.is_node else peer.group.status() for peer in cluster if peer.alive}
         frozen = {name for name in peers if cluster[name].frozen}
         cut = {pair for pair, link in self.links.items() if link.is_cut}
-        for name in self.names:  # a peer that has stood for election ignores its leader, until it hears from it
+        for name in self.names:  # A peer that has started an election ignores its leader until it hears from it.
             peer = peers.get(name)
             stands = peer and not peer.leader and (peer.role == "candidate" or self.stood.get(name) == peer.term)
             self.stood[name] = peer.term if stands else None
@@ -75,7 +78,7 @@ class Ledger:
         while self.cluster.clock.now < end:
             await self.cluster.clock.step()
             self.look()
-            if len(self.looks) % 50 == 0:  # as a live picture does
+            if len(self.looks) % 50 == 0:  # as a live widget does
                 self.live.append((self.looks[-1], headline_of(self.cluster.timeline)))
 
     def close(self):
@@ -84,7 +87,7 @@ class Ledger:
         return self
 
     def missed_seconds(self, start, end):
-        """Returns how long the healthy cluster would have needed for the answers that are missing in this time."""
+        """Returns how long the healthy cluster would have needed for the responses missing from this interval."""
         calm_end = self.harms[0][1]
         usual = sum(calm_end - 2 < call.ret <= calm_end for call in self.answers) / 2
         return end - start - sum(start < call.ret <= end for call in self.answers) / usual
@@ -96,13 +99,16 @@ class Ledger:
         return [self.at(start), *(look for look in self.looks if start < look.time <= end)]
 
     def outages(self):
-        """Returns (start, end) of each time without a serving leader, the first election too. An end may be inf."""
+        """Returns (start, end) of each interval without a serving leader, including the first election.
+
+        The last end may be infinite.
+        """
         changes = [next(looks) for _, looks in groupby(self.looks, lambda look: bool(look.serving))]
         ends = [look.time for look in changes[1:]] + [float("inf")]
         return [(look.time, end) for look, end in zip(changes, ends) if not look.serving]
 
     def waits(self, clients=None):
-        """Returns (start, end) of each time from a client's call to its next success. An end may be inf."""
+        """Returns (start, end) of each interval from a client's request to its next success. An end may be infinite."""
         waits = []
         for client, start in clients or self.clients:
             for time in sorted(call.ret for call in self.answers if call.client == client):
@@ -153,7 +159,7 @@ async def play(cluster, kind, seed):
 
 
 async def two_harms(ledger, random, larger, smaller):
-    """Does two harms, one after the other. The ``smaller`` one may last longer, if it hits few of the clients."""
+    """Causes two problems in random order. The ``smaller`` one may last longer if it affects only a few clients."""
     cluster = ledger.cluster
     await ledger.wait(1.5)
     home = next(name for name in ledger.names if name != cluster.leader())
@@ -199,7 +205,7 @@ def cluster_for(kind, seed):
 
 @cache
 def ledger_of(kind, seed):
-    """Returns the ledger of a generated run. A fork goes on from the end of a run, with other random numbers."""
+    """Returns the ledger of a generated run. The kind "fork" continues a finished run with a different seed."""
 
     async def main():
         async with cluster_for(kind, seed) as cluster:

@@ -4,7 +4,10 @@ from groupkit import Counter
 
 
 async def repair(cluster, after_each_step=lambda: None):
-    """Cuts off the leader d with a and two commands. The others commit three, and the links are healed at 14 s."""
+    """Cuts off the leader d together with a, and submits two commands to d.
+
+    The other peers commit three commands, and the partition is healed at 14 s.
+    """
     for until, step in {
         5: lambda: cluster.partition({"a", "d"}),
         5.001: lambda: cluster["d"].group.feed_many([Counter.Increment(1), Counter.Increment(2)]),

@@ -1,7 +1,7 @@
-"""Generated runs that lose acknowledged writes, and what their callers and machines show. No row is read here.
+"""Generates runs that lose acknowledged writes, and determines the losses without reading the recording.
 
-The machine keeps a list of distinct commands. The lost writes are those that were acknowledged, and are missing from
-the list of the last leader.
+The state machine keeps a list of distinct commands. A write is lost if it was acknowledged, but is missing from the
+last leader's list.
 """
 
 from random import Random
@@ -39,7 +39,7 @@ class AnswersAtOnce(textbook.Raft):
 
 
 class Play:
-    """A cluster, with the future of each call and its commands."""
+    """Drives a cluster, and keeps the future and the commands of each request."""
 
     def __init__(self, cluster, seed, is_node):
         self.cluster, self.random, self.calls = cluster, Random(seed), []
@@ -64,7 +64,7 @@ class Play:
             await self.wait(self.random.uniform(0.05, 0.3))
 
     async def roles(self):
-        """Returns the leader and the others, after some writes."""
+        """Makes some writes, and then returns the leader and the other peers."""
         await self.cluster.when().leader_elected()
         await self.wait(0.5)
         names = [str(peer.id) for peer in self.cluster]
@@ -73,7 +73,7 @@ class Play:
         return leader, [name for name in names if name != leader]
 
     async def end(self, names):
-        """Lets these peers elect a leader, and commit once more. Notes what its machine has applied."""
+        """Lets these peers elect a leader and commit more writes, then notes which commands that leader has."""
         await self.wait(5)
         await self.writes(names, 2)
         await self.wait(3)
@@ -191,7 +191,7 @@ CAUSES = {
 
 
 async def lossy_run(cause, seed, is_back):
-    """Returns the ``Play`` of a run. Its ``why`` is a part of the right sentence."""
+    """Returns the ``Play`` of a run. Its ``why`` is a phrase that the explanation of the loss must contain."""
     script, peers, options = CAUSES[cause]
     if "node" not in options:
         config = ConsensusConfig(**QUICK, snapshot_every=4 if seed % 2 else None)

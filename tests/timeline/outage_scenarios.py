@@ -24,7 +24,7 @@ def assert_is_the_end(part, whole):
 
 
 def story(*steps, clients=(), end=20, **options):
-    """Returns a run with ``steps``: times, each followed by a function of the cluster."""
+    """Returns the timeline of a run. ``steps`` alternates times and functions, which are called with the cluster."""
 
     async def main():
         async with Cluster(3, seed=7, **({"machine": Counter} | options)) as cluster:

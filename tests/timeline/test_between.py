@@ -1,4 +1,7 @@
-"""``timeline.between``: its frames are those of the whole run, cut at both ends."""
+"""Tests ``Timeline.between``, and the hints for missing attributes.
+
+The expected DataFrames are those of the whole run, cut at both ends.
+"""
 
 import pickle
 from functools import cache
@@ -29,7 +32,7 @@ def whole_run(kind, seed=0):
 
 
 def cut(frame, start, end, names):
-    """The periods of a frame that last inside a window, cut to it."""
+    """Returns the intervals of a DataFrame that overlap a window, clipped to that window."""
     inside = frame.assign(start=frame["start"].clip(lower=start), end=frame["end"].clip(upper=end))
     inside = inside[inside["start"] < inside["end"]]
     return sorted(map(str, inside[[*names, "start", "end"]].to_numpy()))
@@ -38,9 +41,9 @@ def cut(frame, start, end, names):
 @pytest.mark.further
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
-def test_its_frames_are_a_part_of_those_of_the_run(kind, seed):
+def test_dataframes_of_between_equal_those_of_the_whole_run_cut_to_the_window(kind, seed):
     whole, random = whole_run(kind, seed), Random(seed)
-    moments = [*whole.faults()["time"], *(random.uniform(0, SECONDS) for _ in range(8))]  # an end may be on a row
+    moments = [*whole.faults()["time"], *(random.uniform(0, SECONDS) for _ in range(8))]  # An edge may be on a row.
     for _ in range(8 if seed else 2):
         start, end = sorted(random.sample(moments, 2))
         part = whole.between(start, end)
@@ -55,7 +58,7 @@ def test_its_frames_are_a_part_of_those_of_the_run(kind, seed):
             assert cut(getattr(part, name)(), 0, inf, columns) == cut(getattr(whole, name)(), start, end, columns)
 
 
-def test_both_ends_are_included():
+def test_between_includes_events_at_both_ends_of_the_window():
     whole = whole_run("members")
     kill = whole.faults().query("verb == 'kill'")["time"].iloc[0]
     for window in (kill, kill), (kill - 1, kill), (kill, kill + 1):
@@ -77,20 +80,20 @@ def test_both_ends_are_included():
         ((-99, None), (0, 24)),
     ],
 )
-def test_a_window_is_clipped_to_the_run(window, expected):
+def test_between_clips_the_window_to_the_run(window, expected):
     part = whole_run("members").between(*window)
     assert (part.start, part.end) == expected
     assert part.committed(every=1).index.tolist() == list(range(expected[0], expected[1] + 1))
     assert part.committed().iloc[-1].equals(whole_run("members").until(expected[1]).committed().iloc[-1])
 
 
-def test_a_window_of_a_window_is_clipped_to_it():
+def test_between_on_an_excerpt_clips_the_window_to_the_excerpt():
     part = whole_run("members").between(10, 20)
     for window, expected in {(5, 15): (10, 15), (1, 2): (10, 10), (12, 99): (12, 20)}.items():
         assert (part.between(*window).start, part.between(*window).end) == expected
 
 
-def test_wrong_arguments_name_the_way_out():
+def test_between_rejects_invalid_arguments_with_a_hint():
     whole = whole_run("members")
     with pytest.raises(ValueError, match=r"the start 9 is after the end 4: write between\(4, 9\)"):
         whole.between(9, 4)
@@ -105,7 +108,7 @@ def test_wrong_arguments_name_the_way_out():
 
 
 @virtual
-async def test_a_late_window_of_a_long_run_reads_few_rows():
+async def test_between_reads_few_rows_for_a_late_window_of_a_long_run():
     cluster = Cluster(3)
     cluster.client(every=0.05)
     await cluster.clock.advance(30)
@@ -116,7 +119,7 @@ async def test_a_late_window_of_a_long_run_reads_few_rows():
     assert rows.read < len(rows) / 3
 
 
-def test_a_name_that_a_timeline_lacks_gets_the_frames():
+def test_unknown_timeline_attribute_raises_an_error_that_lists_the_dataframe_methods():
     whole = whole_run("members")
     with pytest.raises(AttributeError, match=r"no attribute 'to_dataframe'.*\n.*DataFrame: committed\(\), log\(\)"):
         whole.to_dataframe
@@ -129,7 +132,7 @@ def test_a_name_that_a_timeline_lacks_gets_the_frames():
     assert pickle.loads(pickle.dumps(whole)).end == SECONDS
 
 
-def test_a_subclass_keeps_the_attributes_of_its_other_base():
+def test_timeline_subclass_still_uses_the_getattr_of_its_other_base_class():
     class Shortcuts:
         def __getattr__(self, name):
             return self.meta[name]
@@ -142,7 +145,7 @@ def test_a_subclass_keeps_the_attributes_of_its_other_base():
 
 
 @virtual
-async def test_the_latency_of_a_bond_is_that_of_its_link():
+async def test_accessing_the_latency_of_a_bond_raises_an_error_that_points_to_its_link():
     cluster, leader = await led()
     other = others(cluster, leader)[0]
     bond = cluster[leader].group.bonds()[other]
@@ -153,7 +156,7 @@ async def test_the_latency_of_a_bond_is_that_of_its_link():
         bond.latency = 0.2
 
 
-def test_a_subclass_may_look_up_a_missing_attribute_in_dir():
+def test_timeline_subclass_can_look_up_a_missing_attribute_inside_its_dir_method():
     class Mine(Timeline):
         def __dir__(self):
             return [*super().__dir__(), *getattr(self, "extras", ())]

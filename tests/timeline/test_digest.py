@@ -1,4 +1,4 @@
-"""One number for a run."""
+"""Tests which parts of a recording affect ``Timeline.digest``, by comparing the digests of hand-written runs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from groupkit.raft.messages import Append, Vote
 Make = Callable[..., Any]
 
 
-def little(story: Make) -> Any:
+def small_run(story: Make) -> Any:
     s = story("ab").everybody(1, "a").at(0.1).put("a", 1, (1, frozenset({"x", "y", "z"})))
     s.send("a", "b", Append(1, 0, 0, [(1, "x", ("a", 1))], 0, 1))
     s.send("b", "a", Vote(2, 0, 0), None, "lost")
@@ -22,26 +22,26 @@ def little(story: Make) -> Any:
 
 
 def test_equal_runs_have_equal_digests(story: Make) -> None:
-    one, two = little(story).timeline.digest(), little(story).timeline.digest()
+    one, two = small_run(story).timeline.digest(), small_run(story).timeline.digest()
     assert one == two
     assert len(one) == 64
 
 
-def test_every_part_counts(story: Make) -> None:
-    base = little(story).timeline.digest()
-    rows, sent, fate = little(story), little(story), little(story)
+def test_digest_depends_on_rows_messages_and_message_fates(story: Make) -> None:
+    base = small_run(story).timeline.digest()
+    rows, sent, fate = small_run(story), small_run(story), small_run(story)
     rows.row("online", "a", True)
     sent.send("a", "b", Vote(2, 0, 0))
     fate.recorder.fates[2] = ("cut", 0.1)
     assert len({base, *(s.timeline.digest() for s in (rows, sent, fate))}) == 4
 
 
-def test_wall_time_does_not_count(story: Make) -> None:
-    watched = little(story).row("stall", None, 0.31).row("pace", None, 0.5)
-    assert watched.timeline.digest() == little(story).timeline.digest()
+def test_digest_ignores_stalls_and_pace_changes(story: Make) -> None:
+    watched = small_run(story).row("stall", None, 0.31).row("pace", None, 0.5)
+    assert watched.timeline.digest() == small_run(story).timeline.digest()
 
 
-def test_a_list_and_a_tuple_of_entries_are_the_same_said(story: Make) -> None:
+def test_digest_is_the_same_for_a_list_and_a_tuple_of_entries(story: Make) -> None:
     as_list, as_tuple = story("ab"), story("ab")
     as_list.send("a", "b", Append(1, 0, 0, [(1, "x", None)], 0, 1))
     as_tuple.send("a", "b", Append(1, 0, 0, ((1, "x", None),), 0, 1))
@@ -49,7 +49,7 @@ def test_a_list_and_a_tuple_of_entries_are_the_same_said(story: Make) -> None:
 
 
 @pytest.mark.further
-def test_the_digest_is_the_same_in_every_process() -> None:
+def test_digest_of_hand_written_rows_does_not_depend_on_the_hash_seed() -> None:
     code = """
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.compare import digest

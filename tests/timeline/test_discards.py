@@ -1,4 +1,7 @@
-"""Every view shows the same discards of log entries: sentences, marks, and the data of the panel of the logs."""
+"""Tests how discarded log entries appear in ``events()``, the feed, the figure and the logs panel.
+
+The expected entries come from the peers' live logs, or from a scripted scenario.
+"""
 
 import math
 import re
@@ -23,7 +26,7 @@ HARMFUL = re.compile(r"(\w) discarded committed entries of terms? \S+ from index
 
 @pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
-def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
+def test_events_and_the_feed_report_the_entries_that_the_live_logs_discarded(kind, seed):
     timeline, live = played(kind, seed)
     events = timeline.events().query("text.str.contains(' discarded ')")
     assert len(events) == len(live.discards) > 0 and set(events["kind"]) == {"log"}
@@ -45,11 +48,11 @@ def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
         re.sub(r"; \d+ (ackn|lost ).*", "", one) for one in events.text
     ]
     assert len(set(feed)) == len(feed)
-    for event in events.itertuples():  # a snapshot gets no second line
+    for event in events.itertuples():  # Installing a snapshot must not add a second line.
         assert not any(time == round(event.time, 6) and f"{event.peer}'s log" in text for time, text in feed)
 
 
-def test_a_live_page_a_late_one_and_the_past_have_the_discard(monkeypatch):
+def test_discarded_entries_appear_in_live_reloaded_rewound_and_exported_pages(monkeypatch):
     def discards(page):
         return {name: peer["discard"]["entries"] for name, peer in page.peers.items() if "discard" in peer}
 
@@ -78,7 +81,7 @@ def test_a_live_page_a_late_one_and_the_past_have_the_discard(monkeypatch):
 
 
 def discarding(story, times):
-    """At each time, the next peer discards its entry. An election takes 1 s, and the run 120 s."""
+    """Returns a 120 s run with a 1 s election timeout. At each of ``times``, the next peer discards its entry."""
     s = story("abcdefg", config={"election_timeout": 1.0, "election_timeout_jitter": 0.0}).everybody(1, "g")
     for peer in "abcdef":
         s.put(peer, 1, (1, "x"))
@@ -98,7 +101,7 @@ def discarding(story, times):
         ([10.0, 20.0, 30.0, 40.5], [f"{peer} discards 1 entry" for peer in "abcd"]),
     ],
 )
-def test_marks_that_are_close_merge(story, times, texts):
+def test_discard_marks_are_merged_if_they_are_close_in_time(story, times, texts):
     marks = discards_among(content_of(discarding(story, times).timeline, 0, 120).marks, 0, 120)
     assert [mark.labels[0].removesuffix(", never committed") for mark in marks] == texts and marks[0].start == 10.0
     assert all(re.search("never committed|uncommitted", mark.labels[0]) for mark in marks)
@@ -106,7 +109,7 @@ def test_marks_that_are_close_merge(story, times, texts):
 
 @pytest.mark.parametrize("height", [160, 300])
 @pytest.mark.parametrize("times", [[10.0, 20.0, 30.0, 40.0, 100.0], [50.0, 52.0, 54.0]])
-def test_in_the_chart_a_mark_is_not_red_and_takes_no_label_from_a_fault(story, times, height):
+def test_discard_mark_is_not_red_and_does_not_displace_the_label_of_a_fault(story, times, height):
     s = discarding(story, times)
     s.recorder.rows += [(49.0, "fault", "f", "freeze", ()), (55.0, "fault", "f", "thaw", ())]
     s.recorder.rows.sort(key=lambda row: row[0])

@@ -30,7 +30,7 @@ def peers_in(text):
 
 
 @on_random_runs
-def test_phases_and_steps_cover_their_outage_exactly(seed):
+def test_downtime_phases_and_card_steps_cover_their_outage_exactly(seed):
     timeline = watched_run(seed).timeline
     rows = timeline.downtime()
     assert set(rows.outage) == set(timeline.outages().index)
@@ -47,7 +47,7 @@ def test_phases_and_steps_cover_their_outage_exactly(seed):
 
 
 @on_random_runs
-def test_each_phase_agrees_with_the_live_state_of_the_simulator(seed):
+def test_each_downtime_phase_agrees_with_the_live_state_of_the_simulator(seed):
     watched = watched_run(seed)
     outages = watched.timeline.outages()
     for row in watched.timeline.downtime().itertuples():
@@ -73,7 +73,7 @@ def test_each_phase_agrees_with_the_live_state_of_the_simulator(seed):
 
 
 @on_random_runs
-def test_a_timeout_ends_when_the_named_timer_fires_and_hides_no_attempt(seed):
+def test_timeout_phase_ends_when_the_named_timer_fires_and_hides_no_election_attempt(seed):
     watched = watched_run(seed)
     for row in watched.timeline.downtime().query("phase == 'timeout'").itertuples():
         for named in re.findall(r"waited for (\w)'s election timer", row.why):
@@ -84,7 +84,7 @@ def test_a_timeout_ends_when_the_named_timer_fires_and_hides_no_attempt(seed):
 
 
 @on_random_runs
-def test_the_granted_votes_are_those_that_the_candidate_counted(seed):
+def test_downtime_reports_the_granted_votes_that_the_candidate_counted(seed):
     watched = watched_run(seed)
     timeline, faults = watched.timeline, watched.timeline.faults()
     for outage in outages_of(timeline):
@@ -100,7 +100,7 @@ def test_the_granted_votes_are_those_that_the_candidate_counted(seed):
 
 
 @on_random_runs
-def test_the_sentences_agree_with_the_other_dataframes(seed):
+def test_why_column_of_downtime_agrees_with_the_other_dataframes(seed):
     timeline = watched_run(seed).timeline
     faults, elections = list(timeline.faults().itertuples()), list(timeline.elections().itertuples())
     refusals = {(vote.voter, vote.candidate, vote.reason) for vote in timeline.votes().itertuples()}
@@ -125,7 +125,7 @@ def test_the_sentences_agree_with_the_other_dataframes(seed):
 
 
 @on_random_runs
-def test_an_unusually_long_election_or_timeout_has_a_reason(seed):
+def test_downtime_gives_a_reason_for_an_unusually_long_election_or_timeout(seed):
     for row in watched_run(seed).timeline.downtime().itertuples():
         if row.phase == "election" and row.duration > 0.2:
             assert re.search("disk|round trip|queued|frozen|packet loss|steady contact", row.why), row
@@ -134,7 +134,7 @@ def test_an_unusually_long_election_or_timeout_has_a_reason(seed):
 
 
 @on_random_runs
-def test_the_number_of_writes_that_may_have_been_applied_agrees_with_commands(seed):
+def test_explain_counts_the_same_writes_with_an_unknown_outcome_as_commands(seed):
     timeline = watched_run(seed).timeline
     unknown = timeline.commands().query("outcome == 'unknown' and reason != 'closed'")
     for outage in timeline.outages().itertuples():
@@ -144,7 +144,7 @@ def test_the_number_of_writes_that_may_have_been_applied_agrees_with_commands(se
 
 
 @on_random_runs
-def test_checkpoints_do_not_change_the_result(seed, monkeypatch):
+def test_downtime_does_not_depend_on_the_checkpoint_interval(seed, monkeypatch):
     timeline, results = watched_run(seed).timeline, []
     for rows in 3, 10**9:
         monkeypatch.setattr(evidence, "ROWS_PER_CHECKPOINT", rows)

@@ -1,4 +1,7 @@
-"""``between`` and ``last`` agree with the whole run: their DataFrames are compared with its own, cut in pandas."""
+"""Tests that the excerpts from ``between`` and ``last`` agree with the whole run, and can be saved and loaded.
+
+The expected DataFrames are those of the whole run, cut with pandas.
+"""
 
 import gzip
 import json
@@ -144,7 +147,7 @@ async def leader_fails(fault):
 
 
 @virtual
-async def test_between_knows_an_outage_that_was_detected_later_but_until_does_not():
+async def test_between_includes_an_outage_that_was_detected_later_but_until_does_not():
     whole = (await leader_fails("slow_disk")).timeline
     assert whole.between(5, 7.5).outages()[["start", "end", "open"]].values.tolist() == [[6, 7.5, True]]
     assert whole.until(7.5).outages().empty and whole.between(5, 12).until(7.5).outages().empty
@@ -154,7 +157,7 @@ async def test_between_knows_an_outage_that_was_detected_later_but_until_does_no
 @pytest.mark.further
 @pytest.mark.parametrize("window", [(5, 7), (7, 12)])
 @virtual
-async def test_figure_and_saved_picture_give_a_cut_outage_its_cause_and_full_length(window):
+async def test_figure_and_static_image_show_the_cause_and_full_duration_of_a_partly_visible_outage(window):
     from matplotlib.figure import Figure
 
     cluster, figure = await leader_fails("isolate"), Figure(figsize=(9, 5))
@@ -177,7 +180,7 @@ def svg_words(figure):
 
 
 @virtual
-async def test_a_split_brain_that_a_window_cuts_is_not_said_to_go_on():
+async def test_split_brain_that_continues_past_the_end_of_an_excerpt_is_not_described_as_ongoing():
     cluster = Cluster(5, quorum="bonded", seed=7)
     await cluster.clock.advance(6)
     cluster.partition({"a", "b"}, {"c", "d", "e"})
@@ -189,7 +192,7 @@ async def test_a_split_brain_that_a_window_cuts_is_not_said_to_go_on():
 
 
 @virtual
-async def test_a_window_that_begins_without_a_majority_says_when_it_is_regained():
+async def test_excerpt_that_begins_without_a_majority_reports_when_it_is_regained():
     cluster = Cluster(3, seed=7)
     await cluster.clock.advance(5)
     cluster.kill("b", "c")
@@ -203,7 +206,7 @@ async def test_a_window_that_begins_without_a_majority_says_when_it_is_regained(
 
 
 @virtual
-async def test_a_window_counts_only_its_own_time():
+async def test_excerpt_counts_only_its_own_commits_and_until_cannot_go_before_its_start():
     whole = (await leader_fails("isolate")).timeline
     part = whole.between(7, 12)
     highest = part.committed(every=1).max(axis=1)
@@ -215,7 +218,7 @@ async def test_a_window_counts_only_its_own_time():
 
 
 @virtual
-async def test_an_early_window_makes_no_more_calls_in_a_longer_run():
+async def test_cost_of_between_for_an_early_window_does_not_grow_with_the_run():
     def count_calls(timeline):
         timeline.between(5, 10)
         calls = []
@@ -239,7 +242,7 @@ async def test_an_excerpt_that_an_earlier_release_has_saved_keeps_its_outages():
     assert len(stored.outages()) == 1
 
 
-def test_every_field_of_an_outage_is_checked_in_a_file():
+def test_file_schema_validates_every_field_of_an_outage():
     assert set(schema.OUTAGE_FIELDS) == set(Outage._fields)
 
 
@@ -256,7 +259,7 @@ def test_every_field_of_an_outage_is_checked_in_a_file():
     ],
 )
 @virtual
-async def test_a_damaged_window_in_a_file_is_refused(key, value, problem, tmp_path):
+async def test_load_rejects_an_excerpt_whose_window_metadata_is_invalid(key, value, problem, tmp_path):
     part = (await leader_fails("isolate")).timeline.between(7, 12)
     if key == "outage":
         part.meta["window"]["outages"] = [value]

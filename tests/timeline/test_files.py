@@ -1,4 +1,7 @@
-"""Save, load, refuse."""
+"""Tests ``Timeline.save`` and ``Timeline.load``, including the errors for foreign and damaged files.
+
+A loaded timeline is compared with the one that was saved.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ class Increment:
 
 
 def full(story: Make) -> Any:
-    """A bit of everything."""
+    """Returns a hand-written run with many kinds of rows, messages and values."""
     s = story("ab", config={"voters": ["a", "b"]}).everybody(0)
     s.at(0.5).row("election", "a", 1, False, "knows no leader")
     vote = Vote(1, 0, 0)
@@ -57,14 +60,14 @@ def write(path: Path, lines: list[str]) -> None:
 
 
 def as_version(version: int, timeline: Timeline, lines: list[str]) -> list[str]:
-    """``lines``, saved from ``timeline``, as groupkit wrote them when the format had this version."""
+    """Converts ``lines``, which were saved from ``timeline``, to this older version of the file format."""
     name, rows, messages, fates, waits = json.loads(lines[-2])
     end = [name, rows, messages, fates, timeline.digest(), waits][: 5 if version == 1 else 6]
     kept = [line for line in lines[1:-2] if version > 1 or not line.startswith('["waits"')]
     return [lines[0].replace('"version":9', f'"version":{version}'), *kept, json.dumps(end) + "\n"]
 
 
-def test_what_is_loaded_equals_what_was_saved(story: Make, tmp_path: Path) -> None:
+def test_loaded_timeline_equals_the_saved_one(story: Make, tmp_path: Path) -> None:
     before = full(story).timeline
     before.save(tmp_path / "run.jsonl.gz")
     after = Timeline.load(tmp_path / "run.jsonl.gz")
@@ -96,10 +99,10 @@ class Listing(StateMachine):
         return [len(self.taken), [query]]
 
 
-def test_plain_data_of_every_kind_comes_back_as_it_was_recorded(tmp_path: Path) -> None:
-    """Commands, queries and answers; in logs, in submissions, and in the messages that carry them."""
+def test_plain_data_of_every_kind_survives_save_and_load(tmp_path: Path) -> None:
+    """Covers commands, queries and results, in logs, in submissions and in the messages that carry them."""
     commands = [
-        1, "x", (1,), ((1, 2),), frozenset({(1,)}), Holds(1), Holds((Holds(2),)),  # nothing in them can change
+        1, "x", (1,), ((1, 2),), frozenset({(1,)}), Holds(1), Holds((Holds(2),)),  # immutable values
         [], [1, 2], [(1,)], (1, [2]), ([1],), {"k": [1]}, ({"k": (1,)},), {3, 1}, [{3, 1}], (bytearray(b"x"),),
         Holds([1]), (Holds([1]),), [Holds((1,))], ((Holds(Holds({1})),),),
     ]  # fmt: skip
@@ -141,7 +144,7 @@ def test_a_loaded_run_saves_to_the_same_bytes(story: Make, tmp_path: Path) -> No
     assert sorted(p.name for p in tmp_path.iterdir()) == ["one", "two"]
 
 
-def test_log_entries_are_written_once_and_shared_again(story: Make, tmp_path: Path) -> None:
+def test_log_entries_are_saved_once_and_are_shared_again_after_loading(story: Make, tmp_path: Path) -> None:
     s = story("abc").everybody(0)
     one, two, three = [(1, Increment(n), None) for n in range(3)]
     both = (one, two)
@@ -162,7 +165,7 @@ def test_log_entries_are_written_once_and_shared_again(story: Make, tmp_path: Pa
     assert after.digest() == s.timeline.digest()
 
 
-def test_messages_of_a_file_say_what_was_sent(story: Make, tmp_path: Path) -> None:
+def test_loaded_messages_expose_the_fields_that_were_sent(story: Make, tmp_path: Path) -> None:
     full(story).timeline.save(tmp_path / "run")
     sent = Timeline.load(tmp_path / "run").recorder.messages
     append, reply, vote = sent[3][5], sent[2][5], sent[0][5]
@@ -170,13 +173,13 @@ def test_messages_of_a_file_say_what_was_sent(story: Make, tmp_path: Path) -> No
     assert repr(append.entries) == "((1, Increment(n=3), ('a#0', 1)),)"
     assert reply.granted is True
     assert reply.entries == ()
-    assert vote is sent[1][5]  # what was one message is one again
+    assert vote is sent[1][5]  # A message that was sent twice is still a single object.
     assert repr(vote).startswith("vote(term=1, ")
     with pytest.raises(AttributeError, match="has no 'granted'"):
         _ = vote.granted
 
 
-def test_a_failed_save_keeps_the_file_that_was_there(story: Make, tmp_path: Path) -> None:
+def test_failed_save_leaves_the_existing_file_intact(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)
     bad = full(story)
@@ -187,12 +190,12 @@ def test_a_failed_save_keeps_the_file_that_was_there(story: Make, tmp_path: Path
     assert [p.name for p in tmp_path.iterdir()] == ["run"]
 
 
-def test_no_file(tmp_path: Path) -> None:
+def test_load_raises_file_not_found_for_a_missing_file(tmp_path: Path) -> None:
     with pytest.raises(FileNotFoundError):
         Timeline.load(tmp_path / "nothing")
 
 
-def test_foreign_files_are_refused(tmp_path: Path) -> None:
+def test_load_rejects_files_that_are_not_timelines(tmp_path: Path) -> None:
     path = tmp_path / "x"
     for content, what in (
         (b"hello", "not a groupkit timeline: expected gzip-compressed"),
@@ -208,7 +211,7 @@ def test_foreign_files_are_refused(tmp_path: Path) -> None:
             Timeline.load(path)
 
 
-def test_another_version_is_refused_with_the_way_out(story: Make, tmp_path: Path) -> None:
+def test_load_rejects_a_newer_format_version_and_an_incomplete_header(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)
     first, *rest = lines_of(path)
@@ -224,7 +227,7 @@ def test_another_version_is_refused_with_the_way_out(story: Make, tmp_path: Path
         Timeline.load(path)
 
 
-def test_a_file_that_was_cut_short_is_refused_naming_the_line(story: Make, tmp_path: Path) -> None:
+def test_load_rejects_a_truncated_file_and_names_the_line(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)
     whole, lines = path.read_bytes(), lines_of(path)
@@ -242,7 +245,7 @@ def test_a_file_that_was_cut_short_is_refused_naming_the_line(story: Make, tmp_p
             Timeline.load(path)
 
 
-def test_a_changed_file_is_refused(story: Make, tmp_path: Path) -> None:
+def test_load_rejects_a_file_with_changed_missing_or_extra_lines(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)
     whole, lines = path.read_bytes(), lines_of(path)
@@ -271,7 +274,7 @@ def test_a_changed_file_is_refused(story: Make, tmp_path: Path) -> None:
             Timeline.load(path)
 
 
-def test_an_empty_run_can_be_kept(story: Make, tmp_path: Path) -> None:
+def test_empty_run_can_be_saved_and_loaded(story: Make, tmp_path: Path) -> None:
     story("ab").timeline.save(tmp_path / "run")
     assert Timeline.load(tmp_path / "run").peers == ("a", "b")
 
@@ -283,7 +286,7 @@ def test_dropped_rows_are_still_reported_after_loading(story: Make, tmp_path: Pa
     assert Timeline.load(tmp_path / "run").dropped == (12, 3)
 
 
-def test_timers_come_back_and_a_file_from_before_they_were_written_is_read(tmp_path: Path) -> None:
+def test_election_timers_are_saved_and_files_of_format_versions_1_and_2_still_load(tmp_path: Path) -> None:
     async def main() -> Timeline:
         async with Cluster(3) as cluster:
             await cluster.when().leader_elected()

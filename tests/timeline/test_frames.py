@@ -1,4 +1,7 @@
-"""Tidy frames: columns, dtypes, values."""
+"""Tests the columns, dtypes and values of the timeline's DataFrames.
+
+Most runs are written row by row with ``Story``, so the expected values follow directly from each scenario.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +64,7 @@ COLUMNS = {
 }  # fmt: skip
 
 
-def kinds(frame: pd.DataFrame) -> dict[str, str]:
+def dtypes_of(frame: pd.DataFrame) -> dict[str, str]:
     text = {"object": "str", "string": "str"}  # older pandas keeps text as objects
     return {name: text.get(str(kind), str(kind)) for name, kind in frame.dtypes.items()}
 
@@ -69,12 +72,12 @@ def kinds(frame: pd.DataFrame) -> dict[str, str]:
 @pytest.mark.parametrize("name", COLUMNS)
 def test_columns_and_dtypes_are_the_same_for_an_empty_run_and_a_full_one(story: Make, run: Make, name: str) -> None:
     empty, full = getattr(story("abc").timeline, name)(), getattr(run(list("abc"), 10.0).timeline, name)()
-    assert kinds(empty) == kinds(full) == COLUMNS[name]
+    assert dtypes_of(empty) == dtypes_of(full) == COLUMNS[name]
     assert len(empty) == 0
-    assert kinds(pd.concat([full, empty])) == COLUMNS[name]  # categories agree between runs
+    assert dtypes_of(pd.concat([full, empty])) == COLUMNS[name]  # categories agree between runs
 
 
-def test_peers_sort_in_id_order_whatever_their_names(story: Make) -> None:
+def test_peer_columns_sort_in_the_order_of_the_peers_and_not_alphabetically(story: Make) -> None:
     s = story(["n2", "n10", "b"]).at(1.0)
     for peer in ("b", "n10", "n2"):
         s.state(peer, "follower", 1)
@@ -82,7 +85,7 @@ def test_peers_sort_in_id_order_whatever_their_names(story: Make) -> None:
     assert list(s.timeline.committed().columns) == ["n2", "n10", "b"]
 
 
-def test_committed_is_wide_and_filled_forward(story: Make) -> None:
+def test_committed_has_one_column_per_peer_and_is_forward_filled(story: Make) -> None:
     s = story("ab").everybody(1, "a").at(1.0).committed(2, "a").at(2.0).committed(2, "b").committed(3, "a").at(5.0)
     frame = s.timeline.committed(corners=False)
     assert frame.index.name == "time"
@@ -92,7 +95,7 @@ def test_committed_is_wide_and_filled_forward(story: Make) -> None:
     assert set(map(str, frame.dtypes)) == {"int64"}
 
 
-def test_committed_plots_as_steps(run: Make) -> None:
+def test_plotting_the_committed_dataframe_draws_vertical_steps(run: Make) -> None:
     timeline = run(list("abc"), 10.0).timeline
     frame = timeline.committed()
     assert frame.index.is_unique
@@ -102,13 +105,13 @@ def test_committed_plots_as_steps(run: Make) -> None:
         x, y = np.asarray(line.get_xdata(), float), np.asarray(line.get_ydata(), float)
         rises = np.flatnonzero(np.diff(y))
         assert len(rises)
-        assert (np.diff(x)[rises] < 3e-9).all()  # as upright as different timedeltas can be
+        assert (np.diff(x)[rises] < 3e-9).all()  # as steep as distinct timedeltas allow
     plt.close(ax.figure)
     sparse = timeline.committed(corners=False)
     pd.testing.assert_frame_equal(frame.loc[sparse.index], sparse)
 
 
-def test_an_empty_run_has_its_first_and_last_row(story: Make) -> None:
+def test_committed_of_an_empty_run_has_rows_for_the_start_and_the_end(story: Make) -> None:
     s = story("ab").at(3.0)
     frame = s.timeline.committed()
     assert frame.to_numpy().tolist() == [[0, 0]] * len(frame)
@@ -117,13 +120,13 @@ def test_an_empty_run_has_its_first_and_last_row(story: Make) -> None:
     assert story("").timeline.committed().shape == (1, 0)
 
 
-def test_log_has_indexes_or_terms(story: Make) -> None:
+def test_log_dataframe_contains_last_indexes_or_optionally_last_terms(story: Make) -> None:
     s = story("a").at(1.0).put("a", 1, (1, "x"), (3, "y")).at(2.0).put("a", 2)
     assert s.timeline.log(corners=False)["a"].tolist() == [0, 2, 1]
     assert s.timeline.log(terms=True, corners=False)["a"].tolist() == [0, 3, 0]
 
 
-def test_messages_and_what_became_of_them(story: Make) -> None:
+def test_messages_lists_the_kind_and_the_fate_of_each_message(story: Make) -> None:
     s = story("ab").at(1.0)
     s.send("a", "b", Append(1, 0, 0, [(1, "x", None), (1, "y", None)], 0, 1), 0.5)
     s.send("a", "b", Append(1, 0, 0, (), 0, 1), None, "cut")
@@ -139,7 +142,7 @@ def test_messages_and_what_became_of_them(story: Make) -> None:
     assert frame["number"].tolist() == [1, 2, 3, 4, 5, 6]
 
 
-def test_what_a_message_carries_is_counted(story: Make, tmp_path: Path) -> None:
+def test_messages_counts_the_entries_in_each_message_before_and_after_saving(story: Make, tmp_path: Path) -> None:
     two = ((1, "x", None), (1, "y", None))
     s = story("ab").at(1.0)
     fetched = SavedMessage("fetched", 1, {"entries": two}, "of an earlier version")
@@ -153,7 +156,7 @@ def test_what_a_message_carries_is_counted(story: Make, tmp_path: Path) -> None:
         assert [message[8] for message in whole_run(timeline)["msgs"]] == [2, 2, 2, 0]
 
 
-def test_who_voted_for_whom_and_why() -> None:
+def test_votes_agrees_with_elections_and_gives_the_reason_for_a_refusal() -> None:
     async def main() -> Timeline:
         async with Cluster(3, latency=0.01) as cluster:
             leader = await cluster.when().leader_elected()
@@ -179,7 +182,7 @@ def test_who_voted_for_whom_and_why() -> None:
     assert re.fullmatch(r"its log \(term 0, index 0\) is behind mine \(term 1, index \d\)", refused["why"])
 
 
-def test_the_fields_of_messages(story: Make, tmp_path: Path) -> None:
+def test_messages_with_details_adds_a_column_for_each_raft_message_field(story: Make, tmp_path: Path) -> None:
     s = story("ab").at(1.0)
     s.send("a", "b", Append(1, 7, 1, ((1, "x", None),), 6, 1))
     s.send("b", "a", VoteReply(2, False, False, ("voted", "c", 2)))
@@ -204,7 +207,7 @@ class Asks(Node):
     def on_ask(self, sender: str, kind: str, size: int) -> None: ...
 
 
-def test_the_fields_of_a_protocol_of_ones_own() -> None:
+def test_messages_with_details_renames_a_custom_field_that_clashes_with_a_column() -> None:
     async def main() -> Timeline:
         async with Cluster(2, node=Asks) as cluster:
             await cluster.clock.advance(1.0)
@@ -215,7 +218,7 @@ def test_the_fields_of_a_protocol_of_ones_own() -> None:
 
 
 @pytest.mark.parametrize("name", COLUMNS)
-def test_every_column_is_documented(name: str) -> None:
+def test_every_dataframe_column_is_documented_in_the_docstring_and_the_manual(name: str) -> None:
     docstring = getattr(Timeline, name).__doc__
     page = (Path(__file__).parents[2] / "docs" / "recording.md").read_text(encoding="utf-8")
     row = next(line for line in page.splitlines() if line.startswith(f"| `{name}()`"))
@@ -224,14 +227,14 @@ def test_every_column_is_documented(name: str) -> None:
         assert f"`{column}`" in row
 
 
-def test_fates_of_messages_that_were_let_go_of_are_ignored(story: Make) -> None:
+def test_messages_ignores_the_fates_of_messages_that_are_not_in_the_recording(story: Make) -> None:
     s = story("ab")
     s.send("a", "b", Vote(1, 0, 0))
     s.recorder.fates[0] = s.recorder.fates[7] = ("lost", 0.0)
     assert s.at(1.0).timeline.messages()["fate"].tolist() == ["delivered"]
 
 
-def test_a_run_taken_apart(run: Make) -> None:
+def test_leadership_faults_elections_and_roles_describe_a_hand_written_run(run: Make) -> None:
     timeline = run(list("abc"), 10.0).timeline
     led = timeline.leadership()
     assert led["term"].tolist() == [1, 2, 3, 4]
@@ -247,12 +250,12 @@ def test_a_run_taken_apart(run: Make) -> None:
     assert roles.groupby("peer", observed=True)["duration"].sum().round(6).tolist() == [10.0, 10.0, 10.0]
 
 
-def test_frames_say_what_run_they_are_of(story: Make) -> None:
+def test_dataframe_attrs_contain_the_seed_the_quorum_and_the_disabled_rules(story: Make) -> None:
     s = story("a", rules={"pre_vote": False, "read_index": True})
     assert s.timeline.roles().attrs == {"seed": 7, "quorum": "members", "rules_off": ("pre_vote",), "note": ""}
 
 
-def test_what_was_let_go_of_is_said(story: Make) -> None:
+def test_dataframes_warn_if_the_recorder_has_dropped_rows_or_messages(story: Make) -> None:
     s = story("ab").at(4.0).everybody(1, "a")
     s.send("a", "b", Vote(1, 0, 0))
     s.recorder.dropped_rows, s.recorder.dropped_messages = 1000, 500
@@ -269,7 +272,7 @@ def test_what_was_let_go_of_is_said(story: Make) -> None:
         assert "Timeline(" in repr(timeline)
 
 
-def test_frames_are_live(story: Make) -> None:
+def test_timeline_includes_rows_that_are_recorded_after_it_was_created(story: Make) -> None:
     s = story("a")
     timeline = s.timeline
     assert len(timeline.events()) == 0

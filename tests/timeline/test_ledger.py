@@ -1,4 +1,7 @@
-"""Frames and the labels of plots say what a ledger says, which is polled from the live cluster after each event."""
+"""Tests DataFrames and plots of leaders, roles and elections.
+
+For generated runs, the expected values come from a ledger that is polled from the live cluster after each event.
+"""
 
 from functools import cache
 from itertools import groupby, pairwise
@@ -50,7 +53,7 @@ class Seen(NamedTuple):
 
 
 def look(cluster, kind):
-    """Returns what each member of the group is now."""
+    """Returns the current role, term and leader of each member of the group."""
     seen = {}
     for name, status in cluster.status().peers.items():
         if not cluster[name].alive:
@@ -105,7 +108,7 @@ def played(kind, seed):
 
 
 def periods(ledger, peer):
-    """Yields (role, term, start, end, most followers) of each role of a peer."""
+    """Yields (role, term, start, end, highest number of followers) for each role that a peer had."""
     states = [peers[peer][:2] if peer in peers else None for _, peers in ledger]
     for state, group in groupby(range(len(ledger)), states.__getitem__):
         places = list(group)
@@ -120,7 +123,7 @@ def periods(ledger, peer):
 
 @pytest.mark.further
 @RUNS
-def test_leaderships_and_their_followers(kind, seed):
+def test_leadership_intervals_and_follower_counts_match_the_live_cluster(kind, seed):
     timeline, ledger, _ = played(kind, seed)
     expected = [(peer, *rest) for peer in timeline.peers for role, *rest in periods(ledger, peer) if role == "leader"]
     rows = timeline.leadership().itertuples()
@@ -130,14 +133,14 @@ def test_leaderships_and_their_followers(kind, seed):
 
 @pytest.mark.further
 @RUNS
-def test_a_row_that_has_ended_never_changes(kind, seed):
+def test_dataframe_row_of_a_finished_interval_does_not_change_as_the_run_continues(kind, seed):
     timeline, _, ended = played(kind, seed)
     assert ended and ended <= ended_rows(timeline)
 
 
 @pytest.mark.further
 @RUNS
-def test_plots_have_the_role_of_each_member_and_none_of_other_peers(kind, seed):
+def test_plots_show_the_live_role_of_each_member_and_no_role_for_other_peers(kind, seed):
     timeline, ledger, _ = played(kind, seed)
     spans = roles_of(timeline)
     for (time, peers), (later, _) in pairwise(ledger):
@@ -152,7 +155,7 @@ def test_plots_have_the_role_of_each_member_and_none_of_other_peers(kind, seed):
 
 
 @RUNS
-def test_an_election_is_won_by_who_then_leads_and_a_pre_vote_by_its_votes(kind, seed):
+def test_election_counts_as_won_only_if_its_candidate_leads_and_a_pre_vote_only_with_votes(kind, seed):
     timeline, ledger, _ = played(kind, seed)
     forced = {(row.peer, row.time) for row in timeline.faults().itertuples() if row.verb == "timeout_now"}
     for row in timeline.elections().itertuples():
@@ -168,7 +171,7 @@ def marks(ax, marker):
 
 
 @virtual
-async def test_crashes_and_restarts_are_marked_only_where_they_happened():
+async def test_spacetime_of_an_excerpt_marks_only_the_crashes_and_restarts_inside_it():
     cluster = Cluster(5, seed=1)
     await cluster.clock.advance(1)
     cluster.kill("a")
@@ -183,7 +186,7 @@ async def test_crashes_and_restarts_are_marked_only_where_they_happened():
 
 
 @virtual
-async def test_an_election_at_the_last_moment_ends_a_pre_vote_and_shows_who_is_down():
+async def test_forced_election_at_the_end_of_a_run_ends_the_pre_vote_and_is_plotted_with_down_peers():
     cluster = Cluster(3, seed=1)
     cluster.kill("b", "c")
     await cluster.clock.advance(3)
@@ -194,7 +197,7 @@ async def test_an_election_at_the_last_moment_ends_a_pre_vote_and_shows_who_is_d
 
 
 @virtual
-async def test_a_copy_that_is_on_its_way_is_not_drawn_as_arrived():
+async def test_spacetime_does_not_draw_a_duplicate_that_is_in_flight_as_delivered():
     cluster = Cluster(2, node=Lowest, latency=0.1)
     cluster.link("a", "b").duplicate = 1
     await cluster.clock.advance(0.35)
@@ -204,14 +207,14 @@ async def test_a_copy_that_is_on_its_way_is_not_drawn_as_arrived():
 
 
 @virtual
-async def test_the_only_voter_wins_its_election():
+async def test_single_voter_wins_its_pre_vote_and_election_instantly():
     cluster = Cluster(1)
     await cluster.clock.advance(5)
     assert cluster.timeline.elections()[["outcome", "duration"]].values.tolist() == [["won", 0], ["won", 0]]
 
 
 @virtual
-async def test_a_repeated_election_does_not_deny_that_another_peer_has_won():
+async def test_reason_for_a_repeated_election_says_only_that_the_peers_own_attempt_timed_out():
     cluster = Cluster(3, seed=1)
     cluster.isolate("b")
     await cluster.clock.advance(6)

@@ -1,4 +1,7 @@
-"""Lost writes in frames, sentences and pictures equal those that callers and the last leader's machine show."""
+"""Tests how lost writes are reported in DataFrames, headlines and figures.
+
+For generated runs, the expected losses are the acknowledged writes that the last leader lacks (see ``lossy_runs``).
+"""
 
 import asyncio
 import re
@@ -37,8 +40,8 @@ def played(cause, seed, is_back):
     return run(lambda: lossy_run(cause, seed, is_back))
 
 
-def sizes(texts):
-    """Returns each number that stands before a word about a loss."""
+def lost_counts(texts):
+    """Returns the numbers of lost writes that the texts state."""
     return {
         int(size)
         for text in texts
@@ -48,7 +51,7 @@ def sizes(texts):
 
 @pytest.mark.further
 @pytest.mark.parametrize(("cause", "seed", "is_back"), CASES)
-def test_the_frames_and_the_sentence_have_the_writes_that_the_last_leader_lacks(cause, seed, is_back):
+def test_dataframes_and_headline_report_the_acknowledged_writes_that_the_last_leader_lacks(cause, seed, is_back):
     play = played(cause, seed, is_back)
     timeline, total = play.timeline, sum(play.lost)
     calls = timeline.commands(details=True)
@@ -75,23 +78,23 @@ def test_the_frames_and_the_sentence_have_the_writes_that_the_last_leader_lacks(
 @pytest.mark.further
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
-def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cause, seed, is_back):
+def test_figure_shows_a_data_loss_with_one_count_one_arrow_and_at_most_one_violation_mark(cause, seed, is_back):
     play = played(cause, seed, is_back)
     timeline, total = play.timeline, sum(play.lost)
     content = content_of(timeline, 0, timeline.end)
     assert [fall.lost for fall in content.commits.falls] == [total]
     assert len([bar for bar in content.marks if bar.style == "violation"]) == bool(timeline.violations)
     shapes = figure_shapes(timeline, width=520)
-    assert sizes(labels(shapes)) == {total} == sizes([Page(whole_run(timeline)).health["head"]])
+    assert lost_counts(labels(shapes)) == {total} == lost_counts([Page(whole_run(timeline)).health["head"]])
     assert [shape.colour for shape in shapes if isinstance(shape, Line)].count("red") == 1, "the arrow"
-    if "bonded" not in cause and "at once" not in cause and "alone" not in cause:  # there the other side is ahead
+    if "bonded" not in cause and "at once" not in cause and "alone" not in cause:  # other side is ahead
         (fall,) = content.commits.falls
         assert content.commits.group.at(fall.time + 1e-6) <= fall.after + 3 < fall.before + 3
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("cause", ["wiped", pytest.param("bonded", marks=pytest.mark.slow)])
-def test_the_figure_begins_with_the_sentence(cause):
+def test_figure_headline_states_the_number_of_lost_writes_and_their_cause(cause):
     play = played(cause, 0, False)
     ax = play.timeline.plot(closeups=False)
     ax.figure.canvas.draw()
@@ -99,12 +102,12 @@ def test_the_figure_begins_with_the_sentence(cause):
     plt.close(ax.figure)
     headline = headline_of(play.timeline)
     assert headline.texts[0] in "".join(texts) and play.why in headline.cause and headline.cause in " ".join(texts)
-    assert sizes(texts) == {sum(play.lost)}
+    assert lost_counts(texts) == {sum(play.lost)}
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
-def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
+def test_saved_run_and_excerpts_report_the_same_lost_writes_as_the_whole_run(cause, seed, is_back, tmp_path):
     whole = played(cause, seed, is_back).timeline
     calls, entries = whole.commands(details=True), whole.entries().query("outcome == 'reverted'")
     whole.save(tmp_path / "run.jsonl.gz")
@@ -128,7 +131,7 @@ def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
 @pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
-def test_the_end_of_a_run_has_the_lag_of_the_whole_run(seed):
+def test_excerpt_of_a_run_with_disk_faults_has_the_same_lag_as_the_whole_run(seed):
     timeline = played("random", seed, True).timeline
     whole = timeline.status(every=0.125).lag
     for start in whole.index[9:100:6]:
@@ -136,7 +139,7 @@ def test_the_end_of_a_run_has_the_lag_of_the_whole_run(seed):
         pd.testing.assert_frame_equal(lag.iloc[1:], whole.loc[lag.index[1:]])
 
 
-def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_the_loss():
+def test_power_cut_with_unsynced_disks_is_reported_as_lost_writes_and_not_as_lag():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
             group = cluster[await cluster.when().leader_elected()].group
@@ -160,7 +163,7 @@ def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_
 
 
 @pytest.mark.parametrize("count", [1, 3])
-def test_writes_that_a_restarted_leader_brings_back_are_not_lost(count):
+def test_reverted_writes_stop_counting_as_lost_if_a_restarted_leader_restores_them(count):
     async def main():
         async with Cluster(3, node=textbook.Raft, seed=1, strict=False) as cluster:
             leader = await cluster.when().leader_elected()
@@ -191,7 +194,7 @@ def test_writes_that_a_restarted_leader_brings_back_are_not_lost(count):
     assert health_of(timeline).head == "1 acknowledged write lost"
 
 
-def test_a_write_that_only_an_isolated_leader_holds_is_not_applied():
+def test_write_that_only_an_isolated_leader_holds_is_pending_and_not_applied():
     async def main():
         async with Cluster(3, machine=Counter, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
@@ -205,7 +208,7 @@ def test_a_write_that_only_an_isolated_leader_holds_is_not_applied():
     assert timeline.commands(details=True).applied.tolist() == [0]
 
 
-def test_without_log_matching_a_write_is_kept_at_an_earlier_index(story):
+def test_write_that_survives_at_an_earlier_index_without_log_matching_is_not_lost(story):
     s = story("abc", voters=list("abc"), rules={"log_matching": False}).everybody(1, "a")
     for index, command in enumerate("xy", 1):
         s.row("command", "a", index, "submitted", (1, (command,))).row("command", "a", index, "indexed", (1, index, 1))
@@ -218,7 +221,7 @@ def test_without_log_matching_a_write_is_kept_at_an_earlier_index(story):
 
 
 def answered(story, number, peer, index, term, commits=True):
-    """A leader of a user's protocol appends the request ``number``, and answers it."""
+    """Records that a leader of a custom protocol appends request ``number`` to its log and answers it."""
     story.at(story.t + 1).row("call", peer, number, "submitted", (1, (number,))).put(peer, index, (term, number))
     if commits:
         story.committed(index, peer)
@@ -229,21 +232,21 @@ def outcomes(story):
     return story.timeline.commands().outcome.tolist()
 
 
-def test_an_answer_before_the_commit_is_lost_although_its_dead_leader_has_the_entry(story):
+def test_write_acknowledged_before_its_commit_is_lost_even_if_the_crashed_leader_has_it(story):
     s = answered(story("abc", quorum=None).everybody(1, "a"), 1, "a", 1, 1, commits=False)
     s.state("a", "down", 1).at(2).everybody(2, "b", but="a")
     assert outcomes(s) == ["answered"]
     assert outcomes(answered(s, 2, "b", 1, 2)) == ["reverted", "answered"]
 
 
-def test_while_two_leaders_commit_the_writes_of_the_later_one_count(story):
+def test_writes_of_the_older_leader_are_reverted_while_two_leaders_commit(story):
     s = story("abc", quorum=None).everybody(1, "a").at(1).everybody(2, "b", but="a")
     for number, peer, index, term in (1, "b", 1, 2), (2, "a", 1, 1), (3, "b", 2, 2), (4, "a", 2, 1):
         answered(s, number, peer, index, term)
         assert outcomes(s) == ["answered", "reverted", "answered", "reverted"][:number]
 
 
-def test_a_leader_that_restarts_in_its_old_term_does_not_count_as_the_later_one(story):
+def test_writes_of_a_leader_that_restarts_in_its_old_term_are_reverted_by_the_newer_term(story):
     s = answered(story("abc", quorum=None).everybody(1, "a"), 1, "a", 1, 1)
     s.state("a", "down", 1).at(2).everybody(2, "b", but="a").at(3).state("a", "leader", 1, "a")
     assert outcomes(answered(s, 2, "b", 1, 2)) == ["reverted", "answered"]
@@ -302,7 +305,7 @@ def test_requests_that_share_an_entry_are_lost_with_it(node):
     assert first_line(timeline).endswith(": a, b and c restarted with empty disks")
 
 
-# Right protocols
+# Correct protocols
 
 
 class Wraps(textbook.Raft):
@@ -340,7 +343,7 @@ def calm_run(node, seed):
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [None, Wraps, Forwards])
-def test_a_right_protocol_loses_nothing_and_applied_has_what_became_of_each_write(node, seed):
+def test_correct_protocol_loses_no_writes_and_the_applied_column_matches_its_final_state(node, seed):
     play = calm_run(node, seed)
     calls = play.timeline.commands(details=True)
     assert calls.applied.tolist() == play.applied
@@ -378,7 +381,7 @@ class GivesNewTerms(KeepsTheEnd):
 
 @pytest.mark.parametrize("node", [KeepsTheEnd, GivesNewTerms])
 @pytest.mark.parametrize("commands", ["xxxxxx", "uvwxyz"])
-def test_a_node_that_compacts_or_rewrites_its_log_loses_nothing(node, commands):
+def test_node_that_compacts_or_rewrites_its_log_is_not_reported_as_losing_writes(node, commands):
     async def main():
         async with Cluster(3, node=node) as cluster:
             for command, peer in zip(commands, "aaaaaa" if node is KeepsTheEnd else "abcabc"):

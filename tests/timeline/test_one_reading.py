@@ -1,4 +1,4 @@
-"""Plots, frames, pages and dashboards show the same: who led, who was down, and which elections nobody won."""
+"""Tests that pages and dashboards show the same leaders, crashes and failed elections as the plots and DataFrames."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def read_by_plots(timeline: Timeline) -> dict[str, Any]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_a_storm_is_shown_alike_by_all(quorum: str) -> None:
+def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_storm(quorum: str) -> None:
     for seed in range(5):
         cluster = storm(seed, quorum=quorum, seconds=10, shrink=False).cluster
         assert cluster is not None
@@ -45,7 +45,7 @@ def test_a_storm_is_shown_alike_by_all(quorum: str) -> None:
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_a_dashboard_finds_it_while_the_run_goes(quorum: str) -> None:
+def test_incrementally_updated_dashboard_shows_the_same_intervals_as_the_plots(quorum: str) -> None:
     async def main() -> None:
         async with Cluster(5, quorum=quorum) as cluster:
             writer = FrameWriter(cluster, says=False, messages=False)
@@ -61,7 +61,7 @@ def test_a_dashboard_finds_it_while_the_run_goes(quorum: str) -> None:
     run(main, seed=1)
 
 
-def test_pre_votes_of_an_isolated_follower_are_no_elections() -> None:
+def test_pre_votes_of_an_isolated_follower_are_not_shown_as_failed_elections() -> None:
     async def main() -> None:
         async with Cluster(5) as cluster:
             leader = await cluster.when().leader_elected()

@@ -1,4 +1,7 @@
-"""Outages after slow disks, lost messages, transfers and faults that take no time, compared with the live run."""
+"""Tests outages caused by slow disks, packet loss, leadership transfers and instantaneous faults.
+
+The expected values come from ``commands()``, ``faults()`` and the live ``cluster.leader()``.
+"""
 
 from functools import cache
 from itertools import pairwise
@@ -18,7 +21,7 @@ TIMEOUT = QUICK["election_timeout"]
 
 
 def disturb(cluster, random):
-    """Makes one fault. It begins with a whole cluster, which has a leader."""
+    """Injects a random fault, possibly after killing a minority. The cluster must be healthy and have a leader."""
     leader = cluster.leader()
     first, *others = random.sample([name for name in "abcde"[: len(cluster)] if name != leader], len(cluster) - 1)
     spares = others[: random.choice((0, (len(cluster) - 1) // 2))]
@@ -44,7 +47,7 @@ def disturb(cluster, random):
 
 @cache
 def generated(seed):
-    """Returns a run with a client at each peer, and whether ``cluster.leader()`` was None at each look."""
+    """Returns a run with a client at each peer, and whether ``cluster.leader()`` was None at each sampled time."""
 
     async def main():
         random, leaderless = Random(seed), {}
@@ -59,7 +62,7 @@ def generated(seed):
                     await cluster.clock.advance(STEP)
                     leaderless[cluster.clock.now] = cluster.leader() is None
                 stalled = set(cluster.timeline.faults().query("verb == 'slow_disk' and open")["peer"])
-                cluster.kill(stalled)  # a write that has begun takes its time
+                cluster.kill(stalled)  # A disk write that has already begun would stay slow.
                 cluster.recover()
             return cluster.timeline.until(cluster.clock.now), leaderless
 
@@ -67,7 +70,7 @@ def generated(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_they_are_the_time_without_commits_and_without_a_followed_leader(seed):
+def test_outages_after_non_fatal_faults_cover_the_time_without_commits_or_a_leader(seed):
     timeline, leaderless = generated(seed)
     outages, writes = timeline.outages(), timeline.commands()
     assert (outages["start"][1:].to_numpy() > outages["end"][:-1].to_numpy()).all()
@@ -83,7 +86,7 @@ def test_they_are_the_time_without_commits_and_without_a_followed_leader(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_has_a_cause_and_the_faults_that_it_names(seed):
+def test_each_outage_after_a_non_fatal_fault_has_a_reason_and_lists_the_faults_it_mentions(seed):
     timeline, _ = generated(seed)
     faults = timeline.faults()
     for outage in outages_of(timeline):
@@ -96,7 +99,7 @@ def test_each_has_a_cause_and_the_faults_that_it_names(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_end_of_a_run_has_the_same(seed):
+def test_last_preserves_the_outages_caused_by_non_fatal_faults(seed):
     timeline, _ = generated(seed)
     for seconds in range(1, 20):
         assert_is_the_end(timeline.last(seconds + 0.03 * seconds), timeline)

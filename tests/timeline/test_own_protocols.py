@@ -1,4 +1,7 @@
-"""A run of a user's own protocol: frames and pictures have what it provides, and leave out the rest."""
+"""Tests that the DataFrames and plots of a custom protocol contain what its nodes provide, and omit the rest.
+
+The expected values follow from a hand-written run, or from the attributes that a test gives its nodes.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ Make = Callable[..., Any]
 
 
 class Letter:
-    """A message with fields of its own, as users' protocols send them."""
+    """A message with arbitrary fields, like those that custom protocols send."""
 
     def __init__(self, kind: str, **fields: Any) -> None:
         self.kind, self.payload, self.term = kind, fields, 0
@@ -34,7 +37,7 @@ class Letter:
 
 @pytest.fixture
 def beats(story: Make) -> Any:
-    """Three peers without terms, leaders and logs that tell each other that they are alive; b goes down."""
+    """Returns a run of three peers that exchange messages but have no terms, leaders or logs. Peer b crashes at 2 s."""
     s = story("abc")
     del s.recorder.meta["quorum"], s.recorder.meta["rules"]
     for peer in "abc":
@@ -47,7 +50,7 @@ def beats(story: Make) -> Any:
     return s.at(5.0)
 
 
-def test_every_frame_can_be_made(beats: Any) -> None:
+def test_dataframes_work_for_a_protocol_without_terms_leaders_or_logs(beats: Any) -> None:
     t = beats.timeline
     for name in ("leadership", "elections", "bonds", "commands"):
         assert getattr(t, name)().empty, name
@@ -60,14 +63,14 @@ def test_every_frame_can_be_made(beats: Any) -> None:
     assert t.faults()["verb"].tolist() == ["kill", "cut"]
 
 
-def test_shown_attributes_have_a_column_each(beats: Any) -> None:
+def test_states_has_a_column_for_each_shown_attribute(beats: Any) -> None:
     states = beats.timeline.states()
     assert list(states) == ["time", "peer", "suspects", "beats"]
     assert states.iloc[-1].tolist() == [3.0, "a", ("b",), 1]
     assert beats.timeline.until(0.5).states()["beats"].tolist() == [0, 0, 0]
 
 
-def test_pictures_have_no_empty_parts(beats: Any, tmp_path: Path) -> None:
+def test_html_of_a_protocol_without_terms_leaders_or_logs_does_not_mention_them(beats: Any, tmp_path: Path) -> None:
     t: Timeline = beats.timeline
     assert repr(t) == "Timeline(3 peers, 0 to 5 s, 2 messages, seed 7)"
     picture = t._repr_html_()
@@ -88,7 +91,7 @@ def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: A
     assert re.search(r"<title>Beats: [^<]*The run from 0 to 5 s\. From \S+ to 5 s: b down 3\.0 s\.", file.getvalue())
 
 
-def test_a_leader_without_a_term_is_named(beats: Any) -> None:
+def test_leader_of_a_protocol_without_terms_appears_in_leadership_and_in_the_html(beats: Any) -> None:
     beats.state("c", "leader", None, "c").at(9.0)
     t = beats.timeline
     assert t.leadership()["leader"].tolist() == ["c"]
@@ -96,33 +99,33 @@ def test_a_leader_without_a_term_is_named(beats: Any) -> None:
     assert "c" in whole_run(t)["says"][-1][3]
 
 
-def test_without_roles_a_peer_leads_that_is_its_own_leader(beats: Any) -> None:
+def test_peer_that_names_itself_as_leader_counts_as_the_leader_in_a_protocol_without_roles(beats: Any) -> None:
     beats.state("a", "peer", 1, "c").state("c", "peer", 1, "c").at(9.0)
     assert beats.timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["c", 1]]
     picture = still(beats.timeline, ring=True, plot=False)
     assert picture.count('<path class="stroke-leader1"') == 1 and ">c has no majority<" in picture, "a hollow crown"
 
 
-def test_digests_and_differences_read_any_fields(beats: Any) -> None:
+def test_digest_and_diff_work_for_messages_with_custom_fields(beats: Any) -> None:
     whole, half = beats.timeline, beats.timeline.until(1.5)
     assert whole.digest() != half.digest() == beats.timeline.until(1.5).digest()
     assert whole.diff(half).time == 2.0
 
 
-def test_what_the_recorder_keeps_has_the_shown_attributes(beats: Any) -> None:
+def test_summary_of_dropped_rows_preserves_the_shown_attributes(beats: Any) -> None:
     kept = summarise(beats.recorder.rows, "abc", 5.0)
     assert RunState.after(kept, "abc").peers["a"].values == (("suspects", ("b",)), ("beats", 1))
     assert RunState.after(kept, "abc").peers["a"].term is None
 
 
-def test_fields_with_the_names_of_raft_may_hold_anything() -> None:
+def test_custom_message_may_reuse_a_raft_field_name_for_any_value() -> None:
     found = [Letter("append", entries=[1, 2]), Letter("append", entries=[]), Letter("append", entries=5)]
     assert [kind_of(one) for one in found] == ["append", "heartbeat", "append"]
     assert [carried(one) for one in [*found, Letter("forward")]] == [2, 0, 0, 0]
 
 
-def lacking(shows: tuple[str, ...] = (), **attributes: Any) -> Timeline:
-    """The run of nodes that have only these attributes, and are all killed."""
+def run_with_attributes(shows: tuple[str, ...] = (), **attributes: Any) -> Timeline:
+    """Returns a run of three nodes that have only these attributes, and are all killed at 1 s."""
 
     def begin(node: Node) -> None:
         vars(node).update(deepcopy(attributes))
@@ -139,12 +142,12 @@ def lacking(shows: tuple[str, ...] = (), **attributes: Any) -> Timeline:
 
 @pytest.mark.parametrize("attributes", [{}, {"term": 1}, {"role": "backup"}])
 def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
-    timeline = lacking(**attributes)
+    timeline = run_with_attributes(**attributes)
     with pytest.warns(NodeWarning, match=r"no leader in `role` or `leader`\. outages\(clients=True\)") as caught:
         assert timeline.outages().empty
     assert [warning.filename for warning in caught] == [__file__]
     assert timeline.outages(clients=True).empty and timeline._repr_html_()  # without a warning
-    assert len(lacking(**attributes, leader="a").outages()) == 1
+    assert len(run_with_attributes(**attributes, leader="a").outages()) == 1
 
 
 @pytest.mark.parametrize(
@@ -162,12 +165,12 @@ def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -
         ({"term": 1}, "they have no `log`"),
     ],
 )
-def test_the_plot_of_the_logs_names_what_the_nodes_lack(attributes: dict[str, Any], missing: str) -> None:
+def test_logs_plot_error_names_the_attributes_that_the_nodes_lack(attributes: dict[str, Any], missing: str) -> None:
     with pytest.raises(ValueError, match=f", but {missing}; plot.spacetime"):
-        plot.logs(lacking(**attributes))
+        plot.logs(run_with_attributes(**attributes))
 
 
-def test_a_run_with_an_empty_text_for_no_leader_loads(tmp_path: Path) -> None:
-    timeline = lacking(role="follower", term=0, leader="")
+def test_run_whose_nodes_use_an_empty_string_for_no_leader_can_be_saved_and_loaded(tmp_path: Path) -> None:
+    timeline = run_with_attributes(role="follower", term=0, leader="")
     timeline.save(tmp_path / "run.jsonl.gz")
     assert Timeline.load(tmp_path / "run.jsonl.gz").digest() == timeline.digest()

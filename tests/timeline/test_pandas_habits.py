@@ -1,4 +1,7 @@
-"""What people who know pandas do with frames: resample, melt, merge, store."""
+"""Tests that the timeline's DataFrames support common pandas operations: resampling, melting, merging and storing.
+
+Most results are compared with another DataFrame of the same run.
+"""
 
 import inspect
 import io
@@ -41,7 +44,7 @@ def timeline():
 
 @pytest.mark.parametrize("name", ["committed", "log"])
 @pytest.mark.parametrize("convert", [pd.to_timedelta, pd.to_datetime])
-def test_resampling_agrees_with_every(timeline, name, convert):
+def test_resampling_with_pandas_gives_the_same_values_as_the_every_argument(timeline, name, convert):
     frame = getattr(timeline, name)()
     frame.index = convert(frame.index, unit="s")
     sampled = getattr(timeline, name)(every=0.25)
@@ -51,7 +54,7 @@ def test_resampling_agrees_with_every(timeline, name, convert):
 
 @pytest.mark.parametrize("corners", [True, False])
 @pytest.mark.parametrize("late", [0.0, 36_000.0, 1e8])
-def test_changes_at_one_moment_have_different_timedeltas(story, corners, late):
+def test_simultaneous_commit_changes_have_distinct_timedeltas_in_the_index(story, corners, late):
     s = story("ab").at(late + 0.1).committed(5, "a")
     s.at(late + 0.3).committed(2, "a").committed(7, "a").at(late + 0.1 + 0.2).committed(1, "b").at(late + 1)
     frame = s.timeline.committed(corners)
@@ -59,20 +62,20 @@ def test_changes_at_one_moment_have_different_timedeltas(story, corners, late):
     assert frame["a"].unique().tolist() == [0, 5, 2, 7]
 
 
-def test_every_gives_the_values_at_round_times(story):
+def test_every_argument_samples_the_values_at_multiples_of_the_interval(story):
     timeline = story("a").at(0.1 + 0.2).committed(2, "a").at(0.45).committed(3, "a").timeline
     assert timeline.committed(every=0.1)["a"].to_dict() == {0.0: 0, 0.1: 0, 0.2: 0, 0.3: 2, 0.4: 2}
     assert timeline.committed(every=60).index.tolist() == [0.0]
 
 
 @pytest.mark.parametrize("every", [0, -1, float("nan"), float("inf"), "1", "-1s", "often", True, 1e-8])
-def test_a_wrong_interval_is_refused(timeline, every):
+def test_every_argument_rejects_an_invalid_interval(timeline, every):
     with pytest.raises((TypeError, ValueError), match=f"every.*{every}"):
         timeline.committed(every=every)
 
 
 @pytest.mark.parametrize("name", ["committed", "log", "status"])
-def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, name):
+def test_every_argument_accepts_unambiguous_spellings_of_half_a_second_and_rejects_the_rest(timeline, name):
     frame = getattr(timeline, name)
     right = ["500ms", "0.5 s", "PT0.5S", "0 days, 00:00:00.5", timedelta(seconds=0.5), pd.Timedelta("500ms")]
     right += [np.timedelta64(500, "ms"), np.timedelta64(500_000_000, "ns"), np.float32(0.5), "500,000us"]
@@ -88,19 +91,19 @@ def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, na
 @pytest.mark.parametrize(
     "length", ["500ms", "0,5s", "PT1S", 0.5, 1.0, 2, timedelta(seconds=1), np.timedelta64(1, "ns")]
 )
-def test_a_time_in_the_place_of_a_switch_is_refused(timeline, length):
+def test_duration_passed_for_a_boolean_argument_is_rejected_with_a_hint_to_use_every(timeline, length):
     for call in (timeline.committed, timeline.log, lambda second: timeline.log(False, second)):
         with pytest.raises(TypeError, match=r"must be True or False, not .*pass every="):
             call(length)
 
 
 @pytest.mark.parametrize("switch", [1, 0, 0.0, None, np.True_, np.array(True), "yes", "1", "", ["a"], []])
-def test_any_other_value_is_a_switch_as_in_an_if(timeline, switch):
+def test_boolean_arguments_of_dataframe_methods_use_the_truth_value_of_other_objects(timeline, switch):
     assert timeline.log(switch, switch).equals(timeline.log(bool(switch), bool(switch)))
     assert timeline.messages(details=switch).columns.equals(timeline.messages(details=bool(switch)).columns)
 
 
-def test_nanoseconds_of_numpy_are_not_taken_for_seconds(timeline):
+def test_last_until_and_plot_reject_a_numpy_timedelta_instead_of_reading_it_as_seconds(timeline):
     for call in (timeline.last, timeline.until, lambda time: timeline.plot(around=time)):
         with pytest.raises(TypeError, match=r"seconds, not .*timedelta64"):
             call(np.timedelta64(2, "ns"))
@@ -116,24 +119,24 @@ def test_nanoseconds_of_numpy_are_not_taken_for_seconds(timeline):
         lambda frame: frame.iloc[:, ::-1].stack().reset_index(),
     ],
 )
-def test_a_melted_frame_merges_with_roles(timeline, melted):
+def test_melted_committed_dataframe_merges_with_roles(timeline, melted):
     long = melted(timeline.committed()).sort_values("time")
     both = pd.merge_asof(long, timeline.roles(), left_on="time", right_on="start", by="peer")
     assert both["time"].between(both["start"], both["end"]).all()
 
 
-def test_columns_that_are_no_peers_survive_melting(timeline):
+def test_added_columns_that_are_not_peers_survive_melting(timeline):
     assert set(timeline.committed().assign(most=1).melt()["peer"]) == {*timeline.peers, "most"}
 
 
-def test_the_status_of_each_peer_merges_with_roles(timeline):
+def test_stacked_status_dataframe_merges_with_roles(timeline):
     status = timeline.status(1)
     for long in (status.stack(future_stack=True), status.role.stack().rename("role")):
         both = pd.merge_asof(long.reset_index(), timeline.roles(), left_on="time", right_on="start", by="peer")
         assert both["role_x"].tolist() == both["role_y"].tolist()
 
 
-def test_the_peers_of_a_status_are_categories_as_in_other_frames(timeline):
+def test_peer_level_of_status_has_the_same_categorical_dtype_as_in_other_dataframes(timeline):
     lag = timeline.status(1).lag
     assert lag.unstack().reset_index()["peer"].dtype == timeline.roles()["peer"].dtype
     assert sorted(lag.iloc[:1].idxmax(axis=1).value_counts().index) == sorted(timeline.peers)
@@ -141,7 +144,7 @@ def test_the_peers_of_a_status_are_categories_as_in_other_frames(timeline):
 
 
 @pytest.mark.parametrize("name", TIME_AND_PEER)
-def test_every_frame_merges_and_resamples(timeline, name):
+def test_every_dataframe_supports_merge_asof_and_resample(timeline, name):
     frame, (time, peer) = getattr(timeline, name)(), TIME_AND_PEER[name]
     long = timeline.log().reset_index().melt("time").sort_values("time")
     both = pd.merge_asof(frame, long, left_on=time, right_on="time", left_by=peer, right_by="peer")
@@ -188,14 +191,14 @@ def as_lists(value):
 
 
 def plain_values(frame):
-    """Parquet gives lists back as arrays, and has one value for all that are missing."""
+    """Returns the values in a comparable form. Parquet returns lists as arrays, and has only one missing value."""
     return as_lists(frame.astype(object).where(frame.notna(), None).to_numpy())
 
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("run", ["timeline", "own_timeline"])
-def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
+def test_every_dataframe_survives_a_round_trip_through_pickle_and_parquet(run, request):
     as_text = {"states": ["pair", "mixed", "empty", "huge"], "details": ["entries_"]}
     if run == "timeline":
         as_text = {"details": ["commands"]}
@@ -219,7 +222,7 @@ def test_every_frame_comes_back_from_pickle_and_parquet(run, request):
         pd.testing.assert_frame_equal(back.set_axis(status.columns, axis="columns"), status)
 
 
-def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_timeline):
+def test_empty_dataframes_of_a_custom_protocol_explain_what_is_not_recorded(timeline, own_timeline):
     for name in ("elections", "votes", "timers"):
         frame = getattr(own_timeline, name)()
         assert frame.empty and list(frame) == list(getattr(timeline, name)())
@@ -238,7 +241,7 @@ class Lamport(Node):
         self.time, self.seen = 7, None
 
 
-def test_shown_numbers_are_numbers_and_replace_no_column():
+def test_shown_attributes_keep_numeric_dtypes_and_do_not_overwrite_the_time_column():
     async def main():
         async with Cluster(2, node=Lamport) as cluster:
             await cluster.clock.advance(1)

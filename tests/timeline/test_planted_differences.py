@@ -1,4 +1,7 @@
-"""``diff`` compares values where it can. It must find every planted change that the text of the digest has."""
+"""Tests that ``Timeline.diff``, ``fork`` and ``replay`` detect a change that is planted in a recording.
+
+``diff`` compares values where it can, but it must find every change that affects the digest.
+"""
 
 import copy
 import random
@@ -65,7 +68,7 @@ def in_form(timeline, form, folder):
 
 
 def changed(record, draw):
-    """A tuple with one number, at any depth, increased by 1; None if the drawn place has none."""
+    """Returns the tuple with one random integer, at any depth, increased by 1, or None if the chosen item has none."""
     place = draw.randrange(len(record))
     part = record[place]
     new = part + 1 if type(part) is int else changed(part, draw) if type(part) is tuple and part else None
@@ -99,7 +102,7 @@ def plant(recorder, draw):
 @pytest.mark.further
 @pytest.mark.parametrize("form", ["compact", "unpacked", "loaded"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_a_planted_change_is_found_at_its_time(protocol, form, tmp_path):
+def test_diff_finds_a_planted_change_and_reports_its_time(protocol, form, tmp_path):
     original, draw = a_run(protocol), random.Random(1)
     other = in_form(original, form, tmp_path)
     assert not original.diff(other) and not other.diff(original)
@@ -115,7 +118,7 @@ def test_a_planted_change_is_found_at_its_time(protocol, form, tmp_path):
 @pytest.mark.parametrize("keep", [None, 100], ids=["all messages", "dropped messages"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @virtual
-async def test_fork_and_replay_refuse_a_planted_past(protocol, keep):
+async def test_fork_and_replay_raise_replay_diverged_at_the_time_of_a_planted_change(protocol, keep):
     original, draw = await recorded(protocol, keep), random.Random(2)
     assert bool(original.dropped.messages) == bool(keep)
     await fork(original).close()
@@ -132,7 +135,7 @@ async def test_fork_and_replay_refuse_a_planted_past(protocol, keep):
 @pytest.mark.in_ci
 @pytest.mark.parametrize("where", ["row", "message"])
 @virtual
-async def test_values_that_look_alike_differ_exactly_if_their_digests_do(where):
+async def test_diff_distinguishes_similar_values_exactly_if_their_digests_differ(where):
     async with Cluster(1, node=type("Idle", (Node,), {})) as cluster:
         empty = cluster.timeline
 
@@ -150,7 +153,7 @@ async def test_values_that_look_alike_differ_exactly_if_their_digests_do(where):
 
 
 @virtual
-async def test_equal_sentences_get_the_time_or_the_values_that_differ():
+async def test_diff_adds_the_time_or_the_values_if_two_different_events_have_the_same_text():
     async def sending(value="", latency=0.01, at=1):
         class Sender(Node):
             def on_start(self):

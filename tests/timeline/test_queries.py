@@ -1,4 +1,4 @@
-"""``Timeline.queries()`` has each read as its caller saw it."""
+"""Tests ``Timeline.queries``. For generated runs, the expected rows come from the futures that the callers received."""
 
 import gzip
 import pickle
@@ -16,7 +16,7 @@ DATA = Path(__file__).parents[1] / "data"
 
 
 async def seen_by_callers(cluster, random):
-    """Makes reads and faults. Returns (origin, consistency, submitted, waited, outcome) as the futures show them."""
+    """Makes random reads and faults. Returns (origin, consistency, submitted, waited, outcome) from each future."""
     seen = []
 
     def ask(peer, query, consistency, timeout):
@@ -52,7 +52,7 @@ async def seen_by_callers(cluster, random):
 
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 30))])
 @virtual
-async def test_each_read_has_the_outcome_and_the_time_that_its_caller_saw(seed, tmp_path):
+async def test_queries_lists_each_read_with_the_outcome_and_the_wait_that_its_caller_saw(seed, tmp_path):
     async with Cluster(3, machine=Counter, seed=seed) as cluster:
         seen = await seen_by_callers(cluster, Random(seed))
     frame = cluster.timeline.queries()
@@ -71,7 +71,7 @@ async def test_each_read_has_the_outcome_and_the_time_that_its_caller_saw(seed, 
 
 
 @virtual
-async def test_the_reads_of_a_client_count_while_its_peer_is_down():
+async def test_queries_lists_the_reads_of_a_client_as_offline_while_its_peer_is_down():
     async with Cluster(3, machine=Counter, places={"east": ["a", "b"], "west": ["c"]}, seed=7) as cluster:
         await cluster.clock.advance(5)
         cluster.client(peer="b", every=0.1)
@@ -84,7 +84,7 @@ async def test_the_reads_of_a_client_count_while_its_peer_is_down():
 
 
 @virtual
-async def test_a_pending_read_has_waited_until_the_end():
+async def test_waited_time_of_a_pending_read_extends_to_the_end_of_the_timeline():
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         answer = cluster["b"].group.query(Counter.Value())
         await answer
@@ -92,7 +92,7 @@ async def test_a_pending_read_has_waited_until_the_end():
 
 
 @virtual
-async def test_failed_reads_go_with_the_dropped_beginning_of_a_run():
+async def test_queries_omits_failed_reads_from_the_dropped_beginning_of_a_run():
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         cluster.recorder.keep_rows = 200
         cluster.kill("c")
@@ -105,7 +105,7 @@ async def test_failed_reads_go_with_the_dropped_beginning_of_a_run():
         assert set(cluster.timeline.queries().origin) == {"a"}
 
 
-def test_a_read_without_an_answer_is_unknown_in_a_file_that_lacks_failures():
+def test_unanswered_read_has_an_unknown_outcome_in_an_old_file_that_lacks_failed_reads():
     timeline = Timeline.load(DATA / "reads-0.8.0" / "run.jsonl.gz")
     frame = timeline.queries()
     assert frame.equals(pickle.loads(gzip.decompress((DATA / "reads-0.8.0" / "run.pickle.gz").read_bytes())).queries())
@@ -118,7 +118,7 @@ def test_a_read_without_an_answer_is_unknown_in_a_file_that_lacks_failures():
 
 
 @virtual
-async def test_the_empty_frame_of_a_node_says_where_its_reads_are():
+async def test_empty_queries_dataframe_of_a_custom_protocol_points_to_commands():
     async with Cluster(3, node=textbook.Raft, seed=7) as cluster:
         assert "timeline.commands()" in repr(cluster.timeline.queries())
 

@@ -1,7 +1,7 @@
-"""No kind of row falls through: the patterns in the source, the recorded rows and ``schema.py`` agree.
+"""Tests that the ``match`` patterns in the source, the recorded rows and ``schema.py`` agree on the shape of each row.
 
-A ``match`` pattern of a wrong length matches nothing, and raises no error. So the patterns are compared with the schema
-without running them. An unpacking of a wrong length raises, so rows of every kind are given to all readers.
+A pattern of the wrong length matches nothing and raises no error, so the patterns are compared with the schema
+statically. Unpacking a row of the wrong length does raise, so rows of every kind are passed to all readers.
 """
 
 import ast
@@ -46,7 +46,7 @@ def row_lengths(kind: str) -> set[int]:
 
 
 def argument_counts(verb: str) -> set[int]:
-    """How many arguments the row of a fault can have; up to 9 stands for any number."""
+    """Returns the possible numbers of arguments in a fault's row. An unlimited number is capped at 9."""
     counts: set[int] = set()
     for words in (DESCRIPTIONS[verb].peer_row, DESCRIPTIONS[verb].world_row):
         if words is not None and words.endswith(("*", "+", "!")):
@@ -78,7 +78,7 @@ def sequences(pattern: ast.pattern) -> list[ast.MatchSequence]:
 
 
 def spread(pattern: ast.MatchSequence, length: int) -> list[ast.pattern] | None:
-    """The pattern for each element of a tuple of this length; None if ``pattern`` cannot match such a tuple."""
+    """Returns the pattern for each element of a tuple of this length, or None if ``pattern`` cannot match one."""
     elements: list[ast.pattern] = []
     for part in pattern.patterns:
         is_star = isinstance(part, ast.MatchStar)
@@ -87,7 +87,7 @@ def spread(pattern: ast.MatchSequence, length: int) -> list[ast.pattern] | None:
 
 
 def row_patterns(source: str) -> Iterator[tuple[str, ast.MatchSequence]]:
-    """Each pattern of a row, with its kind. If the subject is called a row, an unknown kind counts, too."""
+    """Yields (kind, pattern) for each row pattern. Unknown kinds are included if the subject is named like a row."""
     for statement in ast.walk(ast.parse(source)):
         if isinstance(statement, ast.Match):
             subject_is_row = re.search(r"(\b|_)rows?\b", ast.unparse(statement.subject))
@@ -97,7 +97,7 @@ def row_patterns(source: str) -> Iterator[tuple[str, ast.MatchSequence]]:
                         yield kind, pattern
 
 
-def mistakes_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
+def errors_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
     if kind not in DETAILS:
         yield f"there is no kind of row {kind!r}"
     elif not any(spread(pattern, length) for length in row_lengths(kind)):
@@ -121,13 +121,13 @@ def mistakes_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
 
 
 @pytest.mark.further
-def test_every_pattern_in_the_source_can_match_a_row() -> None:
+def test_every_row_pattern_in_the_source_fits_the_schema() -> None:
     mistakes, files = [], set()
     for path in [*(ROOT / "groupkit").rglob("*.py"), *(ROOT / "widgets").rglob("*.py")]:
         source = path.read_text(encoding="utf-8")
         for kind, pattern in row_patterns(source) if re.search(r"^ *case ", source, re.MULTILINE) else ():
             files.add(path.name)
-            mistakes += [f"{path.relative_to(ROOT)}:{pattern.lineno}: {text}" for text in mistakes_in(kind, pattern)]
+            mistakes += [f"{path.relative_to(ROOT)}:{pattern.lineno}: {text}" for text in errors_in(kind, pattern)]
     assert mistakes == []
     assert {"json_data.py", "sentences.py", "missed_changes.py"} <= files, "the search finds patterns"
 
@@ -150,9 +150,11 @@ def test_every_pattern_in_the_source_can_match_a_row() -> None:
         ("action", '(_, "query", peer, query) | (_, "kill", peer, query)', ""),
     ],
 )
-def test_a_wrong_pattern_is_found(subject: str, pattern: str, mistake: str) -> None:
+def test_row_pattern_checker_reports_patterns_that_do_not_fit_the_schema(
+    subject: str, pattern: str, mistake: str
+) -> None:
     patterns = row_patterns(f"match {subject}:\n    case {pattern}: pass")
-    assert "; ".join(text for kind, node in patterns for text in mistakes_in(kind, node)) == mistake
+    assert "; ".join(text for kind, node in patterns for text in errors_in(kind, node)) == mistake
 
 
 # Rows of every kind
@@ -253,7 +255,7 @@ def check_shape(row: Row) -> None:
 
 
 def check_readers(timeline: Timeline) -> None:
-    """Gives the rows to all readers, and compares what these show with the rows."""
+    """Passes the rows to all readers, and compares the readers' results with the rows."""
     rows = timeline.recorder.rows
     kinds = [row[schema.KIND] for row in rows]
     for row in rows:
@@ -290,25 +292,25 @@ def check_readers(timeline: Timeline) -> None:
     assert not timeline.diff(timeline)
 
 
-def test_the_live_runs_have_every_kind_of_row() -> None:
+def test_sample_runs_contain_every_kind_of_row_in_the_schema() -> None:
     kinds = {row[schema.KIND] for name in LIVE for row in live(name).recorder.rows}
     assert kinds == set(RECORDED) == {*SENTENCES, *schema.UNCOUNTED}
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("name", LIVE)
-def test_the_rows_of_a_live_run_go_through_all_readers(name: str) -> None:
+def test_all_readers_handle_the_rows_of_a_live_run(name: str) -> None:
     check_readers(live(name))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STORED)
-def test_the_rows_of_a_stored_run_go_through_all_readers(name: str) -> None:
+def test_all_readers_handle_the_rows_of_a_stored_run(name: str) -> None:
     check_readers(stored(name))
 
 
-def test_the_short_violation_of_an_early_file_goes_through_all_readers(tmp_path: Path) -> None:
-    """It has only the property and the reason. No stored file has one, so it is made here."""
+def test_all_readers_handle_the_short_violation_row_of_early_file_formats(tmp_path: Path) -> None:
+    """Such a row has only the property and the reason. No stored file contains one, so the test creates it."""
     early = live("violation").until(1.0)
     rows = early.recorder.rows
     rows[:] = [row[:5] if row[schema.KIND] == "violation" else row for row in rows]

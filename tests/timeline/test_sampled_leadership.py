@@ -1,4 +1,4 @@
-"""``leadership(every=)`` has the leader that the live cluster had, and joins with ``committed(every=)``."""
+"""Tests ``Timeline.leadership(every=...)``, mainly against the leaders polled from the live cluster."""
 
 import pandas as pd
 import pytest
@@ -11,7 +11,7 @@ from tests.timeline.headline_ledger import ledger_of
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(2, 8))
 @pytest.mark.parametrize("kind", ["raft", "random", "nodes"])
-def test_each_row_has_the_leader_with_a_majority(kind, seed):
+def test_sampled_leadership_has_the_leader_with_a_majority_at_each_time(kind, seed):
     ledger = ledger_of(kind, seed)
     terms = set(ledger.timeline.leadership()[["leader", "term"]].itertuples(index=False))
     for timeline in ledger.timeline, ledger.timeline.last(4):
@@ -27,7 +27,7 @@ def test_each_row_has_the_leader_with_a_majority(kind, seed):
 
 
 @virtual
-async def test_a_leader_whose_messages_get_lost_is_left_out():
+async def test_sampled_leadership_has_no_leader_during_outages_caused_by_packet_loss():
     cluster, _ = await led()
     cluster.set_loss(0.9)
     await cluster.clock.advance(20)
@@ -48,7 +48,7 @@ class Usurper(Node):
 
 
 @virtual
-async def test_a_later_leader_without_a_majority_does_not_count():
+async def test_sampled_leadership_ignores_a_newer_leader_without_a_majority():
     async with Cluster(3, node=Usurper) as cluster:
         await cluster.clock.advance(1)
         cluster.isolate("c")
@@ -58,7 +58,7 @@ async def test_a_later_leader_without_a_majority_does_not_count():
 
 
 @virtual
-async def test_a_run_without_a_leader_has_the_same_dtypes():
+async def test_sampled_leadership_has_the_same_dtypes_without_a_leader_and_rejects_a_zero_interval():
     cluster = Cluster(3, seed=7)
     early = cluster.timeline.leadership(every=1)
     await cluster.clock.advance(5)
@@ -69,7 +69,7 @@ async def test_a_run_without_a_leader_has_the_same_dtypes():
 
 
 @virtual
-async def test_resample_still_works_on_timedeltas():
+async def test_sampled_committed_dataframe_can_be_resampled_with_a_timedelta_index():
     cluster, _ = await led()
     committed = cluster.timeline.committed(every=0.5)
     committed.index = pd.to_timedelta(committed.index, unit="s")

@@ -1,4 +1,4 @@
-"""A sentence for every row."""
+"""Tests the texts that describe recorded rows, reasons and commands. Most expected texts are literal."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.seeds import seeds
 
 REASON = "its log (term 1, index 3) is behind mine (term 1, index 5)"
 CODE = ("log_behind", 1, 3, 1, 5)
-PLACE = {"election": 5, "vote": 7, "unseated": 4, "rivals": 5, "bond": 5, "command": 5}
+REASON_INDEX = {"election": 5, "vote": 7, "unseated": 4, "rivals": 5, "bond": 5, "command": 5}
 
 
 @pytest.mark.parametrize(
@@ -113,11 +113,11 @@ PLACE = {"election": 5, "vote": 7, "unseated": 4, "rivals": 5, "bond": 5, "comma
         (("novelty", "a", 1, "x"), "a: novelty 1, 'x'"),
     ],
 )
-def test_sentence(row: tuple[Any, ...], text: str) -> None:
+def test_sentence_describes_each_kind_of_recorded_row(row: tuple[Any, ...], text: str) -> None:
     assert sentence((1.0, *row)) == text
 
 
-def test_every_reason_of_a_run_has_a_sentence_and_its_values() -> None:
+def test_every_recorded_reason_has_a_template_with_one_placeholder_per_value() -> None:
     async def main(quorum: str, seed: int) -> Any:
         async with Cluster(5, machine=Counter, quorum=quorum, seed=seed) as cluster:
             cluster.random_faults(seed)
@@ -134,7 +134,7 @@ def test_every_reason_of_a_run_has_a_sentence_and_its_values() -> None:
     for quorum, seed in (("members", 1), ("bonded", 2), ("bonded", 3)):
         recorder = run(lambda quorum=quorum, seed=seed: main(quorum, seed))
         replies = [message.reason for *_, message in recorder.messages if message.kind == "vote_reply"]
-        reasons = [row[PLACE[row[1]]] for row in recorder.rows if row[1] in PLACE]
+        reasons = [row[REASON_INDEX[row[1]]] for row in recorder.rows if row[1] in REASON_INDEX]
         for reason in replies + [one for one in reasons if one and type(one[0]) is str]:
             code, *values = reason
             assert REASONS[code].count("{") == len(values), reason
@@ -142,13 +142,13 @@ def test_every_reason_of_a_run_has_a_sentence_and_its_values() -> None:
     assert len(codes) > 12
 
 
-def test_a_reason_of_another_version_is_shown_plainly() -> None:
+def test_reason_text_falls_back_to_plain_text_for_reasons_from_other_versions() -> None:
     assert reason_text("text of an early file") == "text of an early file"
     assert reason_text(("novelty", 3, "x")) == "novelty 3, 'x'"
     assert reason_text(("voted",)) == "voted"
 
 
-def test_of_many_commands_the_first_few_are_named() -> None:
+def test_first_few_lists_three_commands_and_counts_the_rest() -> None:
     assert first_few([1, 2, 3]) == "1, 2, 3"
     assert first_few(list(range(1000))) == "0, 1, 2, … 997 more"
     assert first_few([]) == ""
@@ -173,24 +173,24 @@ def test_of_many_commands_the_first_few_are_named() -> None:
         (("put", 3), "('put', 3)"),
     ],
 )
-def test_a_command_in_pictures(command: Any, text: str) -> None:
+def test_command_text_abbreviates_built_in_commands(command: Any, text: str) -> None:
     assert command_text(command) == text
 
 
-def test_the_documentation_names_every_kind_of_row() -> None:
+def test_file_format_documentation_lists_every_kind_of_row() -> None:
     text = (Path(__file__).parents[2] / "docs" / "contributing" / "file-format.md").read_text(encoding="utf-8")
     table = text[text.index("| Kind of row |") : text.index("## Inputs")]
     documented = {name for line in table.splitlines() for name in re.findall(r"`(\w+)`", line.partition(" | ")[0])}
     assert set(ROWS) | set(NODE_ROWS) <= documented
 
 
-def test_the_end_of_a_random_cut_during_a_partition() -> None:
+def test_sentence_for_the_end_of_a_random_cut_says_that_other_cuts_remain() -> None:
     for peers, fault in [(("a",), "isolation of a"), (("a", "b"), "cut of a and b")]:
         row = (5.0, "fault", "a", "end_cut", (4.0, peers, (("a", "b"), ("b", "a"))))
         assert sentence(row) == f"the random {fault} ended; other cuts stay"
 
 
-def test_signs_inside_a_value_stay() -> None:
+def test_command_text_does_not_alter_plus_and_minus_signs_inside_a_value() -> None:
     assert command_text(KeyValue.Put("k", "5+-1")) == "k=5+-1"
 
 
@@ -201,7 +201,7 @@ def test_only_groupkits_own_voters_are_labelled_as_a_membership_change(stored):
     assert text_and_voters(stored(Voters(Names("a"), Names("ab")))) == ("voters ab", [["a", "b"]])
 
 
-def test_a_leader_that_refuses_a_vote_does_not_hear_from_itself():
+def test_leader_that_refuses_a_vote_gives_being_the_leader_as_its_reason():
     async def main():
         cluster = Cluster(3, seed=7)
         assert await cluster.when().leader_elected() == "a"

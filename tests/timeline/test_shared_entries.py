@@ -1,4 +1,4 @@
-"""The rows of restarts share their log entries, and nothing that reads them can notice it."""
+"""Tests that the rows recorded at restarts share their log entries, and behave like plain tuples for every reader."""
 
 import pickle
 import random
@@ -23,7 +23,7 @@ def test_shared_entries_behave_as_tuples():
         assert shared_prefix(shared, abs(low)) == plain[: abs(low)]
 
 
-def test_another_copy_needs_no_memory_for_the_same_entries():
+def test_shared_copy_of_a_log_uses_little_memory_for_unchanged_entries():
     log = [(1, number, None) for number in range(10_000)]
     copies = [shared_copy(log, ())]
     tracemalloc.start()
@@ -35,7 +35,7 @@ def test_another_copy_needs_no_memory_for_the_same_entries():
     assert used < 8 * len(log)
 
 
-def test_digests_and_files_are_those_of_plain_rows(tmp_path):
+def test_shared_entries_do_not_change_the_digest_of_a_saved_or_pickled_run(tmp_path):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             for _ in range(4):

@@ -1,4 +1,7 @@
-"""Pictures of two histories, and counts of lost writes, equal a ledger of what the live peers have applied."""
+"""Tests how diverging histories are drawn, and how their lost writes are counted.
+
+The expected values come from what the live peers have applied (see ``split_brain_runs``), or from strong reads.
+"""
 
 import json
 import re
@@ -25,7 +28,7 @@ ONE = Counter.Increment(1)
 
 @pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
+def test_each_diverging_history_is_drawn_as_one_line_with_its_peers_and_commit_index(kind, seed):
     split = played(kind, seed)
     whole, (second_poll, _) = split.timeline, split.ledger[1]
     for timeline in whole, split.during, whole.last(whole.end - second_poll + 0.001):
@@ -49,7 +52,7 @@ def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere_else(kind, seed):
+def test_each_lost_history_gets_one_arrow_and_the_group_line_drops_nowhere_else(kind, seed):
     split = played(kind, seed)
     timeline = split.timeline
     commits = content_of(timeline, 0, timeline.end).commits
@@ -71,7 +74,7 @@ def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_each_side_is_named_and_none_is_behind(kind, seed):
+def test_losing_side_of_a_split_brain_is_labelled_as_a_history_and_not_as_lagging(kind, seed):
     split = played(kind, seed)
     timeline, (start, _) = split.during, split.ledger[-4]
     figure = labels(figure_shapes(timeline, start))
@@ -83,7 +86,7 @@ def test_each_side_is_named_and_none_is_behind(kind, seed):
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_of_two_histories_the_one_that_survives_is_solid(kind, seed):
+def test_surviving_history_is_drawn_solid_and_lost_histories_are_dashed(kind, seed):
     lines = [shape for shape in figure_shapes(played(kind, seed).timeline) if isinstance(shape, Line)]
     assert not any(line.dashed for line in lines if isinstance(line, GroupLine))
     others = [line for line in lines if not isinstance(line, GroupLine) and line.colour.startswith("leader")]
@@ -103,7 +106,7 @@ console.log(JSON.stringify(times.map((time) => describeCommit(store, time))));
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
-def test_the_tooltip_names_only_peers_that_have_the_entry(seed):
+def test_commit_tooltip_names_only_peers_that_have_the_entry_during_a_split_brain(seed):
     split = played("two copies", seed)
     command = [node().args[0], "--input-type=module", "-e", TOOLTIPS.replace("$JS", JS.as_uri())]
     question = json.dumps([whole_run(split.during), [time for time, _ in split.ledger]])
@@ -125,7 +128,7 @@ async def agrees_with_a_read(cluster, peer):
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("fault", ["kill", "isolate", "freeze"])
-def test_a_loss_that_a_strong_read_shows_counts_although_a_copy_is_left(fault, seed):
+def test_write_that_a_strong_read_misses_counts_as_lost_even_if_a_copy_remains(fault, seed):
     async def main():
         async with Cluster(3, machine=Counter, seed=seed, strict=False, config=ConsensusConfig(**QUICK)) as cluster:
             old = await cluster.when().leader_elected()
@@ -150,7 +153,7 @@ def test_a_loss_that_a_strong_read_shows_counts_although_a_copy_is_left(fault, s
 
 
 @pytest.mark.parametrize(("small", "large"), [(3, 0), (2, 4), (4, 2)])
-def test_under_bonded_quorum_a_read_shows_the_loss_of_a_side_that_is_down(small, large):
+def test_read_under_bonded_quorum_marks_the_writes_of_a_crashed_side_as_lost(small, large):
     async def main():
         async with Cluster(5, machine=Counter, seed=1, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
             await cluster.clock.advance(3)
@@ -171,7 +174,7 @@ def test_under_bonded_quorum_a_read_shows_the_loss_of_a_side_that_is_down(small,
     run(main)
 
 
-def test_a_leader_that_goes_on_writing_does_not_bring_back_what_the_reads_of_a_later_one_lack():
+def test_writes_of_an_old_leader_stay_unapplied_if_reads_at_a_newer_leader_miss_them():
     async def main():
         options = {"rules": Rules().without("joint_consensus"), "config": ConsensusConfig(**QUICK), "strict": False}
         async with Cluster(3, machine=Counter, seed=1, **options) as cluster:
@@ -191,7 +194,7 @@ def test_a_leader_that_goes_on_writing_does_not_bring_back_what_the_reads_of_a_l
     run(main)
 
 
-def test_a_stale_answer_of_a_former_leader_is_no_loss():
+def test_stale_read_at_a_former_leader_does_not_mark_a_write_as_lost():
     async def main():
         rules = Rules().without("read_index", "check_quorum")
         async with Cluster(3, machine=Counter, seed=1, rules=rules, strict=False) as cluster:
@@ -208,7 +211,7 @@ def test_a_stale_answer_of_a_former_leader_is_no_loss():
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
-def test_the_largest_of_several_losses_is_explained_and_reads_are_not_among_them(seed, tmp_path):
+def test_headline_explains_the_largest_of_several_losses_and_does_not_count_reads_as_lost(seed, tmp_path):
     class ForgetsItsLog(textbook.Raft):
         durable = ("term", "vote")
 
@@ -235,7 +238,7 @@ def test_the_largest_of_several_losses_is_explained_and_reads_are_not_among_them
         assert (one.commands().outcome == "reverted").sum() == total
 
 
-def test_after_a_power_cut_no_peer_is_behind():
+def test_figure_shows_no_lagging_peer_after_all_peers_lose_writes_in_a_power_cut():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
             for peer in cluster:
@@ -253,7 +256,7 @@ def test_after_a_power_cut_no_peer_is_behind():
     assert all(isinstance(shape, GroupLine) for shape in shapes if isinstance(shape, Line) and shape.colour == "idle")
 
 
-def test_a_restart_from_a_snapshot_draws_no_spike(story):
+def test_restart_from_a_snapshot_draws_no_spike_in_the_peers_commit_line(story):
     s = story("abc").everybody(1, "a").at(1).committed(50).at(2).state("c", "down", 1).at(3).committed(90, "ab")
     s.at(5).state("c", "follower", 1).committed(40, "c").at(5.02).committed(90, "c").at(10)
     (lag,) = (shape for shape in figure_shapes(s.timeline) if type(shape) is Line and shape.colour == "idle")
@@ -261,7 +264,7 @@ def test_a_restart_from_a_snapshot_draws_no_spike(story):
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
+def test_loss_arrow_and_its_bar_move_to_the_end_of_a_history_that_is_dropped_within_a_second(kind, seed):
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
     if kind == "two copies":
@@ -273,7 +276,7 @@ def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(12))
-def test_a_deposed_leader_that_commits_has_its_own_line_also_if_the_other_side_writes_nothing(seed):
+def test_deposed_leader_that_commits_gets_its_own_line_even_if_the_other_side_writes_nothing(seed):
     async def main():
         async with Cluster(5, node=NeedsTwoCopies, seed=seed, strict=False) as cluster:
             await cluster.clock.advance(2)
@@ -304,7 +307,10 @@ def test_a_deposed_leader_that_commits_has_its_own_line_also_if_the_other_side_w
 
 
 async def bonded_split(seed, turns):
-    """In each turn one side writes until it is ahead. Returns the indexes of a and c after each turn, and the run."""
+    """Lets the sides of a partition take turns to write until they are ahead.
+
+    Returns the commit indexes of a and c after each turn, and the timeline.
+    """
     async with Cluster(5, machine=Counter, seed=seed, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
         await cluster.clock.advance(3)
         await cluster["a"].group.execute(ONE)
@@ -325,7 +331,7 @@ async def bonded_split(seed, turns):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("turns", ["ac", "ca", "aca", "cacac"])
-def test_sides_that_overtake_each_other_keep_their_lines(turns, seed):
+def test_sides_of_a_split_brain_keep_their_own_lines_when_they_overtake_each_other(turns, seed):
     polls, timeline = run(lambda: bonded_split(seed, turns))
     *_, thin, bold = turns
     commits = content_of(timeline, 0, timeline.end).commits
@@ -336,7 +342,7 @@ def test_sides_that_overtake_each_other_keep_their_lines(turns, seed):
     assert branch.line.values == sorted(branch.line.values)
 
 
-def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
+def test_group_line_is_labelled_with_its_peers_if_it_follows_the_side_that_loses():
     async def main():
         async with Cluster(5, machine=Counter, seed=1, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
             await cluster.clock.advance(3)
@@ -353,7 +359,7 @@ def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])
-def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
+def test_term_is_drawn_as_one_bar_unless_its_interruption_is_long_enough_to_see(seconds, bars):
     async def main():
         async with Cluster(3, machine=Counter, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
@@ -382,7 +388,7 @@ console.log(JSON.stringify(circles));
 """
 
 
-def test_a_peer_that_leaves_while_it_is_down_gets_no_circle_among_the_messages(story):
+def test_spacetime_panel_draws_no_restart_circle_for_a_peer_that_leaves_while_it_is_down(story):
     s = story("abc").everybody(1, "a").at(1).state("b", "down", 1).state("c", "down", 1)
     s.at(2).state("b", "follower", 1).at(3).row("leave", "c").at(10)
     command = [node().args[0], "--input-type=module", "-e", CIRCLES.replace("$JS", JS.as_uri())]

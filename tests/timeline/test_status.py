@@ -1,4 +1,4 @@
-"""``timeline.status()`` equals the status of the running peers, also after save, load, fork and ``last()``."""
+"""Tests ``Timeline.status``. For generated runs, the expected values are polled from the live peers."""
 
 import math
 import pickle
@@ -18,7 +18,7 @@ FIELDS = ["alive", "role", "term", "leader", "online", "log", "committed", "lag"
 
 
 def live(cluster, kind):
-    """Returns what each running peer says of itself, with the names of the frame."""
+    """Returns the status that each running peer reports, under the DataFrame's field names."""
     said = {}
     for name, peer in cluster.status().peers.items():
         if peer.role != "down":
@@ -61,15 +61,15 @@ SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in seeds(5, fi
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", KINDS)
-def test_it_equals_the_running_peers(kind, seed):
+def test_status_dataframe_equals_the_status_of_the_live_peers(kind, seed):
     timeline, looks = generated(kind, seed)
     frame = timeline.status(STEP)
     found, best = of_running_peers(frame), {}
     for now, said in looks.items():
-        time = round(now, 9)  # an event of that moment can move the clock on by a rounding error
+        time = round(now, 9)  # An event at that time can advance the clock by a rounding error.
         lags = {name: row.pop("lag") for name, row in found[time].items()}
         assert found[time] == said, time
-        if kind != "bonded":  # there an index can go back
+        if kind != "bonded":  # Under bonded quorum, a commit index can decrease.
             highest = timeline.until(time).committed(corners=False).max().max() if time % 2 == 0 else None
             for name, peer in said.items():
                 best[name] = max(best.get(name, 0), peer["committed"])
@@ -85,7 +85,7 @@ def test_it_equals_the_running_peers(kind, seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 @pytest.mark.parametrize("kind", KINDS)
-def test_it_stays_after_load_fork_and_last(kind, seed, tmp_path):
+def test_status_dataframe_is_preserved_by_load_fork_and_last(kind, seed, tmp_path):
     timeline, _ = generated(kind, seed)
     whole = timeline.status()
     timeline.save(tmp_path / "run.jsonl.gz")
@@ -127,7 +127,7 @@ def timeline():
     return run(lambda: with_restart(wipe=False))
 
 
-def test_a_restart_makes_no_peak_of_lag_but_a_wipe_does(timeline):
+def test_status_shows_a_spike_in_lag_after_a_wipe_but_not_after_a_plain_restart(timeline):
     status = timeline.status()
     assert status.loc[8, ("committed", "b")] == 0
     assert status.lag["b"].loc[[4.9, 6, 7, 8, 12]].tolist() == pytest.approx([0, math.nan, 3, 3, 0], nan_ok=True)
@@ -137,7 +137,7 @@ def test_a_restart_makes_no_peak_of_lag_but_a_wipe_does(timeline):
     assert run(lambda: with_restart(wipe=True)).status().lag["b"].loc[8] == status.committed["a"].loc[8] > 20
 
 
-def test_the_first_guesses_work(timeline):
+def test_status_dataframe_supports_attribute_access_loc_stack_and_pickle(timeline):
     status = timeline.status()
     assert list(status.columns.unique("field")) == FIELDS
     assert status.alive.sum(axis=1).loc[[1, 6, 8, 12]].tolist() == [3, 2, 3, 4]
@@ -152,7 +152,7 @@ def test_the_first_guesses_work(timeline):
 
 
 @pytest.mark.parametrize("name", ["status", "committed", "log"])
-def test_every_takes_a_time_with_a_unit(timeline, name):
+def test_every_argument_accepts_a_duration_with_a_unit(timeline, name):
     frame = getattr(timeline, name)
     for every in ("500ms", "0.5s", timedelta(milliseconds=500), pd.Timedelta("500ms")):
         pd.testing.assert_frame_equal(frame(every=every), frame(every=0.5))
@@ -177,7 +177,7 @@ class Counting(Node):
 
 
 @pytest.mark.parametrize(("node", "fields"), [(Silent, ["alive"]), (Counting, ["alive", "committed", "lag"])])
-def test_a_protocol_of_ones_own_has_its_fields(node, fields):
+def test_status_of_a_custom_protocol_has_only_the_fields_that_its_nodes_provide(node, fields):
     async def main():
         async with Cluster(2, node=node) as cluster:
             cluster.client(peer="a", rate=1, command=1)
@@ -195,7 +195,7 @@ def test_a_protocol_of_ones_own_has_its_fields(node, fields):
         assert status.lag.loc[3].tolist() == [0, 3]
 
 
-def test_after_rows_were_dropped_it_is_the_end_of_the_whole_frame(monkeypatch):
+def test_status_of_a_trimmed_recording_equals_the_end_of_that_of_the_whole_run(monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
 
     async def main(keep_rows):
@@ -211,7 +211,7 @@ def test_after_rows_were_dropped_it_is_the_end_of_the_whole_frame(monkeypatch):
     pd.testing.assert_frame_equal(rest.drop(columns="lag"), whole.drop(columns="lag"))
 
 
-def test_the_empty_states_of_raft_say_where_the_values_are(timeline):
+def test_empty_states_dataframe_of_built_in_raft_explains_where_to_find_the_values(timeline):
     states = timeline.states()
     assert states.empty
     assert all("node.machine" in text for text in (repr(states), states._repr_html_()))
@@ -220,7 +220,7 @@ def test_the_empty_states_of_raft_say_where_the_values_are(timeline):
     assert type(pickle.loads(pickle.dumps(states))) is type(states.head()) is pd.DataFrame
 
 
-def test_the_voters_of_a_peer_end_when_it_leaves():
+def test_row_of_a_peer_in_the_voters_dataframe_ends_when_the_peer_leaves():
     async def main():
         async with Cluster(3) as cluster:
             await cluster.clock.advance(5)

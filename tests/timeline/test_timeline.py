@@ -1,4 +1,7 @@
-"""The door of the room: what it needs, and that it agrees with runs of the real thing."""
+"""Tests ``Timeline`` on simulated runs: saving, digests, the consistency of its DataFrames, and lazy imports.
+
+The reference is another DataFrame of the same run, or a repetition of the run.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from groupkit import Cluster, Counter, Timeline
 FRAMES = ("events", "committed", "log", "leadership", "roles", "elections", "messages", "bonds", "faults", "commands")
 
 
-def lively(seed: int, quorum: str = "members") -> Timeline:
-    """Five peers, a kill, a restart, a partition, a lossy link, and commands all along."""
+def eventful_run(seed: int, quorum: str = "members") -> Timeline:
+    """Returns a run of five peers with a batch of commands, a crash, a restart, a lossy link and a partition."""
 
     async def main() -> Timeline:
         cluster = Cluster(5, machine=Counter, seed=seed, quorum=quorum)
@@ -40,8 +43,8 @@ def lively(seed: int, quorum: str = "members") -> Timeline:
 
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_a_real_run_survives_its_file(tmp_path: Path, quorum: str) -> None:
-    before = lively(3, quorum)
+def test_simulated_run_has_the_same_digest_and_dataframes_after_save_and_load(tmp_path: Path, quorum: str) -> None:
+    before = eventful_run(3, quorum)
     before.save(tmp_path / "run")
     after = Timeline.load(tmp_path / "run")
     assert after.digest() == before.digest()
@@ -49,12 +52,12 @@ def test_a_real_run_survives_its_file(tmp_path: Path, quorum: str) -> None:
         pd.testing.assert_frame_equal(getattr(after, name)(), getattr(before, name)())
 
 
-def test_the_same_seed_has_the_same_digest_another_seed_another() -> None:
-    assert lively(3).digest() == lively(3).digest() != lively(4).digest()
+def test_digest_is_equal_for_the_same_seed_and_differs_for_another_seed() -> None:
+    assert eventful_run(3).digest() == eventful_run(3).digest() != eventful_run(4).digest()
 
 
-def test_the_frames_of_a_real_run_agree_with_each_other() -> None:
-    timeline = lively(3)
+def test_dataframes_of_a_simulated_run_agree_with_each_other() -> None:
+    timeline = eventful_run(3)
     end = timeline.end
     led, roles = timeline.leadership(), timeline.roles()
     crowned = roles[roles["role"] == "leader"].reset_index(drop=True)
@@ -82,7 +85,7 @@ def test_the_frames_of_a_real_run_agree_with_each_other() -> None:
     assert timeline.events()["text"].str.len().min() > 3
 
 
-def test_it_loads_neither_pandas_nor_matplotlib_before_they_are_asked_for() -> None:
+def test_importing_the_timeline_does_not_import_pandas_numpy_matplotlib_or_asyncio() -> None:
     code = (
         "import sys, groupkit.timeline.timeline, groupkit.timeline.sentences, groupkit.timeline.analysis.spans, "
         "groupkit.timeline.analysis.spans, groupkit.timeline.analysis.state, groupkit.pictures.static; "
@@ -93,7 +96,7 @@ def test_it_loads_neither_pandas_nor_matplotlib_before_they_are_asked_for() -> N
 
 
 @pytest.mark.slow
-def test_the_digest_of_a_real_run_is_the_same_in_every_process() -> None:
+def test_digest_of_a_simulated_run_does_not_depend_on_the_hash_seed() -> None:
     code = """
 import groupkit
 from groupkit import Cluster, KeyValue

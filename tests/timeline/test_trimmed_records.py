@@ -1,4 +1,4 @@
-"""What the recorder keeps of the rows that it drops."""
+"""Tests the summary that the recorder keeps of the rows that it drops, against the complete hand-written run."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from groupkit.timeline.timeline import RowsLetGo, Timeline
 Make = Callable[..., Any]
 
 
-def halved(s: Any, gone: int) -> Timeline:
-    """The story's run without its first ``gone`` rows, as a recorder of bounded memory has it."""
+def trimmed(s: Any, gone: int) -> Timeline:
+    """Returns the story's timeline with its first ``gone`` rows replaced by a summary, as the recorder would do."""
     old, rows = s.recorder.rows[:gone], s.recorder.rows[gone:]
     kept = summarise(old, s.peers, rows[0][0])
     recorder = Recorder(s.recorder.now, s.recorder.meta)
@@ -29,7 +29,7 @@ def halved(s: Any, gone: int) -> Timeline:
     return Timeline(recorder)
 
 
-def test_the_state_at_the_start_is_written_in_a_few_rows(story: Make) -> None:
+def test_summary_of_dropped_rows_restates_the_final_state_of_each_peer(story: Make) -> None:
     s = story("ab").everybody(1, "a").row("bond", "a", "b", True, "").row("online", "a", True)
     s.at(1.0).put("a", 1, (1, "x"), (1, "y")).committed(1, "a").committed(2, "a")
     s.fault("kill", "b").state("b", "down", 1).fault("kill", "a").fault("restart", "a")
@@ -45,7 +45,7 @@ def test_the_state_at_the_start_is_written_in_a_few_rows(story: Make) -> None:
     assert summarise([], "ab", 5.0) == []
 
 
-def test_links_and_clocks_begin_with_their_last_settings(story: Make) -> None:
+def test_summary_of_dropped_rows_keeps_the_latest_link_and_clock_settings(story: Make) -> None:
     s = story("abc").fault("link", "a", "b", "latency", (0.1, 0.2)).fault("link", "a", "b", "loss", 0.5)
     s.fault("drift", "b", 2.0).fault("drift", "c", 2.0).fault("set_latency", None, 0.3, 0.4)
     s.fault("link", "c", "a", "latency", (0.5, 0.5)).fault("drift", "c", 1.0)
@@ -58,7 +58,7 @@ def test_links_and_clocks_begin_with_their_last_settings(story: Make) -> None:
     ]
 
 
-def test_the_rest_of_a_partly_healed_partition_is_shown(story: Make) -> None:
+def test_summary_of_dropped_rows_keeps_the_remaining_cuts_of_a_partly_healed_partition(story: Make) -> None:
     s = story("abcd").fault("partition", None, ("a", "b"), ("c", "d")).fault("heal", "a", "c").fault("heal", "b", "d")
     s.fault("cut", "d", "b", "one way")
     after = Links("abcd")
@@ -68,9 +68,9 @@ def test_the_rest_of_a_partly_healed_partition_is_shown(story: Make) -> None:
 
 
 @pytest.mark.parametrize("share", [0.2, 0.4, 0.55, 0.7, 0.9])
-def test_frames_of_the_rest_agree_with_those_of_the_whole(run: Make, share: float) -> None:
+def test_dataframes_of_a_trimmed_recording_agree_with_those_of_the_whole_run(run: Make, share: float) -> None:
     s = run(list("abcde"), 20.0)
-    whole, rest = s.timeline, halved(s, int(len(s.recorder.rows) * share))
+    whole, rest = s.timeline, trimmed(s, int(len(s.recorder.rows) * share))
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", RowsLetGo)
         for name in ("committed", "log"):
@@ -84,12 +84,12 @@ def test_frames_of_the_rest_agree_with_those_of_the_whole(run: Make, share: floa
 
 
 @pytest.mark.slow
-def test_pictures_begin_where_the_record_begins_and_say_so(run: Make) -> None:
+def test_plots_of_a_trimmed_recording_say_that_the_oldest_rows_were_dropped(run: Make) -> None:
     from matplotlib import pyplot as plt
     from matplotlib.text import Text
 
     s = run(list("abc"), 10.0)
-    rest = halved(s, len(s.recorder.rows) // 2)
+    rest = trimmed(s, len(s.recorder.rows) // 2)
     for name in sorted(set(plot.__all__) - {"cdf", "heatmap"}):  # those two draw sweeps
         ax = getattr(plot, name)(rest)
         ax.figure.canvas.draw()

@@ -1,4 +1,7 @@
-"""A user's own items in ``meta`` survive, even under the keys that excerpts use."""
+"""Tests that a user's items in ``Timeline.meta`` are preserved, even under the keys that excerpts use.
+
+The reference is the same run before the item was added.
+"""
 
 from pathlib import Path
 
@@ -19,7 +22,7 @@ def parts_of(run):
 @pytest.mark.parametrize("value", VALUES)
 @pytest.mark.parametrize("key", ["window", "restated"])
 @virtual
-async def test_a_users_item_is_kept_and_does_not_affect_the_run_or_its_excerpts(key, value, tmp_path):
+async def test_users_meta_item_is_saved_and_does_not_affect_the_run_or_its_excerpts(key, value, tmp_path):
     async with Cluster(3, seed=7) as cluster:
         await cluster.clock.advance(4)
         cluster.kill(cluster.leader())
@@ -35,6 +38,6 @@ async def test_a_users_item_is_kept_and_does_not_affect_the_run_or_its_excerpts(
         assert loaded.events().text.equals(events)
 
 
-def test_a_run_that_0_15_saved_with_a_users_window_opens():
+def test_run_saved_by_version_0_15_with_a_users_window_item_in_meta_can_be_loaded():
     run = Timeline.load(Path(__file__).parents[1] / "data" / "corners-0.15.0" / "users_window.jsonl.gz")
     assert run.meta["window"] == run.last(1).meta["window"] == 8

@@ -1,4 +1,4 @@
-"""What a notebook displays for a violation."""
+"""Tests the report that a notebook displays for a violation. The expected events come from ``Timeline.events``."""
 
 import re
 from itertools import count
@@ -12,7 +12,7 @@ from tests.helpers import virtual
 
 @pytest.mark.further
 @virtual
-async def test_each_gap_between_the_events_is_marked_with_its_length():
+async def test_violation_report_states_how_many_events_each_gap_omits():
     cluster = Cluster(5, rules=Rules().without("one_vote_a_term"), seed=2)
     cluster.timeout_now("a")
     cluster.timeout_now("b")
@@ -30,7 +30,7 @@ async def test_each_gap_between_the_events_is_marked_with_its_length():
 
 
 @virtual
-async def test_an_invariant_is_named_once_and_its_message_is_escaped():
+async def test_violation_report_names_the_invariant_once_and_escapes_its_message():
     def leaderless(nodes):
         assert all(node.role != "leader" for node in nodes), "<i>"
 
@@ -65,7 +65,7 @@ NUMBERS = count()
 
 @pytest.mark.parametrize(("machine", "suspect"), [(Unrepeatable, "Unrepeatable.apply"), (Forgetful, "snapshot()")])
 @virtual
-async def test_snapshots_are_the_first_suspect_only_if_a_peer_has_installed_one(machine, suspect):
+async def test_violation_report_suspects_snapshots_first_only_if_a_peer_has_installed_one(machine, suspect):
     cluster = Cluster(3, machine=machine, seed=1, config=ConsensusConfig(snapshot_every=4))
     cluster.kill("c")
     await cluster.when().leader_elected()

@@ -1,4 +1,7 @@
-"""A violation says what led to it, and opens in the timeline."""
+"""Tests the events, timeline, plot and text of a ``Violation``.
+
+Each violation is provoked by disabling a Raft rule, so the expected events follow from the scenario.
+"""
 
 from __future__ import annotations
 
@@ -21,15 +24,15 @@ WATCHED = [
 ]  # fmt: skip
 
 
-async def fallen(rule: str) -> Cluster:
-    """A cluster without that rule, after its schedule."""
+async def cluster_without(rule: str) -> Cluster:
+    """Returns a cluster with ``rule`` disabled, after running the schedule that makes it violate a safety property."""
     cluster = (await schedules.ALL[rule].play()).cluster
     assert cluster.violations
     return cluster
 
 
 def two_leaders(**options: Any) -> Cluster:
-    """Both a and b will win term 1."""
+    """Returns a cluster in which both a and b will win term 1."""
     cluster = Cluster(5, rules=Rules().without("one_vote_a_term"), seed=2, **options)
     cluster.timeout_now("a")
     cluster.timeout_now("b")
@@ -37,9 +40,9 @@ def two_leaders(**options: Any) -> Cluster:
 
 
 @pytest.mark.parametrize("rule", WATCHED)
-def test_it_lists_a_few_events_of_the_peers_concerned_in_order(rule: str) -> None:
+def test_violation_lists_a_few_events_of_the_peers_involved_in_time_order(rule: str) -> None:
     async def main() -> None:
-        violation = (await fallen(rule)).violations[0]
+        violation = (await cluster_without(rule)).violations[0]
         events = violation.events
         assert MIN_ROWS <= len(events) <= MAX_ROWS, events
         assert list(events) == sorted(events, key=lambda event: event.time)
@@ -50,7 +53,7 @@ def test_it_lists_a_few_events_of_the_peers_concerned_in_order(rule: str) -> Non
     run(main)
 
 
-def test_two_leaders_are_explained_by_votes_that_were_given_twice() -> None:
+def test_events_of_an_election_safety_violation_include_the_double_votes() -> None:
     async def main() -> None:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -62,9 +65,9 @@ def test_two_leaders_are_explained_by_votes_that_were_given_twice() -> None:
     run(main)
 
 
-def test_a_lost_entry_is_explained_from_its_commit_to_the_leader_that_lacks_it() -> None:
+def test_events_of_a_leader_completeness_violation_lead_from_the_commit_to_the_new_leader() -> None:
     async def main() -> None:
-        violation = (await fallen("log_up_to_date")).violations[0]
+        violation = (await cluster_without("log_up_to_date")).violations[0]
         assert violation.property == "Leader Completeness" and violation.index == 1
         texts = [event.text for event in violation.events]
         story = [
@@ -77,7 +80,7 @@ def test_a_lost_entry_is_explained_from_its_commit_to_the_leader_that_lacks_it()
     run(main)
 
 
-def test_what_others_do_is_left_out() -> None:
+def test_events_of_a_violation_omit_the_crash_of_an_uninvolved_peer() -> None:
     async def main() -> None:
         cluster = two_leaders()
         cluster.kill("e")
@@ -90,9 +93,9 @@ def test_what_others_do_is_left_out() -> None:
 
 
 @pytest.mark.further
-def test_its_timeline_ends_at_the_moment_and_its_picture_marks_it() -> None:
+def test_timeline_of_a_violation_ends_at_the_violation_and_its_plot_marks_it() -> None:
     async def main() -> None:
-        cluster = await fallen("log_up_to_date")
+        cluster = await cluster_without("log_up_to_date")
         violation = cluster.violations[0]
         await cluster.clock.advance(5.0)
         timeline = violation.timeline
@@ -112,9 +115,9 @@ def test_its_timeline_ends_at_the_moment_and_its_picture_marks_it() -> None:
     run(main)
 
 
-def test_a_file_keeps_it_with_everything_that_led_to_it(tmp_path: Any) -> None:
+def test_violation_and_its_events_survive_save_and_load(tmp_path: Any) -> None:
     async def main() -> None:
-        cluster = await fallen("own_term_commit")
+        cluster = await cluster_without("own_term_commit")
         cluster.timeline.save(tmp_path / "run.gz")
         cluster.violations[0].timeline.save(tmp_path / "until.gz")
         for name in ("run.gz", "until.gz"):
@@ -124,7 +127,7 @@ def test_a_file_keeps_it_with_everything_that_led_to_it(tmp_path: Any) -> None:
     run(main)
 
 
-def test_the_feed_says_it_and_knows_its_peers() -> None:
+def test_feed_reports_a_violation_together_with_its_peers() -> None:
     async def main() -> None:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -138,7 +141,7 @@ def test_the_feed_says_it_and_knows_its_peers() -> None:
     run(main)
 
 
-def test_it_shows_itself_briefly_and_in_html_with_its_events() -> None:
+def test_violation_has_a_short_repr_and_lists_its_events_in_html() -> None:
     async def main() -> None:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -151,7 +154,7 @@ def test_it_shows_itself_briefly_and_in_html_with_its_events() -> None:
     run(main)
 
 
-def test_names_are_escaped() -> None:
+def test_violation_html_escapes_peer_names() -> None:
     async def main() -> None:
         cluster = Cluster(["<i>", "b", "c"], rules=Rules().without("one_vote_a_term"), seed=2)
         cluster.timeout_now("<i>")
@@ -163,7 +166,7 @@ def test_names_are_escaped() -> None:
     run(main)
 
 
-def test_without_a_record_it_says_that_no_timeline_is_kept() -> None:
+def test_violation_in_an_unrecorded_run_explains_that_it_has_no_timeline() -> None:
     async def main() -> None:
         cluster = two_leaders(record=False)
         await cluster.clock.advance(0.1)
@@ -179,7 +182,7 @@ def test_without_a_record_it_says_that_no_timeline_is_kept() -> None:
     run(main)
 
 
-def test_what_the_recorder_let_go_of_is_said_to_be_gone() -> None:
+def test_violation_html_says_if_the_recorder_has_dropped_its_events() -> None:
     async def main() -> None:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -192,7 +195,7 @@ def test_what_the_recorder_let_go_of_is_said_to_be_gone() -> None:
     run(main)
 
 
-def test_another_process_gets_what_it_says() -> None:
+def test_pickled_violation_keeps_its_fields_but_not_its_recorder() -> None:
     async def main() -> Violation:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -212,16 +215,16 @@ def test_another_process_gets_what_it_says() -> None:
     assert pickle.dumps(mine) == pickle.dumps(violation)
 
 
-def test_a_commit_beyond_the_log_is_a_violation_and_not_a_crash_of_the_watch() -> None:
+def test_commit_index_beyond_the_log_is_reported_as_a_violation_without_crashing_the_checker() -> None:
     async def main() -> None:
-        cluster = await fallen("log_matching")
+        cluster = await cluster_without("log_matching")
         await cluster.clock.advance(1.0)
         assert [v for v in cluster.violations if "though its log ends at" in v.text]
 
     run(main)
 
 
-def test_until_is_a_timeline_of_its_own() -> None:
+def test_until_returns_a_timeline_that_does_not_change_as_the_run_continues() -> None:
     async def main() -> None:
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()

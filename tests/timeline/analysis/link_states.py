@@ -6,7 +6,7 @@ from groupkit import Cluster
 
 
 def seen(cluster: Cluster) -> list[list[object]]:
-    """The same, from the view of the present."""
+    """Returns the links of the live cluster that are cut or have changed settings, as ``Links.as_lists`` does."""
     built = list(cluster.recorder.meta["latency"])
     found: list[list[object]] = []
     for ends, link in sorted(cluster.view()["wires"].items()):

@@ -1,4 +1,4 @@
-"""What became of submissions."""
+"""Tests how ``submissions`` reconstructs the outcomes of commands from hand-written rows."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from groupkit.timeline.analysis.spans import submissions
 Make = Callable[..., Any]
 
 
-def test_the_life_of_a_submission(story: Make) -> None:
+def test_submission_records_when_it_was_submitted_indexed_and_committed(story: Make) -> None:
     s = story("ab").at(1.0).row("command", "a", 1, "submitted", (2, ("x", "y")))
     s.at(1.5).row("command", "a", 1, "indexed", (3, 7, 2)).at(2.0).row("command", "a", 1, "committed", (3, 7, 2))
     (only,) = submissions(s.recorder.rows)
@@ -19,7 +19,7 @@ def test_the_life_of_a_submission(story: Make) -> None:
     assert (only.term, only.index, only.outcome, only.why) == (3, 7, "committed", "")
 
 
-def test_every_other_end(story: Make) -> None:
+def test_submission_can_be_lost_unknown_offline_reverted_or_pending(story: Make) -> None:
     s = story("a").at(1.0)
     for ident, what in enumerate(("lost", "unknown", "offline", "reverted")):
         s.row("command", "a", ident, "submitted", (1, ("x",)))
@@ -33,7 +33,7 @@ def test_every_other_end(story: Make) -> None:
     assert found[3].committed == 1.0
 
 
-def test_the_end_of_a_submission_whose_beginning_is_gone(story: Make) -> None:
+def test_submission_is_listed_even_if_its_first_rows_were_dropped(story: Make) -> None:
     s = story("a").at(2.0).row("command", "a", 5, "committed", (1, 4, 3))
     (only,) = submissions(s.recorder.rows)
     assert (only.submitted, only.committed, only.count, only.index) == (None, 2.0, 3, 4)

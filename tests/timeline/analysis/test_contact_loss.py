@@ -1,4 +1,7 @@
-"""An outage without a crash begins with the silence of the leader, whatever the rates of the peers' clocks are."""
+"""Tests when an outage starts if the followers lose contact with a leader that has not crashed, under clock skew.
+
+The expected start comes from the time of the fault, and from the leader's last message.
+"""
 
 from random import Random
 
@@ -11,7 +14,7 @@ from tests.helpers import virtual
 @pytest.mark.parametrize("rate", [0.5, 1, 2])
 @pytest.mark.parametrize("drifting", ["abc", "bc"])
 @virtual
-async def test_it_begins_between_the_last_message_of_the_leader_and_the_fault(drifting, rate):
+async def test_outage_of_a_silent_leader_starts_between_its_last_message_and_the_fault(drifting, rate):
     cluster = Cluster(3, seed=1)
     cluster.timeout_now("a")
     await cluster.clock.advance(1)
@@ -27,7 +30,7 @@ async def test_it_begins_between_the_last_message_of_the_leader_and_the_fault(dr
 
 @pytest.mark.parametrize("seed", range(16))
 @virtual
-async def test_it_begins_with_the_fault_also_if_clocks_change_then(seed):
+async def test_outage_of_a_silent_leader_starts_at_the_fault_even_if_clock_rates_change_then(seed):
     random, cluster = Random(seed), Cluster(3, seed=seed)
     cluster.timeout_now("a")
     cluster.drift("a", random.choice((0.35, 0.5, 1)))
@@ -41,7 +44,7 @@ async def test_it_begins_with_the_fault_also_if_clocks_change_then(seed):
 
 
 @virtual
-async def test_a_later_fault_is_not_the_beginning_if_the_leader_is_too_slow_anyway():
+async def test_outage_caused_by_a_slow_leader_clock_is_not_dated_to_a_later_fault():
     cluster = Cluster(3, seed=1)
     cluster.timeout_now("a")
     await cluster.clock.advance(5)

@@ -1,4 +1,4 @@
-"""Election timers as they ran: listed between the rows, the same as the present showed them."""
+"""Tests the election timers that are reconstructed from a recording, by comparing them with the live cluster's view."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from groupkit.timeline.analysis.timers import newest_timers_from, with_timers
 Moment = tuple[float, dict[str, tuple[float, float] | None]]
 
 
-async def meddled(cluster: Cluster) -> list[Moment]:
-    """A life with every kind of timer, and what the present said of them, moment by moment."""
+async def sample_timers(cluster: Cluster) -> list[Moment]:
+    """Injects faults that affect election timers, and returns the live timers at intervals of 50 ms."""
     seen: list[Moment] = []
 
     async def look(seconds: float) -> None:
@@ -25,7 +25,7 @@ async def meddled(cluster: Cluster) -> list[Moment]:
             await cluster.clock.advance(0.05)
             peers = cluster.view(wires=False)["peers"]
             seen.append((cluster.clock.now, {n: p["timer"] and p["timer"][1:] for n, p in peers.items()}))
-        seen.pop()  # what is done next is done at that very moment
+        seen.pop()  # The next fault happens at the time of this sample.
 
     await look(4.0)
     leader = cluster.leader()
@@ -51,7 +51,7 @@ async def meddled(cluster: Cluster) -> list[Moment]:
 
 
 def timers_at(rows: list[Any], moments: list[Moment]) -> list[Moment]:
-    """The timers at these moments, folded from rows as pictures fold them."""
+    """Returns the timers at the times of ``moments``, computed from the rows in the same way as in the widgets."""
     timers: dict[str, tuple[float, float] | None] = {}
     found, place = [], 0
     for time, peers in moments:
@@ -67,10 +67,10 @@ def timers_at(rows: list[Any], moments: list[Moment]) -> list[Moment]:
 
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_timers_are_replayed_as_they_were_shown_live(quorum: str) -> None:
+def test_recorded_election_timers_equal_those_of_the_live_view(quorum: str) -> None:
     async def main() -> tuple[list[Moment], Recorder]:
         async with Cluster(5, machine=Counter, quorum=quorum) as cluster:
-            return await meddled(cluster), cluster.recorder
+            return await sample_timers(cluster), cluster.recorder
 
     seen, recorder = run(main, seed=3)
     rows = list(with_timers(recorder.rows, recorder, 0.0, recorder.now()))
@@ -79,10 +79,10 @@ def test_timers_are_replayed_as_they_were_shown_live(quorum: str) -> None:
     assert sum(timer is not None for _, peers in seen for timer in peers.values()) > 500
 
 
-def test_a_run_without_its_beginning_has_the_timers_of_the_rest() -> None:
+def test_trimmed_recording_keeps_the_election_timers_of_its_remaining_part() -> None:
     async def main() -> tuple[list[Moment], Recorder]:
         async with Cluster(5, machine=Counter) as cluster:
-            seen = await meddled(cluster)
+            seen = await sample_timers(cluster)
             before = sum(len(one.times) for one in cluster.recorder.waits.values())
             cluster.recorder.keep_rows = 150
             cluster.recorder.trim()
@@ -101,7 +101,7 @@ def test_a_run_without_its_beginning_has_the_timers_of_the_rest() -> None:
     assert all(len([time for time in one.times[::2] if time < first]) <= 1 for one in recorder.waits.values())
 
 
-def test_reluctant_peers_wait_longer_and_observers_have_no_timer() -> None:
+def test_reluctant_peers_have_longer_election_timers_and_observers_have_none() -> None:
     class Slow(Counter):
         leadership = reluctant(3.0)
 
@@ -120,7 +120,7 @@ def test_reluctant_peers_wait_longer_and_observers_have_no_timer() -> None:
         assert {row[3][1] for row in rows if row[1] == "timer"} == longest
 
 
-def test_a_page_has_the_newest_timers_and_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_exported_page_keeps_only_the_newest_election_timers_and_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(json_data, "TIMERS", 30)
 
     async def main() -> Timeline:
@@ -137,7 +137,7 @@ def test_a_page_has_the_newest_timers_and_says_so(monkeypatch: pytest.MonkeyPatc
     assert "timer" in json.dumps(reported)
 
 
-def test_up_to_a_moment_and_without_a_record() -> None:
+def test_until_drops_later_election_timers_and_an_unrecorded_cluster_still_starts() -> None:
     async def main() -> Timeline:
         async with Cluster(3) as cluster:
             await cluster.clock.advance(9.0)

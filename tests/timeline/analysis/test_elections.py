@@ -1,4 +1,4 @@
-"""How elections are read from bare rows."""
+"""Tests how elections, their votes and their outcomes are derived from hand-written rows."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def elections(s: Any, end: float) -> list[tuple[Any, ...]]:
     return [(e.peer, e.term, e.pre, e.start, e.end, e.outcome) for e in periods_of(s.recorder).elections(end)]
 
 
-def test_a_pre_vote_and_the_election_it_led_to_are_won(story: Make) -> None:
+def test_successful_pre_vote_and_the_following_election_both_count_as_won(story: Make) -> None:
     s = story("abc").at(1.0).row("election", "a", 1, True, "knows no leader").state("a", "candidate", 0)
     s.row("vote", "b", "a", 1, True, True, "").at(1.1).row("election", "a", 1, False, "a majority").state(
         "a", "candidate", 1
@@ -29,7 +29,7 @@ def test_a_pre_vote_and_the_election_it_led_to_are_won(story: Make) -> None:
     assert history.candidacies[1].answers == {"a": True, "b": True, "c": False}
 
 
-def test_lost_to_another_leader_to_refusals_and_to_a_kill(story: Make) -> None:
+def test_election_is_lost_if_another_peer_leads_voters_refuse_or_the_candidate_crashes(story: Make) -> None:
     s = story("abc").at(1.0)
     for peer in "abc":
         s.row("election", peer, 2, False, "").state(peer, "candidate", 2)
@@ -42,7 +42,7 @@ def test_lost_to_another_leader_to_refusals_and_to_a_kill(story: Make) -> None:
     ]
 
 
-def test_timed_out_and_open(story: Make) -> None:
+def test_election_times_out_when_the_next_one_starts_and_the_last_one_stays_open(story: Make) -> None:
     s = story("ab").at(1.0).row("election", "a", 1, False, "").state("a", "candidate", 1)
     s.at(2.0).row("election", "a", 2, True, "the election before it had no winner")
     s.at(3.0).row("election", "a", 2, True, "the election before it had no winner")
@@ -53,17 +53,17 @@ def test_timed_out_and_open(story: Make) -> None:
     ]
 
 
-def test_a_voter_counts_once_and_an_abstention_not_at_all(story: Make) -> None:
+def test_election_counts_each_voter_once_and_ignores_abstentions(story: Make) -> None:
     s = story("abcd").at(1.0).row("election", "a", 1, False, "")
     for granted in (False, True, True):
         s.row("vote", "b", "a", 1, False, granted, "")
     s.row("vote", "c", "a", 1, False, False, ("catching_up",))
-    s.row("vote", "d", "a", 1, True, True, "")  # answers another question
+    s.row("vote", "d", "a", 1, True, True, "")  # a pre-vote, which belongs to a different round
     (only,) = periods_of(s.recorder).elections(2.0)
     assert (only.votes_for, only.votes_against) == (2, 0)
 
 
-def test_a_vote_after_the_end_is_counted_for_the_round_it_answers(story: Make) -> None:
+def test_vote_cast_after_an_election_was_won_still_counts_for_that_election(story: Make) -> None:
     s = story("abc").at(1.0).row("election", "a", 1, False, "").at(1.1).state("a", "leader", 1, "a")
     s.at(1.2).row("vote", "c", "a", 1, False, True, "")
     (only,) = periods_of(s.recorder).elections(2.0)
@@ -74,7 +74,7 @@ def failed(s: Any) -> list[tuple[float, float]]:
     return [(band.start, band.end) for band in periods_of(s.recorder).bands(FAILED, s.t)]
 
 
-def test_an_election_has_a_winner_if_any_of_its_candidates_wins(story: Make) -> None:
+def test_term_is_marked_as_a_failed_election_only_if_no_candidate_wins_it(story: Make) -> None:
     s = story("abc").at(1.0).row("election", "a", 1, False, "").at(1.1).row("election", "b", 1, False, "")
     s.at(1.2).row("defeated", "a", 1, False, ["b", "c"])
     assert failed(s) == [(1.0, 1.2)]
@@ -84,19 +84,19 @@ def test_an_election_has_a_winner_if_any_of_its_candidates_wins(story: Make) -> 
     assert failed(s.at(5.0)) == [(2.0, 3.0)], "nobody has won term 2"
 
 
-def test_a_pre_vote_fails_only_while_nobody_leads(story: Make) -> None:
+def test_pre_vote_is_marked_as_a_failed_election_only_while_there_is_no_leader(story: Make) -> None:
     s = story("abc").at(1.0).row("election", "a", 1, True, "").at(2.0).row("election", "a", 1, True, "")
     s.at(3.0).state("b", "leader", 4, "b").at(4.0).row("election", "a", 1, True, "")
     s.at(5.0).row("election", "a", 1, True, "").at(6.0).state("b", "down", 4).at(7.0).state("a", "follower", 4)
     assert failed(s.at(8.0)) == [(1.0, 2.0), (2.0, 3.0), (6.0, 7.0)]
 
 
-def test_no_rows_no_elections(story: Make) -> None:
+def test_empty_recording_has_no_elections(story: Make) -> None:
     assert periods_of(story().recorder).elections(1.0) == []
 
 
-def test_an_election_that_another_candidate_won_has_not_failed(story: Make) -> None:
-    """Whether the other one learns it after the winner or gives up before."""
+def test_election_that_another_candidate_won_is_not_marked_as_failed(story: Make) -> None:
+    """The loser may give up before or after the winner becomes the leader."""
     for gives_up in (1.05, 1.2):
         s = story("abc").at(1.0)
         for peer in "ab":

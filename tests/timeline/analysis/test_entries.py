@@ -1,4 +1,7 @@
-"""``timeline.entries()`` equals what the live logs show, also for a part of a run, a saved run and a fork."""
+"""Tests ``Timeline.entries`` for whole runs, excerpts, saved runs and forks.
+
+For generated runs, the expected rows come from inspecting the peers' live logs after every event.
+"""
 
 import pickle
 from time import process_time
@@ -15,7 +18,7 @@ from tests.seeds import seeds
 from tests.timeline.analysis.played_runs import played
 from tests.timeline.live_logs import KINDS
 
-# These have snapshots that discard entries, wiped and unsynced disks, and two leaders of one term.
+# These runs contain snapshots that discard entries, wiped and unsynced disks, and two leaders in one term.
 QUICK = [("snapshots", 0), ("disks", 4), ("bonded", 2), ("textbook", 0), ("given", 0)]
 CASES = QUICK + [
     pytest.param(kind, seed, marks=pytest.mark.slow) for kind in KINDS for seed in seeds(6) if (kind, seed) not in QUICK
@@ -23,7 +26,7 @@ CASES = QUICK + [
 
 
 def records(frame):
-    """Returns the rows in an order that does not depend on the commands, with None for what is missing."""
+    """Returns the rows as dicts, in an order that does not depend on the commands, with None for missing values."""
     rows = frame.astype(object).where(frame.notna(), None).to_dict("records")
     return sorted(rows, key=lambda row: (row["appended"], row["index"], row["term"]))
 
@@ -35,7 +38,7 @@ def discards(timeline):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_it_equals_the_live_logs(kind, seed):
+def test_entries_matches_the_live_logs(kind, seed):
     timeline, live = played(kind, seed)
     assert records(timeline.entries()) == records(pd.DataFrame(live.rows()))
     assert discards(timeline) == live.discards
@@ -44,7 +47,7 @@ def test_it_equals_the_live_logs(kind, seed):
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, seed):
+def test_entries_of_an_excerpt_include_those_that_were_pending_or_changed_in_it(kind, seed):
     timeline, live = played(kind, seed)
     whole = timeline.entries()
     all_rows = records(whole)
@@ -55,7 +58,7 @@ def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, s
             last = longer.last(timeline.end - start)
             rows = records(last.entries())
             assert [row for row in needed if row not in rows] == []
-            assert all(row in needed or row["committed"] for row in rows)  # which has lost a copy
+            assert all(row in needed or row["committed"] for row in rows)  # one that lost a copy
             assert [row for row in all_rows if row in rows] == rows
             assert discards(last) == [discard for discard in live.discards if discard[0] >= start]
         saved = pickle.loads(pickle.dumps(last)).entries()
@@ -65,7 +68,7 @@ def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, s
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(("kind", "seed"), QUICK[1:4])
-def test_a_saved_run_and_a_fork_have_the_same(kind, seed, tmp_path):
+def test_entries_is_the_same_in_a_saved_run_and_in_a_fork(kind, seed, tmp_path):
     timeline, _ = played(kind, seed)
     timeline.save(tmp_path / "run.jsonl.gz")
 
@@ -87,7 +90,7 @@ def test_a_stored_run_has_one_committed_entry_for_each_committed_index(release, 
     assert committed.is_unique or timeline.meta["quorum"] == "bonded"
 
 
-def test_in_figure_8_an_entry_on_a_majority_is_discarded(story):
+def test_entry_stored_on_a_majority_is_reported_as_discarded_in_the_figure_8_scenario(story):
     s = story("abcde").everybody(2, "a").at(1.0).put("a", 1, (2, "x")).put("b", 1, (2, "x"))
     s.at(2.0).state("e", "leader", 3, "e").put("e", 1, (3, "y")).at(3.0).put("c", 1, (2, "x"))
     for peer in "abcd":
@@ -100,30 +103,30 @@ def test_in_figure_8_an_entry_on_a_majority_is_discarded(story):
     ]  # fmt: skip
 
 
-def test_two_leaders_of_one_term_make_different_entries(story):
+def test_entries_distinguishes_the_entries_of_two_leaders_of_the_same_term(story):
     s = story("ab", quorum="bonded").put("a", 1, (Stamp(1, "a"), "x")).put("b", 1, (Stamp(1, "b"), "x"))
     assert s.timeline.entries()[["leader", "copies"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
 
 
-def test_an_entry_on_its_way_outlives_its_last_copy(story):
+def test_discarded_entry_becomes_pending_again_if_a_copy_that_was_in_flight_arrives(story):
     s = story("ab").everybody(1, "a").put("a", 1, (1, "x")).at(1.0).fault("restart", "a", "wipe").put("a", 1)
     assert s.timeline.entries()["outcome"].tolist() == ["discarded"]
     assert s.at(1.1).put("b", 1, (1, "x")).timeline.entries()["outcome"].tolist() == ["pending"]
 
 
-def test_what_follows_the_snapshot_in_the_log_of_the_leader_is_not_discarded(story):
+def test_installing_a_snapshot_does_not_discard_later_entries_that_the_leader_also_has(story):
     s = story("ab").everybody(3, "a").put("a", 1, (1, "x"), (1, "y"), (3, "z"))
     s.put("b", 1, (1, "x"), (1, "y"), (2, "z")).at(1.0).row("log", "b", 2, (), 1, 1).row("applied", "b", 1)
     assert discards(s.timeline) == [(1.0, "b", [(3, 2)])]
 
 
-def test_a_peer_that_leaves_takes_its_copies_along_and_reverts_nothing(story):
+def test_copies_on_a_peer_that_leaves_stop_counting_but_its_committed_entries_are_not_reverted(story):
     s = story("ab").everybody(1, "a").put("a", 1, (1, "x"), (1, "y")).committed(1, "a").at(1.0).row("leave", "a")
     assert s.timeline.entries()["outcome"].tolist() == ["committed", "discarded"]
     assert s.put("b", 1, (1, "x")).timeline.entries()["copies"].tolist() == [1, 1]
 
 
-def test_a_term_that_begins_again_on_empty_disks_has_new_entries():
+def test_entries_distinguishes_equal_entries_if_a_term_is_repeated_after_a_wipe():
     async def main():
         async with Cluster(1, machine=Counter) as cluster:
             for wipe in True, False:
@@ -137,7 +140,7 @@ def test_a_term_that_begins_again_on_empty_disks_has_new_entries():
     assert set(entries["term"]) == {1} and set(entries["discarded_by"]) == {""}
 
 
-def test_a_snapshot_that_is_older_than_the_run_discards_nothing():
+def test_installing_a_snapshot_from_an_earlier_run_discards_no_entries():
     disks = {name: MemoryLog() for name in "abc"}
 
     async def main(writes):
@@ -203,19 +206,19 @@ def run_with_dicts(node, seed, random_faults=False, every=0.4):
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [EditsCommands, ForgetsCommands])
-def test_a_command_that_a_node_edits_in_its_log_is_not_discarded(node, seed):
+def test_entry_is_not_reported_as_discarded_if_a_node_edits_its_command_in_place(node, seed):
     edited, plain = (run_with_dicts(cls, seed, random_faults=True) for cls in (node, Raft))
     pd.testing.assert_frame_equal(edited.entries(), plain.entries())
     assert discards(edited) == discards(plain) and len(plain.entries()) > 10
 
 
 @pytest.mark.parametrize(("node", "every"), [(TakesTooEarly, 0.4), (KeepsOnePending, 0.001)])
-def test_an_entry_that_gives_way_to_another_command_of_its_term_is_discarded(node, every):
+def test_entry_is_reported_as_discarded_if_another_command_of_the_same_term_replaces_it(node, every):
     assert run_with_dicts(node, 0, every=every).entries()["discarded_by"].iloc[0]
 
 
 @pytest.mark.slow
-def test_it_takes_a_small_part_of_the_time_of_the_run():
+def test_entries_takes_less_than_half_the_cpu_time_of_the_run():
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
             cluster.client(rate=10)

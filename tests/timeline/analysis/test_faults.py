@@ -1,4 +1,4 @@
-"""Faults and how long they lasted."""
+"""Tests that each recorded fault starts when a test injects it, and ends when the test repairs it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def recorded(s: Any, end: float = 9.0) -> list[tuple[Any, ...]]:
     return [(f.verb, f.peer, f.start, f.end, f.open) for f in faults(s.recorder.rows, s.peers, end)]
 
 
-def test_a_kill_lasts_until_the_restart_a_freeze_until_the_thaw(story: Make) -> None:
+def test_kill_lasts_until_the_restart_and_freeze_lasts_until_the_thaw(story: Make) -> None:
     s = story("abc").at(1.0).fault("kill", "a").at(2.0).fault("freeze", "b").at(3.0).fault("restart", "a", "wipe")
     s.at(4.0).fault("thaw", "b").at(5.0).fault("kill", "a")
     assert recorded(s) == [
@@ -29,12 +29,12 @@ def test_a_kill_lasts_until_the_restart_a_freeze_until_the_thaw(story: Make) -> 
     ]
 
 
-def test_a_kill_ends_a_freeze(story: Make) -> None:
+def test_recorded_freeze_ends_when_the_peer_is_killed(story: Make) -> None:
     s = story("ab").at(1.0).fault("freeze", "a").at(2.0).fault("kill", "a").at(3.0).fault("restart", "a")
     assert recorded(s)[0] == ("freeze", "a", 1.0, 2.0, False)
 
 
-def test_a_cut_lasts_until_its_last_link_is_healed(story: Make) -> None:
+def test_recorded_cut_or_isolation_lasts_until_its_last_link_is_healed(story: Make) -> None:
     s = story("abc").at(1.0).fault("isolate", "a").at(2.0).fault("heal", "a", "b").at(3.0).fault("heal", "a", "c")
     s.at(4.0).fault("cut", "b", "c", "one way").at(5.0).fault("heal")
     assert [f for f in recorded(s) if f[0] != "heal"] == [
@@ -43,7 +43,7 @@ def test_a_cut_lasts_until_its_last_link_is_healed(story: Make) -> None:
     ]
 
 
-def test_a_partition_takes_the_place_of_the_one_before_but_not_of_a_cut(story: Make) -> None:
+def test_new_partition_ends_the_previous_partition_but_not_a_cut(story: Make) -> None:
     s = story("abc").at(1.0).fault("cut", "a", "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
     s.at(3.0).fault("partition", None, ("a",), ("b", "c")).at(4.0).fault("heal")
     assert recorded(s)[:3] == [
@@ -53,14 +53,14 @@ def test_a_partition_takes_the_place_of_the_one_before_but_not_of_a_cut(story: M
     ]
 
 
-def test_which_directions_a_verb_cuts() -> None:
+def test_pairs_cut_returns_the_directed_links_of_a_cut_isolation_or_partition() -> None:
     assert pairs_cut("cut", "a", ("b", "one way"), "abc") == {("a", "b")}
     assert pairs_cut("cut", "a", ("b",), "abc") == {("a", "b"), ("b", "a")}
     assert pairs_cut("isolate", "a", (), "ab") == {("a", "b"), ("b", "a")}
     assert len(pairs_cut("partition", None, (("a",), ("b", "c")), "abc")) == 4
 
 
-def test_rules_are_removed_one_by_one_and_a_stall_is_a_moment(story: Make) -> None:
+def test_undrop_ends_one_drop_rule_and_stalls_and_drifts_have_no_duration(story: Make) -> None:
     s = (
         story("a")
         .at(1.0)
@@ -80,7 +80,7 @@ def test_rules_are_removed_one_by_one_and_a_stall_is_a_moment(story: Make) -> No
 
 
 @virtual
-async def test_a_peer_that_is_added_later_does_not_prolong_an_isolation() -> None:
+async def test_adding_a_peer_does_not_prolong_an_isolation_that_was_healed_link_by_link() -> None:
     cluster, _ = await led(3)
     cluster.isolate("b")
     await cluster.clock.advance(1)

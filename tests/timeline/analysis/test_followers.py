@@ -1,4 +1,4 @@
-"""The followers that ``leadership()`` counts."""
+"""Tests the ``followers_max`` column of ``Timeline.leadership``. The expected count follows from the cluster's size."""
 
 import pytest
 

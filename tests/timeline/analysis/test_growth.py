@@ -1,4 +1,8 @@
-"""The quick check of ``growth.py`` hides nothing that the full search finds, and mere restarts pass it."""
+"""Tests ``OnlyGrowth``, the quick check that decides whether a run must be searched for lost writes.
+
+The reference is the full search in ``Losses``. The check must never pass if the search finds something, and it should
+pass for a run with nothing but plain restarts.
+"""
 
 from random import Random
 
@@ -13,7 +17,7 @@ from tests.timeline.lossy_runs import CAUSES, Journal, lossy_run
 
 
 def compare_with_search(meta, rows):
-    """Compares both after each row, since a live picture may ask at any time. Returns both readers."""
+    """Compares the check with the search after each row, since a live widget may ask at any time. Returns both."""
     growth, search = OnlyGrowth(meta), Losses(meta, is_whole=True)
     for row in rows:
         growth.take(row)
@@ -70,7 +74,7 @@ def disturb(cluster, random):
 @pytest.mark.parametrize("seed", range(30))
 @pytest.mark.parametrize("setting", SETTINGS)
 @virtual
-async def test_random_faults_hide_no_loss(setting, seed):
+async def test_quick_check_never_hides_a_lost_write_under_random_faults(setting, seed):
     random = Random(f"{setting} {seed}")
     config = ConsensusConfig(**QUICK, snapshot_every=random.choice([None, None, 7]))
     async with Cluster(3, machine=Journal, config=config, seed=seed, **SETTINGS[setting]) as cluster:
@@ -88,7 +92,7 @@ async def test_random_faults_hide_no_loss(setting, seed):
 @pytest.mark.parametrize("is_back", [False, True])
 @pytest.mark.parametrize("cause", [cause for cause in CAUSES if not cause.startswith(("node", "random"))])
 @virtual
-async def test_a_run_whose_machines_lack_acknowledged_writes_fails(cause, is_back):
+async def test_quick_check_fails_for_a_run_that_lost_acknowledged_writes(cause, is_back):
     play = await lossy_run(cause, seed=0, is_back=is_back)
     growth, _ = compare_with_search(play.timeline.meta, play.timeline.recorder.rows)
     assert any(play.lost) and not growth.holds
@@ -115,7 +119,7 @@ STALE_LEADER = [
         ({"log_up_to_date": False}, [(7, "query", "c", 1, "strong", None), (8, "answer", "c", 1, None)]),
     ],
 )
-def test_a_loss_after_a_restart_is_found_although_no_log_is_cut(rules, ending):
+def test_lost_write_after_a_restart_is_found_even_if_no_log_is_truncated(rules, ending):
     _, search = compare_with_search({"quorum": "members", "rules": rules}, STALE_LEADER + ending)
     assert search.losses
 
@@ -125,7 +129,7 @@ def test_a_loss_after_a_restart_is_found_although_no_log_is_cut(rules, ending):
 @pytest.mark.parametrize("command", [1, {"key": [1]}])
 @pytest.mark.parametrize("count", [1, 300])  # The rows of restarts share the entries of a long log.
 @virtual
-async def test_mere_restarts_need_no_search(command, count, tmp_path):
+async def test_plain_restarts_do_not_trigger_the_full_search_for_lost_writes(command, count, tmp_path):
     async with Cluster(3, machine=Journal, seed=1) as cluster:
         for name in "abcabc":
             await cluster[name].group.execute_many([command] * count)

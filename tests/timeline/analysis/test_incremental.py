@@ -1,4 +1,4 @@
-"""A shared reader has taken exactly the rows that the recorder has, also after old ones were dropped."""
+"""Tests that a reader in a ``ReaderCache`` receives exactly the recorder's rows, even after old rows are dropped."""
 
 from random import Random
 
@@ -15,7 +15,7 @@ class Rows(list):
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_a_reader_has_each_row_once(seed):
+async def test_cached_reader_receives_each_row_once_even_if_the_recorder_is_trimmed(seed):
     cluster, random, readers = Cluster(3, machine=Counter), Random(seed), ReaderCache(lambda recorder: Rows())
     recorder = cluster.recorder
     recorder.keep_rows = 40

@@ -1,4 +1,4 @@
-"""``timeline.last``: its frames are those of the whole run, cut at its start; and it reads only what is new."""
+"""Tests ``Timeline.last``. The expected values come from the whole run, cut at the start of the excerpt."""
 
 import pandas as pd
 import pytest
@@ -12,7 +12,7 @@ from tests.timeline.conftest import Story
 from tests.widgets.dashboard.counted_rows import CountedRows
 
 
-def stretches(frame, start, *names):
+def intervals_after(frame, start, *names):
     later = frame[(frame["end"] > start) & (frame["duration"] > 0)]
     return sorted(map(str, later.assign(start=later["start"].clip(lower=start))[[*names, "start", "end"]].to_numpy()))
 
@@ -20,15 +20,17 @@ def stretches(frame, start, *names):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", [0, 1])
 @pytest.mark.parametrize("duration", [3.3, 12.1, 21.7])
-def test_its_frames_are_the_end_of_those_of_the_run(seed, duration, tmp_path):
+def test_dataframes_of_last_equal_the_end_of_those_of_the_whole_run(seed, duration, tmp_path):
     whole = generated(seed)
     last, start = whole.last(duration), whole.end - duration
     assert (last.start, last.end, last.note) == (start, whole.end, "")
     pd.testing.assert_frame_equal(last.committed(every=0.25), whole.committed(every=0.25).loc[start:])
     for name, columns in {"leadership": ("leader", "term"), "roles": ("peer", "role", "term")}.items():
-        assert stretches(getattr(last, name)(), start, *columns) == stretches(getattr(whole, name)(), start, *columns)
+        assert intervals_after(getattr(last, name)(), start, *columns) == intervals_after(
+            getattr(whole, name)(), start, *columns
+        )
     faults = [run.faults().query("verb != 'random_faults'") for run in (last, whole)]
-    assert stretches(faults[0], start, "verb", "peer") == stretches(faults[1], start, "verb", "peer")
+    assert intervals_after(faults[0], start, "verb", "peer") == intervals_after(faults[1], start, "verb", "peer")
     sent = whole.messages()
     pd.testing.assert_frame_equal(last.messages(), sent[sent["sent"] >= start].reset_index(drop=True))
     last.save(tmp_path / "last.jsonl.gz")
@@ -36,7 +38,7 @@ def test_its_frames_are_the_end_of_those_of_the_run(seed, duration, tmp_path):
 
 
 @pytest.mark.parametrize("checkpoint", [1, 1000])
-def test_its_health_line_is_that_of_the_run_at_every_time(checkpoint, monkeypatch, tmp_path):
+def test_health_line_of_last_equals_that_of_the_whole_run_at_every_time(checkpoint, monkeypatch, tmp_path):
     monkeypatch.setattr(excerpts, "CHECKPOINT_ROWS", checkpoint)
     story = Story("abcd", voters=list("abcd"), config={"election_timeout": 9.0})
     steps = [
@@ -58,7 +60,7 @@ def test_its_health_line_is_that_of_the_run_at_every_time(checkpoint, monkeypatc
     assert sentence_of(Timeline.load(tmp_path / "last.jsonl"), [])[0].text == "Log Matching was violated at 8.0 s: why"
 
 
-def test_more_than_the_run_is_all_of_it_and_a_part_is_not_replayed():
+def test_last_returns_at_most_the_whole_run_and_its_excerpts_cannot_be_replayed():
     whole = generated(0)
     assert whole.last(1000).digest() == whole.digest()
     with pytest.raises(ValueError, match=r"last\(duration\).*-1"):
@@ -67,7 +69,7 @@ def test_more_than_the_run_is_all_of_it_and_a_part_is_not_replayed():
         replay(whole.last(5))
 
 
-def test_it_reads_few_rows_of_a_long_run():
+def test_last_reads_only_a_fraction_of_the_rows_of_a_long_run():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             for _ in range(600):
@@ -81,7 +83,7 @@ def test_it_reads_few_rows_of_a_long_run():
     run(main, seed=1)
 
 
-def test_it_keeps_its_lost_writes_when_it_is_cut_again():
+def test_excerpt_keeps_its_lost_writes_when_last_or_until_is_applied_again():
     async def main():
         cluster = Cluster(1, machine=Counter)
         await cluster.clock.advance(5)

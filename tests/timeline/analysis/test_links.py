@@ -1,4 +1,4 @@
-"""The links that differ from how the network was built: the recorded rows and the view of the present agree."""
+"""Tests that the link settings derived from the recorded rows agree with the live cluster's view."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def recorded(cluster: Cluster) -> list[list[object]]:
     return links.as_lists()
 
 
-def test_the_latency_of_all_links_and_what_single_ones_have_besides() -> None:
+def test_recorded_link_settings_match_the_live_view_after_global_and_per_link_changes() -> None:
     cluster = Cluster(3, machine=Counter, latency=0.0625)
     cluster.set_latency((0.25, 0.5))
     assert recorded(cluster) == seen(cluster) and len(recorded(cluster)) == 6

@@ -1,4 +1,4 @@
-"""``events()`` names a lost and a regained majority."""
+"""Tests that ``events()`` reports when the majority is lost or regained. The reference is the live cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.helpers import led, others, virtual
 
 
 @virtual
-async def test_the_row_of_the_fault_says_it(tmp_path: Path) -> None:
+async def test_event_text_of_a_fault_says_if_it_lost_or_regained_the_majority(tmp_path: Path) -> None:
     cluster, _ = await led(5)
     cluster.kill("a", "b", "c", "d")
     await cluster.clock.advance(5)
@@ -32,7 +32,7 @@ async def test_the_row_of_the_fault_says_it(tmp_path: Path) -> None:
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
 @virtual
-async def test_the_recording_agrees_with_the_running_cluster(seed: int) -> None:
+async def test_recorded_majority_changes_agree_with_the_live_cluster(seed: int) -> None:
     chance = random.Random(seed)
     cluster, leader = await led(chance.choice([3, 4, 5]), seed=seed)
     if seed % 3 == 0:
@@ -50,7 +50,7 @@ async def test_the_recording_agrees_with_the_running_cluster(seed: int) -> None:
 
 
 @virtual
-async def test_a_bonded_quorum_is_never_lost() -> None:
+async def test_no_majority_change_is_reported_under_bonded_quorum() -> None:
     cluster, _ = await led(3, quorum="bonded")
     cluster.kill("a", "b")
     assert not list(majority_changes(cluster.timeline))

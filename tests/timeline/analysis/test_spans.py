@@ -1,4 +1,4 @@
-"""Stretches of time: roles, leaderships, downs, bonds."""
+"""Tests the intervals of roles, leaderships, crashes and bonds that are derived from hand-written rows."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from groupkit.timeline.analysis.spans import (
 Make = Callable[..., Any]
 
 
-def test_roles_touch_and_a_change_of_leader_alone_is_no_new_stretch(story: Make) -> None:
+def test_role_intervals_are_contiguous_and_are_not_split_when_only_the_leader_changes(story: Make) -> None:
     s = story("a").state("a", "follower", 0).at(1.0).state("a", "follower", 1).at(1.5).state("a", "follower", 1, "b")
     s.at(2.0).state("a", "candidate", 2).at(3.0).state("a", "leader", 2, "a").at(4.0)
     assert role_spans(s.recorder.rows, 4.0) == [
@@ -30,7 +30,7 @@ def test_roles_touch_and_a_change_of_leader_alone_is_no_new_stretch(story: Make)
     ]
 
 
-def test_a_leadership_counts_its_followers_at_their_most(story: Make) -> None:
+def test_leadership_records_its_highest_number_of_followers(story: Make) -> None:
     s = story("abc").at(1.0).state("a", "leader", 1, "a").state("b", "follower", 1, "a").state("c", "follower", 1, "a")
     s.at(2.0).state("b", "down", 1).at(3.0).state("a", "follower", 2).state("c", "leader", 2, "c")
     assert periods_of(s.recorder).leaderships(5.0) == [
@@ -39,7 +39,7 @@ def test_a_leadership_counts_its_followers_at_their_most(story: Make) -> None:
     ]
 
 
-def test_a_leader_that_wins_again_begins_a_new_leadership(story: Make) -> None:
+def test_leader_that_wins_another_term_starts_a_new_leadership(story: Make) -> None:
     s = story("a").at(1.0).state("a", "leader", 1, "a").at(2.0).state("a", "leader", 2, "a")
     assert [(r.term, r.start, r.end, r.open) for r in periods_of(s.recorder).leaderships(3.0)] == [
         (1, 1.0, 2.0, False),
@@ -47,13 +47,13 @@ def test_a_leader_that_wins_again_begins_a_new_leadership(story: Make) -> None:
     ]
 
 
-def test_a_change_of_term_while_down_is_no_new_fall(story: Make) -> None:
+def test_term_change_while_a_peer_is_down_does_not_split_its_down_interval(story: Make) -> None:
     s = story("ab").at(1.0).state("a", "down", 1).at(2.0).state("a", "down", 2).at(3.0).state("a", "follower", 2)
     s.at(4.0).state("b", "down", 2)
     assert periods_of(s.recorder).bands(DOWN, 5.0) == [Band("a", 1.0, 3.0), Band("b", 4.0, 5.0)]
 
 
-def test_nobody_leads_between_leaderships(story: Make) -> None:
+def test_no_leader_intervals_fill_the_gaps_between_leaderships(story: Make) -> None:
     s = story("abc").at(1.0).state("a", "leader", 1, "a").at(2.0).state("b", "leader", 2, "b")
     s.at(3.0).state("a", "follower", 2).at(4.0).state("b", "down", 2).at(6.0).state("c", "leader", 3, "c")
     history = periods_of(s.recorder)
@@ -62,12 +62,12 @@ def test_nobody_leads_between_leaderships(story: Make) -> None:
     assert periods_of(story("abc").recorder).bands(NO_LEADER, 3.0) == [Band("", 0.0, 3.0)]
 
 
-def test_union_of_bands() -> None:
+def test_union_merges_overlapping_and_adjacent_bands() -> None:
     bands = [Band("a", 3.0, 5.0), Band("b", 1.0, 2.0), Band("a", 4.0, 6.0), Band("c", 6.0, 7.0)]
     assert union(bands) == [Band("b", 1.0, 2.0), Band("a, c", 3.0, 7.0)]
 
 
-def test_a_bond_lasts_while_both_sides_hold_it(story: Make) -> None:
+def test_bond_interval_lasts_only_while_both_peers_hold_the_bond(story: Make) -> None:
     s = story("ab").at(1.0).row("bond", "b", "a", True, "").at(2.0).row("bond", "a", "b", True, "")
     s.at(3.0).row("bond", "b", "a", False, "missed 10 heartbeats of a").at(4.0).row("bond", "a", "b", False, "good-bye")
     s.at(5.0).row("bond", "a", "b", True, "").row("bond", "b", "a", True, "")

@@ -1,4 +1,7 @@
-"""The facts that the kernel gives a chart about outages, waits and roles, in short runs with one kind of fault."""
+"""Tests the data about outages, client waits and roles that the kernel sends to a chart.
+
+The expected values follow from the times in short scripted runs.
+"""
 
 import math
 
@@ -18,8 +21,8 @@ from tests.page import Page
 from tests.pictures.scripted_clients import answer, call, led
 
 
-def out(story, start, end):
-    """Lets the leader a lose its majority for this time."""
+def isolate_leader(story, start, end):
+    """Isolates the leader a from ``start`` to ``end``."""
     return story.at(start).fault("isolate", "a").at(end).fault("heal")
 
 
@@ -31,56 +34,56 @@ def follower_of(cluster):
     return next(peer.id for peer in cluster if peer.id != cluster.leader())
 
 
-def test_an_outage_that_its_leader_survives_has_no_election():
-    [band] = bands_of(out(led(), 10, 12).at(20).timeline)
+def test_outage_that_ends_with_the_same_leader_reports_no_election():
+    [band] = bands_of(isolate_leader(led(), 10, 12).at(20).timeline)
     assert (band.ending, band.next_leader, band.terms_without_winner) == ("regained", "a", None)
 
 
 @pytest.mark.parametrize(("rest", "grade"), [(0, None), (1.9, "lingering"), (2, "marked")])
-def test_a_wait_is_graded_by_how_long_it_outlasts_an_outage(rest, grade):
-    story = out(call(led().at(10), 1, client=1), 10, 13)
+def test_client_wait_is_graded_by_how_long_it_outlasts_an_outage(rest, grade):
+    story = isolate_leader(call(led().at(10), 1, client=1), 10, 13)
     bands = newest_bands(answer(story.at(13 + rest), 1).at(30).timeline, None)
     assert [band.grade for band in bands.marked + bands.lingering] == ([grade] if grade else [])
 
 
-def test_a_brief_wait_is_only_in_the_figure():
+def test_brief_client_wait_is_drawn_in_the_figure_but_gets_no_band_in_the_chart():
     timeline = waited(led(), 10, 10.9).at(20).timeline
     assert not bands_of(timeline) and len(content_of(timeline, 0, 20).stuck) == 1
 
 
-def test_a_wait_through_several_outages_is_marked_and_is_the_longest():
-    story = out(out(call(led().at(10), 1, client=1), 10, 14), 14.5, 18)
+def test_client_wait_that_spans_several_outages_is_marked_and_named_in_the_headline():
+    story = isolate_leader(isolate_leader(call(led().at(10), 1, client=1), 10, 14), 14.5, 18)
     timeline = waited(answer(story.at(18.5), 1), 30, 36, number=2).at(50).timeline
     assert [(band.start, band.end) for band in bands_of(timeline) if band.noun] == [(10, 18.5), (30, 36)]
     assert "stuck for 8.5 s" in headline_of(timeline).texts[0]
 
 
-def test_the_headline_names_no_wait_that_a_lingering_one_outlasts():
-    story = answer(out(call(led().at(10), 1, client=1), 10, 18).at(19.9), 1)
-    timeline = waited(out(story, 25, 28), 30, 39.2, number=2).at(50).timeline
+def test_headline_omits_a_marked_wait_that_is_shorter_than_a_lingering_one():
+    story = answer(isolate_leader(call(led().at(10), 1, client=1), 10, 18).at(19.9), 1)
+    timeline = waited(isolate_leader(story, 25, 28), 30, 39.2, number=2).at(50).timeline
     assert headline_of(timeline).kind == "outage" and "9.2 s" not in headline_of(timeline).texts[0]
 
 
-def test_a_lingering_wait_is_left_out_beside_the_marked_wait_of_another_client():
-    story = out(call(call(led().at(10), 1, client=1), 2, client=2), 10, 13)
+def test_lingering_wait_is_omitted_if_it_overlaps_the_marked_wait_of_another_client():
+    story = isolate_leader(call(call(led().at(10), 1, client=1), 2, client=2), 10, 13)
     bands = newest_bands(answer(answer(story.at(14), 1).at(17), 2).at(30).timeline, None)
     assert [band.end for band in bands.marked] == [17] and not bands.lingering
 
 
-def test_a_wait_that_shows_late_is_not_lost_behind_the_settled_bands():
-    story = call(led(latency=(1, 1)).at(10), 1, client=1)  # With such links, a call may take 8 s.
-    assert len(bands_of(out(story, 11, 12).at(17).timeline)) == 1
+def test_client_wait_that_is_detected_late_is_inserted_before_already_settled_bands():
+    story = call(led(latency=(1, 1)).at(10), 1, client=1)  # With this latency, a request may take 8 s.
+    assert len(bands_of(isolate_leader(story, 11, 12).at(17).timeline)) == 1
     assert [band.start for band in bands_of(story.at(30).timeline)] == [10, 11]
 
 
-def test_an_outage_that_is_dated_back_into_an_old_one_corrects_all_that_was_shown():
+def test_outage_that_is_backdated_into_an_earlier_one_corrects_bands_roles_and_leader_bars():
     story = led().at(10).fault("isolate", "a").at(11).state("b", "follower", 1).state("c", "follower", 1)
     story.at(12).fault("heal").at(15).state("a", "leader", 2, "a").at(20)
     news = RoleNews()
     news.take(story.recorder)
     assert [(band.start, band.end) for band in bands_of(story.timeline)] == [(10, 12)]
 
-    timeline = story.state("a", "follower", 2).at(21).timeline  # Only now does it show that nobody heard from a.
+    timeline = story.state("a", "follower", 2).at(21).timeline  # This reveals that no peer heard from a.
     assert [(band.start, band.end) for band in bands_of(timeline)] == [(10, 21)]
     assert [change[:2] for change in news.take(story.recorder)["a"]] == [
         [12, "believes"],
@@ -91,7 +94,7 @@ def test_an_outage_that_is_dated_back_into_an_old_one_corrects_all_that_was_show
 
 
 @pytest.mark.parametrize(("repaired_at", "next_peer"), [(11, "a"), (15.9, "")])
-def test_a_move_has_ended_a_wait_only_if_no_repair_may_have(repaired_at, next_peer):
+def test_switching_peers_is_credited_with_ending_a_wait_only_if_no_repair_could_have_ended_it(repaired_at, next_peer):
     story = call(led().at(10).fault("isolate", "b"), 1, client=1).at(repaired_at).fault("heal")
     call(story.at(15.95), 2, client=1, peer="a")
     [wait] = bands_of(answer(story.at(16), 2, peer="a").at(20).timeline)
@@ -100,7 +103,7 @@ def test_a_move_has_ended_a_wait_only_if_no_repair_may_have(repaired_at, next_pe
 
 @pytest.mark.parametrize("has_other_writer", [False, True])
 @virtual
-async def test_a_stall_lasts_until_a_write_gets_through(has_other_writer):
+async def test_stall_after_a_leader_freeze_lasts_until_a_write_succeeds(has_other_writer):
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         leader = await cluster.when().leader_elected()
         cluster.client(every=0.1, peer=leader, timeout=20)
@@ -122,7 +125,7 @@ async def test_a_stall_lasts_until_a_write_gets_through(has_other_writer):
 
 
 @virtual
-async def test_calls_that_take_their_usual_time_are_no_news():
+async def test_live_headline_does_not_mention_requests_with_normal_latency_after_a_follower_crash():
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         cluster.client(peer=await cluster.when().leader_elected())
         await cluster.clock.advance(3)
@@ -131,14 +134,14 @@ async def test_calls_that_take_their_usual_time_are_no_news():
         assert headline_of(cluster.timeline, is_live=True).texts[0] == "No outage so far, despite a crash"
 
 
-def test_only_the_whole_run_has_the_longest_outage():
-    timeline = out(led(), 10, 12).at(20).timeline
+def test_figure_content_is_marked_as_an_excerpt_unless_it_covers_the_whole_run():
+    timeline = isolate_leader(led(), 10, 12).at(20).timeline
     assert [content_of(timeline, *window).is_excerpt for window in [(0, 20), (5, 20), (0, 15)]] == [False, True, True]
 
 
 @pytest.mark.further
 @virtual
-async def test_a_page_gets_values_and_names_as_fields():
+async def test_page_receives_shortened_peer_names_and_fault_values_as_separate_fields():
     async with Cluster([f"production-server-{number}" for number in range(3)], seed=1) as cluster:
         leader = await cluster.when().leader_elected()
         cluster.set_loss(0.01)
@@ -152,7 +155,7 @@ async def test_a_page_gets_values_and_names_as_fields():
 
 @pytest.mark.further
 @virtual
-async def test_peers_that_crash_together_keep_the_crash_in_their_shared_row():
+async def test_instant_restart_of_several_peers_is_shown_in_their_shared_role_row():
     async with Cluster(10, seed=1) as cluster:
         leader = await cluster.when().leader_elected()
         await cluster.clock.advance(0.5)

@@ -1,4 +1,4 @@
-"""The fields of a bar agree with the faults that were injected, whatever the peers are called."""
+"""Tests that a bar's fields agree with the injected faults, even if peers' names resemble parts of labels."""
 
 import asyncio
 from random import Random
@@ -33,7 +33,7 @@ async def story(seed):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_the_bars_of_faults_have_their_facts(seed):
+def test_fault_bar_fields_describe_partial_healing_link_settings_and_earlier_starts(seed):
     timeline, _, lossy = asyncio.run(story(seed))
     faults = content_of(timeline, 0, timeline.end).faults
     assert [bar.is_partly_healed for bar in faults] == [False, True, False, False]
@@ -50,7 +50,7 @@ def test_the_bars_of_faults_have_their_facts(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(6))
-def test_stored_bars_get_back_what_is_needed_to_draw_them(seed):
+def test_bars_stored_by_older_releases_regain_the_fields_needed_to_draw_them(seed):
     def needed(bar):
         return bar.leader, bar.causes, bar.is_partly_healed, bar.setting and bar.setting.value_label
 

@@ -1,4 +1,4 @@
-"""The lines below a headline count only what their nouns say: voters without observers, failures without timeouts."""
+"""Tests the counts in the lines below a headline, against the test's own tally or ``commands()``."""
 
 import random
 import re
@@ -14,7 +14,7 @@ from tests.seeds import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(4))
-def test_observers_are_not_counted_among_the_peers_that_are_up(seed):
+def test_headline_does_not_count_observers_among_the_voters_that_are_up(seed):
     async def main():
         luck, expected = random.Random(seed), {}
         cluster = Cluster(3, machine=Counter, seed=seed)
@@ -39,7 +39,7 @@ def test_observers_are_not_counted_among_the_peers_that_are_up(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(3))
-def test_a_write_whose_outcome_is_unknown_is_not_counted_as_failed(seed):
+def test_headline_does_not_count_a_write_with_an_unknown_outcome_as_failed(seed):
     async def main():
         cluster = Cluster(3, machine=Counter, seed=seed)
         leader = await cluster.when().leader_elected()

@@ -1,4 +1,7 @@
-"""The health line, compared with ``outages()`` and with what a running group can do."""
+"""Tests the health line, which summarises the current state of a group.
+
+The expected values come from ``outages()``, from the injected faults, and from whether the live group can commit.
+"""
 
 import random
 from itertools import permutations
@@ -18,8 +21,8 @@ from tests.timeline.content.primary_backup import Pair
 LIMIT = "one more failure can stop the group"
 
 
-def line(cluster):
-    """The level and the words. A page that opens now and a still picture must agree on them."""
+def health_line(cluster):
+    """Returns the level and the two texts of the health line, and asserts that a newly opened page agrees."""
     health = health_of(cluster.timeline)
     assert Page(updates.FrameWriter(cluster, says=False, messages=False).full(cluster)).health == health.as_json()
     return health.level, health.head, "".join(health.rests[:1])
@@ -28,7 +31,7 @@ def line(cluster):
 @pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
-def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatch):
+def test_health_line_is_red_during_outages_and_green_only_without_faults(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)  # so that a new page lacks the rows of the faults
 
     async def main():
@@ -39,11 +42,11 @@ def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatc
         cluster.random_faults(seed)
         for turn in range(30):
             if turn == 22:
-                await cluster.clock.advance(0.001)  # a replay shows all of a moment, also what follows a look
+                await cluster.clock.advance(0.001)  # A replay would apply the repair to the previous sample.
                 cluster.recover()
             await cluster.clock.advance(0.2 + 2 * luck.random())
             live.take(writer.delta(cluster))
-            seen[cluster.clock.now] = line(cluster)
+            seen[cluster.clock.now] = health_line(cluster)
             assert seen[cluster.clock.now] == (live.health["level"], live.health["head"], live.health["rests"][0])
         return cluster.timeline, seen
 
@@ -59,20 +62,20 @@ def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatc
 
 
 @pytest.mark.parametrize("size", [2, 3, 4, 5])
-def test_it_says_when_one_more_failure_stops_the_group(size):
+def test_health_line_warns_exactly_when_one_more_failure_would_stop_the_group(size):
     async def main():
         cluster = Cluster(size, machine=Counter)
         leader = await cluster.when().leader_elected()
         await cluster.clock.advance(1)
         for peer in sorted(set(cluster.timeline.peers) - {leader}):
-            at_limit = LIMIT in line(cluster)[2]
+            at_limit = LIMIT in health_line(cluster)[2]
             cluster.kill(peer)
             write = cluster[leader].group.execute(Counter.Increment(1))
             await cluster.clock.advance(0.5)
             assert write.done() != at_limit
             if at_limit:
                 write.cancel()
-                return line(cluster)
+                return health_line(cluster)
 
     assert run(main, seed=size)[:2] == ("stopped", "No majority")
 
@@ -95,26 +98,26 @@ def test_it_says_when_one_more_failure_stops_the_group(size):
         (lambda cluster: cluster.add_peer(), "all 6 up, 5 voters"),
     ],
 )
-def test_it_names_what_is_broken(fault, words):
+def test_health_line_names_the_faulty_peers_and_links(fault, words):
     async def main():
         cluster = Cluster(5, machine=Counter, seed=7)
-        assert line(cluster) == ("starting", "No leader yet", "all 5 up")
+        assert health_line(cluster) == ("starting", "No leader yet", "all 5 up")
         await cluster.clock.advance(4)
         fault(cluster)
         await cluster.clock.advance(0.2)
-        assert line(cluster) == ("well" if "all" in words else "hurt", f"{cluster.leader()} leads term 1", words)
+        assert health_line(cluster) == ("well" if "all" in words else "hurt", f"{cluster.leader()} leads term 1", words)
 
     run(main)
 
 
-def test_a_stuck_client_is_amber_and_no_outage():
+def test_stuck_client_turns_the_health_line_amber_but_is_not_an_outage():
     async def main():
         cluster = Cluster(5, machine=Counter, seed=7)
         await cluster.clock.advance(4)
         cluster.isolate("a")
         cluster.client(peer="a")
         await cluster.clock.advance(10)
-        level, _, rest = line(cluster)
+        level, _, rest = health_line(cluster)
         page = Page(whole_run(cluster.timeline))
         assert level == "hurt" and rest.endswith("a client is stuck")
         assert [band["look"] for band in page.bands] == ["stuck"] and page.sentence[1][0] == "No outage so far"
@@ -122,17 +125,17 @@ def test_a_stuck_client_is_amber_and_no_outage():
     run(main)
 
 
-def test_the_loser_of_an_election_does_not_count_as_a_failure():
+def test_health_line_does_not_count_the_loser_of_an_election_as_a_failure():
     story = Story("abcde", voters=list("abcde")).everybody(2, "a").state("d", "down", 1).state("e", "candidate", 2)
     assert health_of(story.timeline).rests == ["d is down"]
 
 
-def test_shorter_wordings_keep_what_the_ring_does_not_show():
+def test_shortened_health_line_keeps_the_facts_that_the_ring_does_not_show():
     story = Story("abcde", voters=list("abcde")).everybody(1, "a").state("d", "down", 1).fault("freeze", "e")
     assert health_of(story.timeline).rests == [f"d is down, e is frozen, {LIMIT}", f"d is down, {LIMIT}", LIMIT]
 
 
-def test_a_split_has_the_same_sides_everywhere_and_no_line_breaks_inside_one():
+def test_partition_has_the_same_sides_in_all_texts_and_no_line_break_within_a_side():
     story = Story("abcdef", voters=list("abcdef")).everybody(1, "a").at(1).fault("kill", "b").state("b", "down", 1)
     timeline = story.at(2).fault("partition", None, ("b", "e", "f"), ("a", "c", "d")).at(9).timeline
     assert health_of(timeline).rests[0] == "a still believes it leads, b is down, split b e f | a c d"
@@ -150,7 +153,7 @@ def test_a_split_has_the_same_sides_everywhere_and_no_line_breaks_inside_one():
         lambda story: story.fault("partition", None, ("d",), ("a", "b", "c")),
     ],
 )
-def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
+def test_health_line_ignores_faults_of_a_peer_while_it_is_removed_from_the_voters(fault):
     story = fault(Story("abcd", voters=list("abcd")).everybody(1, "a").at(1))
     for time, voters, level in (2, "abc", "well"), (4, "abcd", "hurt"):
         story.at(time).row("voters", "a", tuple(voters), ()).row("changed", "a", tuple(voters), ()).at(time + 1)
@@ -161,7 +164,7 @@ def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_every_former_voter_is_no_fault_after_several_changes(seed):
+def test_health_line_ignores_all_former_voters_after_several_membership_changes(seed):
     names, luck = "abcdef", random.Random(seed)
     story = Story(names, voters=list(names)).everybody(1, "a").at(1).state("e", "down", 1).state("f", "down", 1)
     for time, down_voters in enumerate([luck.choice("ef"), "", *luck.choices(["", "e", "f", "ef"], k=4)], 2):
@@ -172,7 +175,7 @@ def test_every_former_voter_is_no_fault_after_several_changes(seed):
         assert (health.level, set(health.signs)) == ("hurt" if down_voters else "well", set(down_voters))
 
 
-def test_it_names_the_first_violation_whatever_follows():
+def test_health_line_names_the_first_violation_even_if_others_follow():
     properties = ["Election Safety", "Log Matching", "State Machine Safety"]
     for order in permutations(properties):
         story = Story("abc", voters=list("abc")).everybody(1, "a")
@@ -182,13 +185,13 @@ def test_it_names_the_first_violation_whatever_follows():
         assert health_of(story.timeline.last(0.1)).head == f"{order[0]} was violated"
 
 
-def test_both_sides_of_a_bonded_group_lead():
+def test_health_line_reports_both_leaders_of_a_partitioned_bonded_group():
     async def main():
         cluster = Cluster(5, machine=Counter, quorum="bonded", seed=7)
         await cluster.clock.advance(5)
         cluster.partition({"a", "b"})
         await cluster.clock.advance(30)
-        level, head, rest = line(cluster)
+        level, head, rest = health_line(cluster)
         assert level == "hurt" and "both lead" in head and rest == "split a b | c d e"
 
     run(main)
@@ -206,19 +209,19 @@ class Usurper(Node):
 @pytest.mark.parametrize(
     "term, level, head", [(1, "stopped", "a and b both lead term 1"), (2, "hurt", "b leads term 2")]
 )
-def test_two_leaders_are_red_if_they_share_a_term_even_without_a_majority(term, level, head):
+def test_health_line_is_red_for_two_leaders_of_one_term_even_if_one_has_no_majority(term, level, head):
     async def main():
         cluster = Cluster(3, node=Usurper)
         cluster.isolate("a")
         await cluster["a"].request(1)
         await cluster["b"].request(term)
-        assert line(cluster)[:2] == (level, head)
+        assert health_line(cluster)[:2] == (level, head)
 
     run(main)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_page_has_the_health_of_its_first_moment(seed, monkeypatch):
+def test_page_without_the_oldest_rows_knows_the_health_at_its_earliest_time(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)
 
     async def main():
@@ -238,7 +241,7 @@ def test_a_page_has_the_health_of_its_first_moment(seed, monkeypatch):
         (lambda cluster: cluster.isolate("a"), "a isolated", "a partly isolated", ["abcde"]),
     ],
 )
-def test_a_healed_link_ends_the_label_and_the_wall_of_a_whole_split(fault, whole, partly, sides):
+def test_healing_one_link_relabels_a_partition_as_partial_and_merges_its_sides(fault, whole, partly, sides):
     async def main():
         cluster = Cluster(5, machine=Counter, seed=7)
         fault(cluster)
@@ -252,31 +255,31 @@ def test_a_healed_link_ends_the_label_and_the_wall_of_a_whole_split(fault, whole
     run(main)
 
 
-def test_a_protocol_keeps_its_own_words():
+def test_health_line_and_page_use_the_role_names_of_a_custom_protocol():
     async def main():
         cluster = Cluster(2, node=Pair)
         await cluster.clock.advance(3)
-        assert line(cluster) == ("well", "a is primary", "2 peers up")
+        assert health_line(cluster) == ("well", "a is primary", "2 peers up")
         words = Page(whole_run(cluster.timeline)).words
         assert [[one["text"] for one in lines] for lines in words.values()] == [["primary"], ["backup"]]
         cluster.cut("a", "b")
         await cluster.clock.advance(3)
-        assert line(cluster) == ("stopped", "a and b are both primary", "split a | b")
+        assert health_line(cluster) == ("stopped", "a and b are both primary", "split a | b")
         bars = Page(whole_run(cluster.timeline)).titled
         assert [(peer, end) for peer, _, end, *_ in bars] == [("a", None), ("b", None)] and 3 < bars[1][1] < 4.1
         assert len({colour for *_, colour in bars}) == 2
         assert ">a is primary<" in still(cluster.timeline) and ">b is primary<" in still(cluster.timeline)
         plain = Cluster(3, node=Node)
-        assert line(plain) == ("well", "All 3 up", "")
+        assert health_line(plain) == ("well", "All 3 up", "")
         plain.kill("a"), plain.kill("b")
-        assert line(plain) == ("hurt", "a and b are down", "")
+        assert health_line(plain) == ("hurt", "a and b are down", "")
         assert Page(whole_run(plain.timeline)).sentence == []
 
     run(main, seed=1)
 
 
 @pytest.mark.parametrize(("latency", "level"), [((0, 0.5), "hurt"), (0.2, "hurt"), (0.001, "well")])
-def test_a_link_is_slow_if_either_bound_of_its_latency_has_risen(latency, level):
+def test_health_line_treats_a_link_as_slow_if_either_latency_bound_has_increased(latency, level):
     async def main():
         cluster = Cluster(3)
         await cluster.clock.advance(5)
@@ -286,7 +289,7 @@ def test_a_link_is_slow_if_either_bound_of_its_latency_has_risen(latency, level)
     run(main, seed=7)
 
 
-def test_links_of_later_peers_and_of_former_voters_do_not_count():
+def test_health_line_ignores_slow_links_of_former_voters_and_of_peers_added_later():
     async def main():
         cluster = Cluster(3)
         await cluster.clock.advance(5)
@@ -304,7 +307,7 @@ def test_links_of_later_peers_and_of_former_voters_do_not_count():
 
 
 @pytest.mark.parametrize("size", range(2, 7))
-def test_a_group_without_a_majority_says_how_many_it_needs(size):
+def test_health_line_states_how_many_voters_are_needed_if_there_is_no_majority(size):
     async def main():
         cluster = Cluster(size, machine=Counter)
         await cluster.when().leader_elected()
@@ -326,7 +329,7 @@ def test_a_group_without_a_majority_says_how_many_it_needs(size):
 
 @pytest.mark.parametrize("method", ["transfer_leadership", "remove_voter"])
 @pytest.mark.parametrize("goes_wrong", [False, True])
-def test_a_handover_is_red_only_if_it_goes_wrong(method, goes_wrong):
+def test_health_line_turns_red_during_a_leadership_transfer_only_if_it_fails(method, goes_wrong):
     async def main():
         cluster = Cluster(5, seed=7)
         await cluster.clock.advance(5)
@@ -351,7 +354,7 @@ def test_a_handover_is_red_only_if_it_goes_wrong(method, goes_wrong):
 @pytest.mark.parametrize(
     "trouble", [("transfer", "a", "b", ("not_elected", "b")), ("state", "c", "candidate", 2, None)], ids=str
 )
-def test_a_handover_is_over_when_it_has_failed_or_has_a_rival(trouble):
+def test_health_line_stops_reporting_a_transfer_once_it_fails_or_another_candidate_appears(trouble):
     story = Story("abc", voters=list("abc")).everybody(1, "a").at(1).row("transfer", "a", "b", ())
     story.state("b", "candidate", 2).state("a", "follower", 2)
     assert health_of(story.timeline).head == "a hands over"

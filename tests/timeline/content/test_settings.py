@@ -1,4 +1,4 @@
-"""The line about the quorum, and about the rules that are off."""
+"""Tests the line that describes the quorum rule and the disabled Raft rules of a run."""
 
 from dataclasses import fields
 
@@ -6,11 +6,11 @@ from groupkit import Rules
 from groupkit.timeline.content.settings import WITHOUT_RULE, settings_line
 
 
-def test_every_rule_is_explained():
+def test_settings_line_has_an_explanation_for_every_raft_rule():
     assert list(WITHOUT_RULE) == [rule.name for rule in fields(Rules)]
 
 
-def test_all_rules_are_named_and_up_to_two_are_explained():
+def test_settings_line_names_all_disabled_rules_and_explains_at_most_two():
     assert settings_line({"quorum": "members", "rules": {"pre_vote": True}}) == ""
     rules = {"stale_ignored": False, "of_a_later_version": False}
     assert settings_line({"rules": rules}).endswith("stale_ignored (messages of old terms count), of_a_later_version")

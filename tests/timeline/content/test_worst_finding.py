@@ -1,4 +1,7 @@
-"""What heads the figure: safety first, then the largest cost. The answers come from the live cluster."""
+"""Tests which finding the headline reports: a safety problem first, and otherwise the most costly problem.
+
+The expected values come from the live cluster, from the injected faults, and from the DataFrames.
+"""
 
 import re
 from random import Random
@@ -20,7 +23,7 @@ class VotesForAnyLog(textbook.Raft):
 
 @seeds(20, main=(2, 4))
 @virtual
-async def test_a_leader_lacks_the_acknowledged_writes_that_are_not_in_its_log(seed):
+async def test_headline_counts_the_acknowledged_writes_missing_from_the_leaders_log(seed):
     random = Random(seed)
     async with Cluster(3, node=VotesForAnyLog, seed=seed) as cluster:
         leader, written = await cluster.when().leader_elected(), range(1, random.randint(3, 7))
@@ -44,7 +47,7 @@ async def test_a_leader_lacks_the_acknowledged_writes_that_are_not_in_its_log(se
 
 @seeds(18, main=())
 @virtual
-async def test_correct_raft_never_lacks_a_write_or_has_two_leaders_also_with_snapshots(seed):
+async def test_headline_reports_no_safety_problem_for_correct_raft_even_with_snapshots(seed):
     kind, random = ("members", "nodes")[seed % 2], Random(seed)
     async with cluster_of(kind, seed) as cluster:
         cluster.client(every=0.05)
@@ -58,7 +61,7 @@ async def test_correct_raft_never_lacks_a_write_or_has_two_leaders_also_with_sna
 
 @seeds(12, main=(0, 1))
 @virtual
-async def test_primaries_are_a_split_brain_for_as_long_as_they_overlap(seed):
+async def test_headline_reports_a_split_brain_for_as_long_as_several_primaries_overlap(seed):
     random, looks = Random(seed), []
     async with Cluster(2 + seed % 3, node=Replica, seed=seed) as cluster:
         await cluster.clock.advance(1)
@@ -77,7 +80,7 @@ async def test_primaries_are_a_split_brain_for_as_long_as_they_overlap(seed):
 
 @pytest.mark.parametrize("node", [Replica, textbook.Raft])
 @virtual
-async def test_the_leaders_of_named_groups_are_no_rivals(node):
+async def test_leaders_of_different_named_groups_are_not_reported_as_a_split_brain(node):
     async with Cluster({"one": dict.fromkeys("abc", node), "two": dict.fromkeys("def", node)}, seed=1) as cluster:
         await cluster.clock.advance(2)
         for peer in "ad" if node is textbook.Raft else "":
@@ -95,7 +98,7 @@ class TwoSpeeds(Node):
 
 
 @virtual
-async def test_another_mix_of_reads_and_writes_is_no_slowdown():
+async def test_change_in_the_mix_of_reads_and_writes_is_not_reported_as_a_slowdown():
     async with Cluster(2, node=TwoSpeeds, seed=1) as cluster:
         for mix in ["read", "write", "read", "write", "read"], ["write", "read", "write", "read", "write"]:
             for value in mix * 15:
@@ -106,7 +109,7 @@ async def test_another_mix_of_reads_and_writes_is_no_slowdown():
 
 
 @virtual
-async def test_a_primary_that_yields_as_soon_as_it_can_is_no_second_one():
+async def test_restarted_primary_that_steps_down_promptly_is_not_reported_as_a_split_brain():
     async with Cluster(2, node=Replica, seed=1) as cluster:
         cluster.kill("a")
         await cluster.clock.advance(3)
@@ -116,7 +119,7 @@ async def test_a_primary_that_yields_as_soon_as_it_can_is_no_second_one():
 
 
 @virtual
-async def test_two_leaders_under_bonded_quorum_are_a_split_brain_without_any_write():
+async def test_two_leaders_under_bonded_quorum_are_reported_as_a_split_brain_even_without_writes():
     async with quick(4, quorum="bonded") as cluster:
         await cluster.clock.advance(2)
         cluster.partition({"a", "b"})
@@ -130,7 +133,7 @@ async def test_two_leaders_under_bonded_quorum_are_a_split_brain_without_any_wri
 
 @seeds(6)
 @virtual
-async def test_a_slowdown_names_all_faults_that_overlap_it_and_is_not_stretched_by_a_harmless_one(seed):
+async def test_slowdown_names_all_overlapping_faults_but_is_not_extended_by_a_harmless_one(seed):
     async with quick(5, seed) as cluster:
         cluster.client(every=0.05)
         await cluster.clock.advance(3)
@@ -144,7 +147,7 @@ async def test_a_slowdown_names_all_faults_that_overlap_it_and_is_not_stretched_
 
 
 @virtual
-async def test_calls_that_are_only_slower_are_a_finding_if_nothing_else_is():
+async def test_headline_reports_increased_request_latency_only_if_there_is_no_worse_problem():
     async with quick() as cluster:
         cluster.client(rate=10)
         await cluster.clock.advance(3)
@@ -161,7 +164,7 @@ async def test_calls_that_are_only_slower_are_a_finding_if_nothing_else_is():
 
 
 @virtual
-async def test_a_failure_after_a_clean_transfer_is_not_charged_to_it():
+async def test_headline_does_not_blame_a_successful_transfer_for_later_request_failures():
     async with Cluster(3, machine=Counter, seed=3) as cluster:
         await cluster.clock.advance(3)
         home, target = others(cluster, cluster.leader())
@@ -180,7 +183,7 @@ async def test_a_failure_after_a_clean_transfer_is_not_charged_to_it():
 
 
 @virtual
-async def test_an_open_outage_heads_the_figure_once_it_is_longer_than_the_earlier_ones():
+async def test_ongoing_outage_becomes_the_headline_once_it_is_longer_than_the_earlier_ones():
     async with quick() as cluster:
         await cluster.clock.advance(2)
         for seconds in 2, 0.5:
@@ -200,7 +203,7 @@ async def test_an_open_outage_heads_the_figure_once_it_is_longer_than_the_earlie
 
 
 @virtual
-async def test_a_window_has_its_own_times_and_nothing_that_only_touches_it():
+async def test_headline_of_a_window_states_its_times_and_ignores_outages_that_only_touch_it():
     async with quick() as cluster:
         await cluster.clock.advance(13)
         cluster.kill(cluster.leader())
@@ -212,7 +215,7 @@ async def test_a_window_has_its_own_times_and_nothing_that_only_touches_it():
 
 @pytest.mark.parametrize(("peers", "killed"), [(3, 3), (3, 2), (5, 3), (5, 1)])
 @virtual
-async def test_a_power_cycle_is_a_leader_crash_only_if_a_majority_stayed_up(peers, killed):
+async def test_headline_names_all_restarted_peers_if_a_power_cycle_took_down_the_majority(peers, killed):
     async with quick(peers) as cluster:
         await cluster.clock.advance(2)
         names = [cluster.leader(), *others(cluster, cluster.leader())][:killed]
@@ -224,7 +227,7 @@ async def test_a_power_cycle_is_a_leader_crash_only_if_a_majority_stayed_up(peer
 
 
 @virtual
-async def test_the_wait_of_a_client_of_a_users_raft_is_named_and_its_first_search_is_not():
+async def test_headline_reports_a_client_wait_in_a_custom_raft_but_not_the_first_search_for_a_leader():
     async with Cluster(3, node=textbook.Raft, seed=1) as cluster:
         await cluster.clock.advance(1)
         cluster.client(every=0.1)
@@ -239,7 +242,7 @@ async def test_the_wait_of_a_client_of_a_users_raft_is_named_and_its_first_searc
 
 
 @virtual
-async def test_a_peer_that_was_removed_and_switched_off_is_not_counted():
+async def test_headline_does_not_count_a_peer_that_was_removed_and_then_killed():
     async with quick(4) as cluster:
         await cluster.clock.advance(2)
         removed = others(cluster, cluster.leader())[0]
@@ -256,7 +259,7 @@ class Raises(textbook.Raft):
 
 
 @virtual
-async def test_a_peer_that_an_exception_has_stopped_says_so():
+async def test_headline_names_the_exception_that_stopped_a_peer():
     with pytest.raises(NodeFailed):
         async with Cluster(3, node=Raises, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
@@ -284,7 +287,7 @@ class Successor(Node):
 
 
 @virtual
-async def test_an_election_without_votes_has_no_word_of_a_majority_after_a_crash_of_its_leader():
+async def test_headline_does_not_mention_a_majority_after_a_leader_crash_in_a_protocol_without_votes():
     async with Cluster(3, node=Successor, seed=1) as cluster:
         await cluster.clock.advance(1)
         cluster.kill("a")
@@ -295,7 +298,7 @@ async def test_an_election_without_votes_has_no_word_of_a_majority_after_a_crash
 
 
 @virtual
-async def test_a_live_update_reads_nothing_old_whatever_the_finding(monkeypatch):
+async def test_live_headline_update_reads_only_the_last_second_after_outages_and_a_slowdown(monkeypatch):
     async with quick() as cluster:
         cluster.client(every=0.1)
         await cluster.clock.advance(3)
@@ -316,7 +319,7 @@ async def test_a_live_update_reads_nothing_old_whatever_the_finding(monkeypatch)
 
 @pytest.mark.parametrize("has_same_cause", [True, False])
 @virtual
-async def test_an_outage_beside_a_longer_wait_is_named_exactly_once(has_same_cause):
+async def test_headline_mentions_an_outage_exactly_once_if_a_client_wait_was_longer(has_same_cause):
     async with quick(5) as cluster:
         leader = await cluster.when().leader_elected()
         home = leader if has_same_cause else others(cluster, leader)[0]
@@ -341,7 +344,7 @@ async def test_an_outage_beside_a_longer_wait_is_named_exactly_once(has_same_cau
 @pytest.mark.further
 @seeds(8)
 @virtual
-async def test_the_clients_behind_a_split_are_counted(seed):
+async def test_headline_counts_the_clients_on_the_minority_side_of_a_partition(seed):
     random = Random(seed)
     async with quick(5, seed) as cluster:
         leader = await cluster.when().leader_elected()
@@ -364,7 +367,7 @@ async def test_the_clients_behind_a_split_are_counted(seed):
 @pytest.mark.further
 @seeds(6)
 @virtual
-async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(seed):
+async def test_headline_reports_the_wait_of_one_slow_client_among_fast_ones(seed):
     async with Cluster(5, machine=Counter, seed=seed) as cluster:
         for peer in cluster:
             cluster.client(every=0.3, peer=peer)
@@ -382,7 +385,9 @@ async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(see
 
 @pytest.mark.parametrize(("fault_at", "client_at"), [(0, 0), (0, 3), (3, 0)])
 @virtual
-async def test_the_wait_for_the_first_leader_is_not_blamed_on_a_fault(fault_at, client_at):
+async def test_headline_attributes_the_wait_for_the_first_leader_to_the_election_and_not_to_a_fault(
+    fault_at, client_at
+):
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         cluster.at(fault_at, "kill", "c")
         cluster.at(client_at, cluster.client)
@@ -403,7 +408,7 @@ class AnswersLate(Successor):
 
 
 @virtual
-async def test_a_call_that_a_later_one_has_overtaken_counts_while_it_waits_and_afterwards():
+async def test_headline_reports_the_wait_of_a_request_that_a_later_request_overtook():
     async with Cluster(3, node=AnswersLate, seed=1) as cluster:
         await cluster.clock.advance(1)
         cluster.kill("c")
@@ -416,7 +421,7 @@ async def test_a_call_that_a_later_one_has_overtaken_counts_while_it_waits_and_a
 
 @pytest.mark.parametrize(("options", "kind"), [({"rate": 10}, "outage"), ({"every": 0.05}, "slowdown")])
 @virtual
-async def test_the_fault_of_a_slowdown_beside_an_outage_stands_in_the_second_line(options, kind):
+async def test_cause_of_a_slowdown_moves_to_the_second_headline_line_if_there_is_also_an_outage(options, kind):
     async with quick() as cluster:
         cluster.client(**options)
         await cluster.clock.advance(3)
@@ -433,7 +438,7 @@ async def test_the_fault_of_a_slowdown_beside_an_outage_stands_in_the_second_lin
 @pytest.mark.further
 @seeds(30, main=range(6))
 @virtual
-async def test_the_search_for_a_new_leader_is_no_slowdown(seed):
+async def test_clients_search_for_a_new_leader_is_not_reported_as_a_slowdown(seed):
     async with Cluster(5, machine=Counter, seed=seed) as cluster:
         cluster.client(every=0.2)
         await cluster.clock.advance(12)
@@ -445,7 +450,7 @@ async def test_the_search_for_a_new_leader_is_no_slowdown(seed):
 
 
 @virtual
-async def test_a_setting_has_its_value_whatever_the_name_of_its_peer():
+async def test_headline_states_the_latency_of_a_peer_whose_name_contains_a_colon():
     async with quick(["db:1", "db:2", "db:3"]) as cluster:
         cluster.set_latency(0.05, peer="db:1")
         await cluster.clock.advance(2)
@@ -459,7 +464,7 @@ class AlwaysPrimary(Node):
 
 @seeds(20, main=(0, 1, 2, 3))
 @virtual
-async def test_without_terms_only_primaries_that_are_awake_are_rivals(seed):
+async def test_frozen_primaries_do_not_count_towards_a_split_brain_in_a_protocol_without_terms(seed):
     random, awake = Random(seed), []  # the peers, for each step of two seconds
     async with Cluster(3, node=AlwaysPrimary, seed=seed) as cluster:
         for _ in range(8):
