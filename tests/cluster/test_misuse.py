@@ -161,8 +161,18 @@ async def test_no_repr_contains_a_memory_address() -> None:
     ]  # fmt: skip
     for one in shown:
         assert " at 0x" not in repr(one) and len(repr(one)) < 200, repr(one)
+
+
+def test_repr_of_rules_shows_only_the_rules_that_differ_from_the_default() -> None:
     assert repr(Rules()) == "Rules()" and repr(Rules().without("pre_vote")) == "Rules(pre_vote=False)"
+
+
+@virtual
+async def test_repr_of_a_cluster_of_one_peer_uses_the_singular() -> None:
     assert repr(Cluster(1)).startswith("<Cluster of 1 peer, ")
+
+
+def test_dir_of_groupkit_hides_internal_modules_and_imports() -> None:
     assert not {"raft", "Any", "import_module"} & set(dir(groupkit))
 
 

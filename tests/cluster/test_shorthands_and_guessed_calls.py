@@ -123,12 +123,19 @@ async def test_cluster_table_and_error_explain_a_missing_leader_if_the_majority_
     assert "are down" not in cluster._repr_html_()
 
 
-def test_a_peer_equals_its_name_and_with_names_async_with():
+def test_peer_equals_its_name_but_not_the_peer_of_another_cluster():
     async def main():
         cluster, other = Cluster(3), Cluster(3)
         leader = await cluster.when().leader_elected()
         assert [peer.id for peer in cluster if peer != leader] == [name for name in "abc" if name != leader]
         assert leader == cluster[leader] and cluster["a"] in {"a"} and cluster["a"] != other["a"]
+
+    run(main)
+
+
+def test_plain_with_statement_on_a_cluster_suggests_async_with():
+    async def main():
+        cluster = Cluster(3)
         with pytest.raises(TypeError, match=r"use 'async with Cluster\("), cluster:
             pass
 

@@ -156,6 +156,10 @@ async def test_an_error_inside_a_property_is_not_taken_for_a_wrong_name():
 
     with pytest.raises(AttributeError, match="'nothing'"):
         _ = Mine(3).broken
+
+
+@virtual
+async def test_custom_attribute_of_a_timeline_survives_pickling():
     timeline = Cluster(3).timeline
     timeline.label = "mine"
     assert pickle.loads(pickle.dumps(timeline)).label == "mine"

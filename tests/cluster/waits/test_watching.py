@@ -95,7 +95,7 @@ def test_status_streams_match_polling_and_watching_does_not_change_the_digest(se
 
 
 @virtual
-async def test_converged_sees_a_leave_and_invariants_see_a_single_peer():
+async def test_converged_resolves_when_the_only_lagging_peer_leaves():
     cluster, leader = await led()
     behind = others(cluster, leader)[0]
     cluster.link(leader, behind).latency = 1
@@ -105,6 +105,10 @@ async def test_converged_sees_a_leave_and_invariants_see_a_single_peer():
     assert not converged.done()
     cluster[behind].group.leave()
     assert converged.done()
+
+
+@virtual
+async def test_invariant_detects_a_transient_violation_in_a_cluster_of_one_peer():
     cluster, _ = await led(1, invariants=[lambda nodes: nodes[0].machine.value != 1])
     await cluster["a"].group.execute(INC(1))
     await cluster["a"].group.execute(INC(1))
