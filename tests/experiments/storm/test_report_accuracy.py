@@ -246,7 +246,7 @@ def test_report_of_a_violation_shows_the_requests_and_the_location_of_the_node_c
     found = storm(0, **peers, seconds=2, faults=[], requests=lambda random: 7, invariants=[few])
     report = str(found).partition("as a script:")[0]
     assert report.count("client -> a  request 7") == 2 and "shrunk to 2 actions." in report
-    assert f'test_report_rules.py", line {inspect.getsourcelines(TwoMistakes)[1]})' in report
+    assert f'test_report_accuracy.py", line {inspect.getsourcelines(TwoMistakes)[1]})' in report
     assert "self.requests += 1" not in report
     assert report.count("\nagain: ") == 1 and "_host" not in report
 
@@ -318,7 +318,7 @@ def test_storm_report_has_no_blank_lines_and_omits_a_missing_replay_line():
 def test_storm_report_locates_a_class_without_a_source_file_by_its_first_method(monkeypatch):
     monkeypatch.setattr(Counts, "__module__", "builtins")  # as for a class in a notebook, the module has no file
     line = Counts.on_start.__code__.co_firstlineno
-    assert re.fullmatch(rf'Counts.on_start \(File ".*test_report_rules.py", line {line}\)', location_of(Counts))
+    assert re.fullmatch(rf'Counts.on_start \(File ".*test_report_accuracy.py", line {line}\)', location_of(Counts))
 
 
 @pytest.mark.parametrize("at_end", [False, True])

@@ -330,7 +330,7 @@ class Overdrawn:
 def test_storm_script_imports_the_users_classes_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
     found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"])
     *_, home = [line for line in found.script.splitlines() if line.startswith("from ")]
-    assert home.endswith("test_own_storms import Bank, Overdrawn, Transfer")
+    assert home.endswith("test_storms_of_user_code import Bank, Overdrawn, Transfer")
     exec(found.script, {"__name__": "__main__"})
     assert capsys.readouterr().out.startswith("[<Overdrawn violated at")
     assert storm(1).script == storm(1).cell == ""
