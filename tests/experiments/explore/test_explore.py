@@ -306,6 +306,8 @@ def test_explore_reports_an_exception_in_a_handler_as_a_violation():
     with pytest.raises(ValueError, match="start ended with an exception in a handler: fix the handler, and search"):
         explore(start=result, progress=False)
 
+
+def test_explore_reports_an_exception_in_on_start_without_any_steps():
     class Wrong(Node):
         def on_start(self):
             raise LookupError("no map")

@@ -98,14 +98,18 @@ def test_stepping_take_applies_no_step_if_one_of_them_is_invalid(step, text):
 
 
 @pytest.mark.slow
-def test_stepping_rejects_new_limits_for_a_result_and_times_out_on_an_endless_handler():
+def test_stepping_rejects_new_limits_for_an_explore_result():
+    with pytest.raises(TypeError, match="to use different limits, pass start=result"):
+        Stepping(explore(**BLOCKS), losses=1)
+
+
+@pytest.mark.slow
+def test_stepping_times_out_on_an_endless_handler():
     class Endless(Node):
         def on_client_request(self, request, value):
             while value:
                 value += 1
 
-    with pytest.raises(TypeError, match="to use different limits, pass start=result"):
-        Stepping(explore(**BLOCKS), losses=1)
     with pytest.raises(TimeoutError, match="'a client asks a for 1' did not end"):
         Stepping(Endless, requests={"a": 1}, seconds=0.01)
 

@@ -104,20 +104,32 @@ def test_sweep_plot_labels_show_only_the_part_in_which_settings_differ():
     assert [label.get_text() for label in ax.get_xticklabels()] == ["… number one", "… number two"]
 
 
-def test_sweep_plots_reject_or_report_data_that_they_cannot_show():
-    frame = quiet(won, {}, [0, 2, 3]).assign(many=range(3), lists=[[1]] * 3)
+def test_cdf_rejects_groupings_and_logarithmic_axes_that_it_cannot_draw():
+    frame = quiet(won, {}, [0, 2, 3]).assign(lists=[[1]] * 3)
     with pytest.raises(ValueError, match="by='n' would draw 50 lines, too many to tell apart"):
         plot.cdf(quiet(drawn, {"n": range(1, 51)}, 1), "sum", by="n")
     with pytest.raises(ValueError, match="no value of 'time' is greater than 0, so none can be shown on a logarithmic"):
         plot.cdf(frame.assign(time=0.0), "time", log=True)
     with pytest.raises(TypeError, match="cannot group by the column 'lists'"):
         plot.cdf(frame, "time", by="lists")
+
+
+def test_heatmap_rejects_an_aggregation_that_gives_no_single_finite_number():
+    frame = quiet(won, {}, [0, 2, 3]).assign(many=range(3))
     with pytest.raises(ValueError, match="how='std' does not produce a finite value of 'time' for any cell"):
         plot.heatmap(frame, "time", "many", "seed", how="std")
     with pytest.raises(TypeError, match="how= must return one number per cell, but 'describe' returned"):
         plot.heatmap(frame, "time", "many", "seed", how="describe")
+
+
+def test_cdf_title_counts_infinite_values():
+    frame = quiet(won, {}, [0, 2, 3])
     infinite = plot.cdf(frame.assign(time=[1.0, float("inf"), 2.0]), "time", scale=np.int64(10))
     assert infinite.get_title(loc="left") == "time: 3 runs, 1 infinite"
+
+
+def test_logarithmic_cdf_has_several_ticks_within_a_narrow_range():
+    frame = quiet(won, {}, [0, 2, 3])
     narrow = plot.cdf(frame.assign(time=[1.0, 1.1, 1.2]), "time", log=True)
     assert len([tick for tick in narrow.get_xticks() if 1.0 <= tick <= 1.2]) >= 3
 

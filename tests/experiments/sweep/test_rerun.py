@@ -118,15 +118,21 @@ def test_rerun_requires_a_valid_network_index_if_the_scenario_creates_several():
         rerun(row, network=3)
 
 
-def test_rerun_rejects_invalid_rows_and_scenarios_without_a_network(frame):
+def test_rerun_rejects_an_argument_that_is_not_a_single_row(frame):
     with pytest.raises(ValueError, match=r"not a DataFrame with 6 rows: use rerun\(frame.iloc\[0\]\)"):
         rerun(frame)
     with pytest.raises(TypeError, match="a row of the DataFrame that sweep returned"):
         rerun(3)
     with pytest.raises(ValueError, match="has no seed"):
         rerun(frame["downtime"])
+
+
+def test_rerun_raises_if_the_scenario_creates_no_network():
     with pytest.raises(LookupError, match="created no network"):
         rerun(quiet(drawn, {}, 1).iloc[0])
+
+
+def test_rerun_rejects_a_row_whose_seed_was_changed(frame):
     changed = frame.loc[1].copy()
     changed["seed"] = 99
     with pytest.raises(LookupError, match="were changed"):
