@@ -211,7 +211,7 @@ def test_load_rejects_files_that_are_not_timelines(tmp_path: Path) -> None:
             Timeline.load(path)
 
 
-def test_load_rejects_a_newer_format_version_and_an_incomplete_header(story: Make, tmp_path: Path) -> None:
+def test_load_rejects_a_newer_format_version(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)
     first, *rest = lines_of(path)
@@ -220,6 +220,12 @@ def test_load_rejects_a_newer_format_version_and_an_incomplete_header(story: Mak
         TimelineFileError, match=rf"format version 99 .*reads only format versions 1 to {NEWEST_VERSION}"
     ):
         Timeline.load(path)
+
+
+def test_load_rejects_an_incomplete_header(story: Make, tmp_path: Path) -> None:
+    path = tmp_path / "run"
+    full(story).timeline.save(path)
+    first, *rest = lines_of(path)
     header = json.loads(first)
     del header["end"]
     write(path, [json.dumps(header) + "\n", *rest])

@@ -137,11 +137,17 @@ def test_exported_page_keeps_only_the_newest_election_timers_and_says_so(monkeyp
     assert "timer" in json.dumps(reported)
 
 
-def test_until_drops_later_election_timers_and_an_unrecorded_cluster_still_starts() -> None:
+def test_cluster_starts_if_nothing_is_recorded() -> None:
+    async def main() -> None:
+        assert Cluster(3, record=False)["a"].alive
+
+    run(main, seed=1)
+
+
+def test_until_drops_later_election_timers() -> None:
     async def main() -> Timeline:
         async with Cluster(3) as cluster:
             await cluster.clock.advance(9.0)
-            assert Cluster(3, record=False)["a"].alive
             return cluster.timeline
 
     timeline = run(main, seed=1)

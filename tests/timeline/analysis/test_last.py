@@ -60,11 +60,19 @@ def test_health_line_of_last_equals_that_of_the_whole_run_at_every_time(checkpoi
     assert sentence_of(Timeline.load(tmp_path / "last.jsonl"), [])[0].text == "Log Matching was violated at 8.0 s: why"
 
 
-def test_last_returns_at_most_the_whole_run_and_its_excerpts_cannot_be_replayed():
+def test_last_returns_the_whole_run_if_the_duration_is_longer():
     whole = generated(0)
     assert whole.last(1000).digest() == whole.digest()
+
+
+def test_last_rejects_a_negative_duration():
+    whole = generated(0)
     with pytest.raises(ValueError, match=r"last\(duration\).*-1"):
         whole.last(-1)
+
+
+def test_replay_rejects_an_excerpt_from_last():
+    whole = generated(0)
     with pytest.raises(ValueError, match=r"missing the beginning of its run: pass the whole timeline.* to replay"):
         replay(whole.last(5))
 

@@ -269,6 +269,12 @@ def test_health_line_and_page_use_the_role_names_of_a_custom_protocol():
         assert [(peer, end) for peer, _, end, *_ in bars] == [("a", None), ("b", None)] and 3 < bars[1][1] < 4.1
         assert len({colour for *_, colour in bars}) == 2
         assert ">a is primary<" in still(cluster.timeline) and ">b is primary<" in still(cluster.timeline)
+
+    run(main, seed=1)
+
+
+def test_health_line_of_a_protocol_without_roles_reports_only_which_peers_are_up():
+    async def main():
         plain = Cluster(3, node=Node)
         assert health_line(plain) == ("well", "All 3 up", "")
         plain.kill("a"), plain.kill("b")
