@@ -138,6 +138,16 @@ OPENINGS = {
         {},
         r"no majority for 1 of these [\d.]+ s\. Waiting for an election timer took [\d.]+ s, as usual\.",
     ),
+    "slow clocks that prolong failed elections": (
+        [(3, "drift", "b", 0.5), (3, "drift", "c", 0.5), KILL, (5, "set_loss", 0.9)],
+        {},
+        r"Elections failed for .*, because .*the clock ran at 0.5× speed on b and c",
+    ),
+    "a voter that was missing before": (
+        [(4, "kill", "b"), (5, "cut", "c", "a", True), (5, "cut", "d", "a", True)],
+        {"peers": 5},
+        r"2 of 5 voters, including itself\. Even before that, b was down\.",
+    ),
     "a full disk": ([(4, "fail_disk", "b"), KILL], {}, "because b was down after a disk error, and a was down"),
 }
 
@@ -268,6 +278,13 @@ def test_the_opening_blames_all_slow_disks_if_that_of_the_leader_is_too_fast_to_
 def test_an_unchanged_latency_is_mentioned_only_if_it_is_long_enough_to_defeat_elections():
     assert "round trip" not in text_of(scheduled([(5, "set_loss", 0.9)], until=7, seed=7, config=FAST))
     assert "because a round trip took 0.6 s" in opening_of(scheduled([], until=5, config=FAST, latency=0.3))
+
+
+@pytest.mark.further
+def test_a_quick_election_does_not_mention_the_latency_of_a_voter_that_it_did_not_need():
+    timeline = scheduled([(4, "set_latency", 0.3, "e"), KILL], until=9, peers=5)
+    election = timeline.explain().phases.iloc[-1]
+    assert election.duration < 0.1 and "round trip" not in election.why
 
 
 def test_a_drop_rule_is_not_named_by_its_internal_number():

@@ -101,11 +101,15 @@ def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Accou
     view = analysis.views.at(start)
     count, voters = view.quorum(leader)
     clause = f"the leader {code(leader)} was left with only {count} of {voters} voters, including itself"
-    is_explained = blocking and not analysis.views.before(start).absences(leader)
-    if is_explained or not view.linked:  # Without any majority, the first step lists the missing voters.
-        return Account([*clauses, clause], blocking)
-    clause += f": {vote_text.missing_voters(evidence, view, leader)}"
-    return Account([*clauses, clause], [*blocking, *blame.obstacles(evidence, view, leader, start)])
+    before = analysis.views.before(start)
+    if not view.linked or (blocking and not before.absences(leader)):
+        return Account([*clauses, clause], blocking)  # Without any majority, the first step lists the missing voters.
+
+    if blocking:
+        clauses += [clause, f"even before that, {vote_text.missing_voters(evidence, before, leader)}"]
+    else:
+        clauses.append(f"{clause}: {vote_text.missing_voters(evidence, view, leader)}")
+    return Account(clauses, [*blocking, *blame.obstacles(evidence, view, leader, start)])
 
 
 def _lost_contact(analysis: Analysis, leader: str) -> Account:

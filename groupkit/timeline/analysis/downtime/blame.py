@@ -81,13 +81,14 @@ def causes_of(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
         case "old_leader":
             return _against_old_leader(analysis, phase)
         case "timeout":
-            return [*mechanisms.of_phase(analysis, phase).faults, *_against_timers(analysis, phase)]
+            held = [one.fault for one in timeouts.held_timers(analysis, phase)]
+            return [*mechanisms.of_phase(analysis, phase).faults, *held, *_slow_clocks(analysis, phase)]
     found = list(mechanisms.of_phase(analysis, phase).faults)
     if phase.round and phase.reason in ("voting", "late_votes"):
         found += filter(None, [mechanisms.backlog(evidence, phase.round)])
-    if phase.kind != "reconnecting":
-        found += _against_round(analysis, phase)
-    return found
+    if phase.kind == "failed_election":  # Most of this phase is spent waiting for the next attempt.
+        found += _slow_clocks(analysis, phase)
+    return found + _against_round(analysis, phase)
 
 
 def missed_voters(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
@@ -156,10 +157,9 @@ def _against_old_leader(analysis: Analysis, phase: Phase) -> list[FaultSpan]:
     return list(mechanisms.of_contact(evidence, leader, voters, analysis.outage.start, phase.end).faults)
 
 
-def _against_timers(analysis: Analysis, phase: Phase) -> Iterator[FaultSpan]:
-    """Yields the faults that held up or stretched the timers of the peers that could have started an election."""
+def _slow_clocks(analysis: Analysis, phase: Phase) -> Iterator[FaultSpan]:
+    """Yields the drifts that stretched the timers of the peers that could have started an election."""
     evidence = analysis.evidence
-    yield from (held.fault for held in timeouts.held_timers(analysis, phase))
     for peer in sorted(analysis.views.before(phase.end).connected):
         drifts = mechanisms.drift_of(evidence, evidence.timer(peer, before=phase.end))
         yield from (drift for drift in drifts if drift.size[0] < 1)

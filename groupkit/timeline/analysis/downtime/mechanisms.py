@@ -83,6 +83,8 @@ def _of_rounds(evidence: Evidence, rounds: Sequence[Round], typical: Round) -> M
         unseen -= found
 
     voters = typical.tally.votes.keys() - typical.tally.voters(*ABSENT) - {typical.candidate}
+    if typical.result == "won":  # The winner did not wait for the other voters.
+        voters &= {voter for tally in (typical.tally, typical.pre_vote) if tally for voter in tally.voters("granted")}
     # The latency can change between the pre-vote and the election.
     slowest = max(typical.start, typical.election.start, key=partial(round_trips, evidence, typical.candidate, voters))
     return _with_latency(evidence, faults, typical.candidate, voters, slowest)
