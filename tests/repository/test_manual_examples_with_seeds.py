@@ -1,6 +1,6 @@
 """Tests that the correct examples in the manual also pass with seeds other than those on their pages.
 
-To try more seeds, run ``pytest -m long tests/repository/test_pages_with_seeds.py --groupkit-seed 0-999``.
+To try more seeds, run this file with ``pytest -m long --groupkit-seed 0-999``.
 """
 
 from __future__ import annotations
