@@ -298,24 +298,52 @@ async def test_loop_guard_stops_a_node_only_for_too_many_chained_handlers_at_one
             await go_on()
 
 
+# -- bugs of 0.10 that its stored runs depend on
+
+
+class LogsRequests(Store):
+    def on_client_request(self, request, value):
+        self.log.append((1, request))
+
+    def start_election(self):
+        self.x += 1
+
+
 @virtual
-async def test_cluster_built_for_release_0_10_keeps_the_node_bugs_of_that_release(monkeypatch):
-    class Logs(Store):
-        def on_client_request(self, request, value):
-            self.log.append((1, request))
-
-        def start_election(self):
-            self.x += 1
-
-    monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 3)
+async def test_rules_of_0_10_ignore_durable_if_it_is_set_in_init():
     release_to_build.set((0, 10))
     assert (await after_a_restart(partial(Store, durable="x")))[0] == 0
+
+
+@virtual
+async def test_rules_of_0_10_confuse_an_automatic_request_key_with_an_explicit_one():
+    release_to_build.set((0, 10))
     peer = Cluster(1, node=Once)["a"]
     assert await peer.request("x") == await peer.request("y", key=1)
+
+
+@virtual
+async def test_rules_of_0_10_count_independent_requests_towards_the_handler_limit(monkeypatch):
+    monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 3)
+    release_to_build.set((0, 10))
+    peer = Cluster(1, node=Once)["a"]
+    await peer.request("x")
+    await peer.request("y", key=1)
     with pytest.raises(NodeFailed, match="3 handlers"):
         await peer.request("z")
-    cluster = Cluster(1, node=lambda: Logs(log=[], role="Leader", leader="a"))
+
+
+@virtual
+async def test_rules_of_0_10_let_timeout_now_start_an_election_on_a_leader_with_a_capitalised_role():
+    release_to_build.set((0, 10))
+    cluster = Cluster(1, node=lambda: LogsRequests(log=[], role="Leader", leader="a"))
     cluster.timeout_now("a")
     assert cluster["a"].node.x == 1
+
+
+@virtual
+async def test_rules_of_0_10_stop_a_node_whose_log_is_not_plain_data():
+    release_to_build.set((0, 10))
+    cluster = Cluster(1, node=lambda: LogsRequests(log=[], role="Leader", leader="a"))
     with pytest.raises(NodeFailed, match="not plain data"):
         await cluster["a"].request("x")

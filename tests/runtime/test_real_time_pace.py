@@ -222,7 +222,7 @@ def test_clock_advance_runs_at_full_speed_at_any_pace_even_while_paused(pace: fl
     in_wall_time(main)
 
 
-def test_pace_can_switch_between_inf_and_real_time_and_rejects_invalid_values() -> None:
+def test_pace_can_switch_between_inf_and_real_time() -> None:
     async def main(loop: WallLoop) -> None:
         cluster = await converged_cluster(3, math.inf)
         cluster.clock.pace = 1.0
@@ -233,6 +233,13 @@ def test_pace_can_switch_between_inf_and_real_time_and_rejects_invalid_values() 
         wall = loop.time()
         await cluster.clock.sleep(100)
         assert loop.time() - wall < 0.1 and cluster.clock.now - began == pytest.approx(101, abs=0.1)
+
+    in_wall_time(main)
+
+
+def test_pace_rejects_values_that_are_not_positive_numbers() -> None:
+    async def main(loop: WallLoop) -> None:
+        cluster = Cluster(3)
         for bad in (0, -1, math.nan, "1", True, None):
             with pytest.raises((ValueError, TypeError), match="pace must be a number greater than 0"):
                 cluster.clock.pace = bad  # type: ignore[assignment]

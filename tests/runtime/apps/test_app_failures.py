@@ -271,15 +271,23 @@ def test_verdict_on_generated_app_programs_matches_a_run_on_plain_asyncio(seeds,
     assert min(Counter(verdicts.values())[kind] for kind in ("right", "wrong")) >= len(seeds) / 20
 
 
-def test_unretrieved_task_exception_warns_unless_the_peer_is_killed_and_an_assert_always_fails():
-    def kill(cluster):
-        cluster.kill("a")
+def kill(cluster):
+    cluster.kill("a")
 
+
+def test_unretrieved_exception_of_an_app_task_warns_at_the_end_of_a_script():
     with pytest.warns(AppFailureWarning, match=r"a task of app on a raised KeyError: .* at 1\.000 s"):
         with_app(partial(waits_and_cancels, KeyError))
     with warnings.catch_warnings(action="error"), pytest.raises(AppFailureWarning):
         with_app(partial(waits_and_cancels, KeyError))
-    with_app(partial(waits_and_cancels, KeyError), kill)
+
+
+def test_unretrieved_exception_of_an_app_task_does_not_warn_if_its_peer_is_killed():
+    with warnings.catch_warnings(action="error"):
+        with_app(partial(waits_and_cancels, KeyError), kill)
+
+
+def test_unretrieved_failed_assert_of_an_app_task_fails_the_run_even_if_its_peer_is_killed():
     for end in (kill, id):
         for error in (AssertionError, pytest.fail.Exception):
             with pytest.raises(AppFailed, match="has not read it"):

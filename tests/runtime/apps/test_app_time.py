@@ -158,6 +158,9 @@ async def test_app_with_virtual_time_warns_about_blocking_threads_and_real_conne
     with pytest.warns(RuntimeWarning, match=f"an app uses {what}.*cannot be simulated"):
         await cluster.clock.sleep(1)
     event.set()
+
+
+def test_cluster_rejects_an_invalid_app_time():
     with pytest.raises(ValueError, match='app_time must be "real" or "virtual", not True'):
         Cluster(1, app_time=True)
 
