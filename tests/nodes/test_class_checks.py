@@ -396,7 +396,7 @@ def test_cluster_rejects_invalid_arguments_for_node_classes_with_an_explanation(
 # -- bugs that are detected when a handler runs
 
 
-def class_with_on_start(act: Callable[[Any], Any]) -> Any:
+def doing(act: Callable[[Any], Any]) -> Any:
     """Return a class whose ``on_start`` calls ``act(self)``."""
 
     class Wrong(Node):
@@ -560,7 +560,7 @@ HANDLER_BUGS: list[tuple[str, Callable[[Any], Any], type[Exception], str]] = [
 def test_invalid_send_timer_or_answer_in_a_handler_stops_the_node_with_an_explanation(
     act: Callable[[Any], Any], error: type[Exception], text: str
 ) -> None:
-    assert_handler_fails(class_with_on_start(act), error, text)
+    assert_handler_fails(doing(act), error, text)
 
 
 def test_returning_a_value_from_on_client_request_fails_and_suggests_answer() -> None:
