@@ -1,4 +1,4 @@
-"""An event loop whose wall clock is a number: it jumps over every wait, and a test can hold it up."""
+"""An event loop with a simulated wall clock, which skips every wait and which a test can advance."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 
 class _Selector(selectors.DefaultSelector):
-    """Never sleeps: what would be slept is added to the clock."""
+    """A selector that adds its timeout to the clock instead of sleeping."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -18,12 +18,12 @@ class _Selector(selectors.DefaultSelector):
     def select(self, timeout: float | None = None) -> Any:
         if timeout is None:
             raise AssertionError("the loop would sleep for ever: nothing is planned on it")
-        self.clock += max(timeout, 1e-6)  # a turn costs a little, as it does everywhere
+        self.clock += max(timeout, 1e-6)  # As in a real loop, each iteration takes some time.
         return super().select(0)
 
 
 class WallLoop(asyncio.SelectorEventLoop):
-    """``block(seconds)``: what a cell does that computes for so long."""
+    """An event loop on the simulated clock. ``block(seconds)`` simulates a cell that computes for that long."""
 
     def __init__(self) -> None:
         self._wall = _Selector()
@@ -38,7 +38,7 @@ class WallLoop(asyncio.SelectorEventLoop):
 
 
 def in_wall_time(main: Callable[[WallLoop], Coroutine[Any, Any, None]]) -> None:
-    """Run ``main(loop)`` on such a loop; what the loop complains of fails the test."""
+    """Runs ``main(loop)`` on a ``WallLoop``. The test fails if anything reaches the loop's exception handler."""
     loop = WallLoop()
     complaints: list[Any] = []
     loop.set_exception_handler(lambda _, reported: complaints.append(reported))

@@ -1,4 +1,4 @@
-"""A real kernel, and a front end without a browser: it sends the messages of cells and widgets."""
+"""Starts a real kernel, and sends it the messages of cells and widgets without using a browser."""
 
 import os
 from contextlib import contextmanager, suppress
@@ -39,14 +39,14 @@ def front_end(folder, **variables):
 
 
 class FrontEnd:
-    """Requests are known by the id of their message."""
+    """A client of the kernel. Each request is identified by the id of its message."""
 
     def __init__(self, manager, client):
         self.interrupt, self._client, self._heard = manager.interrupt_kernel, client, []
-        self.subshell = None  # the one that gets the requests; None: the main shell
+        self.subshell = None  # The subshell that receives requests, or None for the main shell.
 
     def control(self, kind, **content):
-        """The content of the reply to a request on the control channel."""
+        """Sends a request on the control channel, and returns the content of the reply."""
         self._client.control_channel.send(self._client.session.msg(kind, content))
         return self._client.get_control_msg(timeout=60)["content"]
 
@@ -64,7 +64,7 @@ class FrontEnd:
         return self._send("execute_request", content, metadata)
 
     def run(self, code, **metadata):
-        """The text below the cell when it has ended."""
+        """Runs a cell, asserts that it raised no error, and returns its output as text."""
         request = self.finish(self.start(code, **metadata))
         assert not self.answers(request, "error"), self.text(request)
         return self.text(request)
@@ -79,7 +79,7 @@ class FrontEnd:
         return self.tell(id, event="click")
 
     def move(self, id, value):
-        """As a page does, it waits for "idle"."""
+        """Sets the value of a widget, and waits until the kernel is idle, as a browser does."""
         data = {"method": "update", "state": {"value": value}, "buffer_paths": []}
         return self.finish(self._send("comm_msg", {"comm_id": id, "data": data}, {}))
 
@@ -88,7 +88,7 @@ class FrontEnd:
         return request
 
     def interrupt_until_idle(self, request):
-        """Presses the stop button again and again: two signals that come close together are one to the kernel."""
+        """Interrupts the kernel until the request ends. Two signals in quick succession can be merged into one."""
         for _ in range(60):
             self.interrupt()
             with suppress(Empty):
@@ -105,7 +105,7 @@ class FrontEnd:
         self._listen(lambda: text in str(self.answers(request, "update_display_data")))
 
     def text_of_tasks(self, request):
-        """The text below a cell. Unless the kernel ``KEEPS_CELLS``, also the text below all later requests."""
+        """Returns the output of a cell. Unless ``KEEPS_CELLS`` is true, this includes the output of later requests."""
         requests = list(dict.fromkeys(one["parent_header"].get("msg_id") for one in self._heard))
         if KEEPS_CELLS or request not in requests:
             return self.text(request)

@@ -1,4 +1,4 @@
-"""What the tests of this room share."""
+"""Helpers that are used throughout the test suite."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def virtual(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., Non
 
 
 async def led(count: int = 3, **options: Any) -> tuple[Cluster, PeerId]:
-    """A cluster with a leader that everybody follows, and that leader."""
+    """Creates a cluster and waits until all peers follow one leader. Returns the cluster and the leader's name."""
     options.setdefault("machine", Counter)
     cluster = Cluster(count, **options)
     leader = await cluster.when().leader_elected()
@@ -58,12 +58,12 @@ async def led(count: int = 3, **options: Any) -> tuple[Cluster, PeerId]:
 
 
 def others(cluster: Cluster, *but: str) -> list[PeerId]:
-    """The names of all peers but these."""
+    """Returns the names of all peers except those in ``but``."""
     return [peer.id for peer in cluster if peer.id not in but]
 
 
 async def pass_turns(n: int = 10) -> None:
-    """Let the loop turn, so that tasks which can run do."""
+    """Runs ``n`` iterations of the event loop, so that tasks that are ready can make progress."""
     for _ in range(n):
         await asyncio.sleep(0)
 

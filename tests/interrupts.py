@@ -1,4 +1,4 @@
-"""Real interrupts at a chosen place, and the ways in which a script can wait."""
+"""Raises keyboard interrupts at chosen points, and provides the different ways in which a script can wait."""
 
 import asyncio
 import gc
@@ -15,7 +15,7 @@ def press():
 
 
 class Finger:
-    """Presses Ctrl-C after so many places at which Python looks for signals: calls, and returns from C."""
+    """Simulates Ctrl-C after given numbers of points where Python checks for signals: calls, and returns from C."""
 
     def __init__(self, *places):
         self.left = list(places)
@@ -23,7 +23,7 @@ class Finger:
 
     @contextmanager
     def over_the_button(self):
-        """Only the places inside the block count, and there is at most one press in it."""
+        """Counts points only inside this block, and interrupts the block at most once."""
         former, collects = sys.getprofile(), gc.isenabled()
         try:
             # A collection can begin as Python calls the profile function. After a press inside that collection,
@@ -48,7 +48,11 @@ class Finger:
 
 
 def _python_cannot_take_it(frame):
-    """Python drops an exception in a finalizer. One in the start or the end of a loop leaves that loop "running"."""
+    """Returns whether an interrupt in this frame must be postponed.
+
+    Python ignores an exception in a finalizer. An exception while an event loop starts or stops leaves the loop marked
+    as running.
+    """
     module, name = frame.f_globals.get("__name__"), frame.f_code.co_name
     if name in ("__del__", "_run_forever_setup", "_run_forever_cleanup"):
         return True
@@ -57,8 +61,8 @@ def _python_cannot_take_it(frame):
     return frame.f_back is not None and _python_cannot_take_it(frame.f_back)
 
 
-# Each of these calls the functions of ``steps``, and waits for what they return. It repeats a step that was
-# interrupted, and returns how often that was.
+# Each of the following functions calls the functions in ``steps``, and waits for their results. It repeats a step
+# that was interrupted, and returns the number of interrupts.
 
 
 def with_run_sync(steps, finger):
@@ -79,7 +83,7 @@ def with_own_loop(steps, finger):
                 loop.run_until_complete(futures[-1])
         except KeyboardInterrupt:
             futures[-1].cancel()
-            for _ in range(2):  # asyncio may have planned the stop of the run that was interrupted
+            for _ in range(2):  # asyncio may already have scheduled the stop of the interrupted run
                 with suppress(RuntimeError):
                     loop.run_until_complete(asyncio.sleep(0))
             futures[-1].get_coro().close()  # asyncio may have lost its first step
@@ -93,7 +97,7 @@ def with_own_loop(steps, finger):
 
 
 def with_asyncio_run(steps, finger):
-    """``asyncio.run`` cancels its task only once, so there is one press."""
+    """Interrupts at most once, because ``asyncio.run`` cancels its task only once."""
     del finger.left[1:]
 
     async def main():

@@ -1,4 +1,4 @@
-"""The data behind the pictures in a browser: its own JavaScript reads frames, run by the Node.js of Playwright."""
+"""Runs the widgets' JavaScript in Playwright's Node.js, so that tests can inspect what a page would display."""
 
 import atexit
 import json
@@ -14,7 +14,7 @@ META = {"has": ["leader"], "latency": [0.01, 0.01], "latencies": {}, "places": [
 
 
 def modules(page):
-    """Let a page of Playwright import the modules of the pictures. Returns the address of their folder."""
+    """Lets a Playwright page import the widgets' JavaScript modules. Returns the URL of their folder."""
     folder = "https://modules.invalid"
     headers = {"Access-Control-Allow-Origin": "*", "Content-Type": "text/javascript"}
 
@@ -57,23 +57,36 @@ def ask_node(request, script=READER):
 
 
 class Page:
-    """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
-    ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
-    ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``,
-    ``lingering``, ``falls``, ``headline`` and ``sentence``; ``absent``: when a peer cannot be behind; ``bars``, after
-    a full frame; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
-    height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
-    ``tall``, (start, end, width, start of a crowded run, is zoomed), for the shapes of ``commit_plot`` and
-    ``leadership``, and the ``rows`` of the latter, whose present ``roles`` are always there;
-    ``logs``, a list of (struck ranges, widths, focus), for their columns; ``labelled``, a list of peers, for their logs
-    with the labels of the cells;
-    ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
-    the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
-    ``reset``, two peers, gives the request of the last item in the menu of their link.
-    ``inside`` has the ``values`` in the peers, and the words ``beside`` and ``below`` them that remain. ``said``: the
-    words of the messages on their way. ``layouts``, a list of arguments of ``layoutRing``, gives its results.
-    These take times, and give what is so then: ``signs`` of the clients, ``healths``,
-    committed ``indexes``, and those of a fork's ``original``."""
+    """A simulated page that receives updates (``frame``), and exposes what it would display as attributes.
+
+    The main attributes are:
+
+    - ``time``, ``peers``, ``links``, ``health``, ``roles``, ``bands``, ``lingering``, ``falls``, ``headline`` and
+      ``sentence``.
+    - ``led``, ``down`` and ``failed``: intervals, as (peer, start, end).
+    - ``menus``: maps each peer and the text of a menu item to the call that injects the fault.
+    - ``feed``: the lines of the feed, with writes merged. In ``counted``, repetitions are merged.
+    - ``words`` and ``shared``: the captions next to each peer, and the shared caption.
+    - ``inside``: the ``values`` in the peers, and the remaining captions ``beside`` and ``below`` them.
+    - ``said``: the labels of the messages in flight.
+    - ``absent``: the intervals in which a peer cannot be behind.
+    - ``odd``: the dashed links.
+    - ``first``: the start of the chart. After a full update, there is also ``bars``.
+
+    Extra keys in an update request further results:
+
+    - ``chart``, as (start, end, width, height, with details), gives ``shapes``, ``plot`` and ``lanes``.
+    - ``tall``, as (start, end, width, start of a crowded run, is zoomed), gives the shapes of ``commit_plot`` and
+      ``leadership``, and the ``rows`` of the latter.
+    - ``logs``, a list of (struck ranges, widths, focus), gives the columns of the logs.
+    - ``labelled``, a list of peers, gives their logs with the labels of the cells.
+    - ``changing`` gives the captions during a membership change.
+    - ``pasts``, a list of (time, *responses of the kernel), gives the state of the ring at those times.
+    - ``reset``, two peers, gives the request of the last item in the menu of their link.
+    - ``layouts``, a list of arguments for ``layoutRing``, gives its results.
+    - ``signs`` (of the clients), ``healths``, ``indexes`` (committed) and ``original`` (the commit indexes of a
+      fork's original run) take a list of times, and give the values at those times.
+    """
 
     opened = 0
 
@@ -89,7 +102,7 @@ class Page:
         vars(self).update(ask_node({"number": self.number, "frame": {**frame, "n": self.sequence}}))
 
     def agrees_with(self, cluster):
-        """Check that it shows the present of ``cluster``."""
+        """Asserts that the page shows the current state of ``cluster``."""
         view, links = cluster.view(), {(link["src"], link["dst"]): link for link in self.links}
         for ends, wire in view["wires"].items():
             link = links.pop(ends)

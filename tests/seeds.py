@@ -1,4 +1,4 @@
-"""The seeds of tests with generated cases. ``GROUPKIT_TEST_SEEDS=500`` gives each such test at least 500."""
+"""Provides the seeds for tests with generated cases. Set ``GROUPKIT_TEST_SEEDS=500`` to use at least 500 per test."""
 
 import os
 

@@ -1,4 +1,8 @@
-"""The published numbers as published, the formula of the dissertation, and the scenarios that measure them."""
+"""Tests ``groupkit.papers``, which reproduces experiments from the Raft paper and from Ongaro's dissertation.
+
+The expected values are the published numbers and the dissertation's formula for split votes. The metrics of the
+partition scenario are recalculated from its timeline.
+"""
 
 import functools
 
@@ -9,7 +13,7 @@ from groupkit import papers, rerun, sweep
 quiet = functools.partial(sweep, progress=False)
 
 
-def test_figure_16_as_published():
+def test_papers_figure_16_returns_the_published_downtimes_and_their_source():
     table = papers.figure_16()
     assert table.loc["150–300"].tolist() == [171, 415, 603]
     assert table.loc["12–24"].tolist() == [30, 87, 152]
@@ -19,12 +23,12 @@ def test_figure_16_as_published():
 
 
 @pytest.mark.parametrize(("latency", "published"), papers.SPLIT_VOTES)
-def test_the_formula_gives_the_published_probabilities(latency, published):
+def test_split_probability_matches_the_values_in_the_dissertation(latency, published):
     """Dissertation, chapter 9: five servers, one of them down."""
     assert papers.split_probability(latency) == pytest.approx(published, rel=0.02)
 
 
-def test_the_formula_refuses_what_it_does_not_hold_for():
+def test_split_probability_refuses_arguments_outside_the_range_of_its_formula():
     with pytest.raises(ValueError, match=r"from 0 to 1, .*, not 2"):
         papers.split_probability(2)
     with pytest.raises(ValueError, match="able=2 must be a majority of servers=5"):
@@ -32,7 +36,7 @@ def test_the_formula_refuses_what_it_does_not_hold_for():
 
 
 @pytest.mark.slow
-def test_split_votes_are_as_frequent_as_the_formula_says():
+def test_simulated_split_votes_are_as_frequent_as_the_formula_predicts():
     runs = quiet(papers.split_vote, {"latency": [0.01, 0.2]}, 300)
     shares = runs.groupby("latency")["split"].mean()
     assert shares[0.01] <= 0.01
@@ -41,7 +45,7 @@ def test_split_votes_are_as_frequent_as_the_formula_says():
 
 
 @pytest.mark.slow
-def test_the_crash_of_figure_16_is_near_what_was_published():
+def test_simulated_downtime_after_a_leader_crash_is_close_to_figure_16():
     runs = quiet(papers.crash, papers.ranges()[4:7], 80)  # 150–300, 100–200, 50–100
     assert runs["error"].isna().all()
     both = papers.beside(runs)
@@ -51,8 +55,8 @@ def test_the_crash_of_figure_16_is_near_what_was_published():
 
 
 @pytest.mark.parametrize(("shorter", "drift"), [(0, 0.0), (2, 0.0), (2, 0.3), (3, 0.0)])
-def test_survivors_are_left_in_step_with_logs_as_asked_for(shorter, drift):
-    """Raft paper, 9.3: heartbeats in step before the crash, and logs of different lengths after it."""
+def test_crash_scenario_synchronises_heartbeats_and_leaves_the_requested_number_of_short_logs(shorter, drift):
+    """As in section 9.3 of the Raft paper, the last heartbeats are simultaneous and the logs differ in length."""
     row = quiet(papers.crash, {"low": [0.150], "high": [0.300], "shorter": [shorter], "drift": [drift]}, [3]).iloc[0]
     timeline = rerun(row)
     faults = timeline.faults()
@@ -70,19 +74,19 @@ def test_survivors_are_left_in_step_with_logs_as_asked_for(shorter, drift):
 
 
 @pytest.mark.slow
-def test_a_crash_is_heard_of_no_sooner_than_half_the_timeout():
+def test_downtime_in_the_crash_scenario_exceeds_half_the_minimum_election_timeout():
     runs = quiet(papers.crash, {"low": [0.150], "high": [0.155], "shorter": [0, 2]}, 30)
     assert (runs["downtime"] > 0.075).all()
     assert (runs["elections"] >= 1).all()
 
 
-def test_fixed_latency_and_equal_timeouts_never_elect():
+def test_crash_scenario_elects_no_leader_with_fixed_latency_and_equal_timeouts():
     run = quiet(papers.crash, {"low": [0.150], "high": [0.150], "latency": [0.0075]}, 1)
     assert run["downtime"].tolist() == [papers.LIMIT]
 
 
 @pytest.mark.slow
-def test_loss_asymmetry_drift_and_differing_terms():
+def test_election_scenarios_show_the_effects_of_loss_asymmetry_drift_and_differing_terms():
     base = {"low": 0.150, "high": 0.300}
     runs = quiet(papers.crash, [base, base | {"loss": 0.5}, base | {"asymmetry": 0.9}, base | {"drift": 0.3}], 30)
     medians = runs.groupby(["loss", "asymmetry", "drift"], dropna=False, sort=False)["downtime"].median().tolist()
@@ -95,13 +99,13 @@ def test_loss_asymmetry_drift_and_differing_terms():
     assert deposed.tolist() == [0, 0, 1, 0]
 
 
-def test_a_drift_that_no_leader_could_live_with_is_refused():
+def test_crash_scenario_refuses_a_clock_drift_above_one_third():
     with pytest.warns(UserWarning, match="drift must be at least 0 and less than 1/3, not 0.4"):
         quiet(papers.crash, {"low": [0.1], "high": [0.2], "drift": [0.4]}, 1)
 
 
 @pytest.mark.slow
-def test_members_lose_nothing_and_wait_bonded_lose_and_do_not_wait():
+def test_partition_loses_writes_under_bonded_quorum_and_availability_under_members_quorum():
     runs = quiet(papers.divided, {"shape": list(papers.SHAPES), "quorum": ["members", "bonded"]}, 3)
     assert runs["error"].isna().all() and runs["rejoined"].notna().all()
     by = runs.groupby("quorum")[["lost", "unavailable"]].agg(["sum", "mean"])
@@ -110,7 +114,7 @@ def test_members_lose_nothing_and_wait_bonded_lose_and_do_not_wait():
     assert by.loc["members", ("unavailable", "mean")] > 3 * by.loc["bonded", ("unavailable", "mean")]
 
 
-def test_an_unknown_shape_lists_those_there_are():
+def test_partition_scenario_refuses_an_unknown_shape_and_lists_the_valid_ones():
     with pytest.warns(UserWarning, match="there is no shape 'round'; the shapes are: leader alone, "):
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
@@ -119,7 +123,7 @@ def test_an_unknown_shape_lists_those_there_are():
 @pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("shape", papers.SHAPES)
-def test_the_numbers_of_a_partition_are_those_of_its_recording(shape, quorum):
+def test_metrics_of_the_partition_scenario_match_its_timeline(shape, quorum):
     row = quiet(papers.divided, {"shape": [shape], "quorum": [quorum], "seconds": [2.0]}, 1).iloc[0]
     timeline = rerun(row)
     start, end = timeline.faults().loc[0, ["start", "end"]]

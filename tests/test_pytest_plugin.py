@@ -1,4 +1,7 @@
-"""The pytest plugin, in a project of its own."""
+"""Tests groupkit's pytest plugin, mostly by running pytest on small projects in a temporary folder.
+
+Each project is written so that the outcome of its tests is known. The assertions examine pytest's output.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +79,7 @@ def pytest_in(folder: Path, *arguments: str) -> str:
 
 
 @pytest.mark.slow
-def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -> None:
+def test_seeds_marker_runs_a_test_until_the_first_failing_seed_and_reports_how_to_repeat_it(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(TESTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert "F..F.x" in printed and "2 failed, 3 passed, 1 xfailed" in printed
@@ -98,7 +101,7 @@ def test_an_invalid_seed_option_shows_the_value_and_the_accepted_forms(text, pyt
 
 
 @pytest.mark.slow
-def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> None:
+def test_seeds_marker_is_refused_without_a_count_or_with_a_conflicting_fixture(tmp_path: Path) -> None:
     (tmp_path / "conftest.py").write_text(CONFTEST, encoding="utf-8")
     for name, mark, arguments in (
         ("hidden", "seeds(3)", "seed"), ("count", "seeds", ""), ("free", "seeds(3)", ""),
@@ -128,7 +131,7 @@ async def test_it(seed, kind):
 
 
 @pytest.mark.slow
-def test_the_summary_names_a_test_whose_seeds_make_no_difference(tmp_path: Path) -> None:
+def test_pytest_summary_lists_a_test_whose_seeds_all_produce_the_same_simulation(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(SAME_SEED, encoding="utf-8")
     printed = pytest_in(tmp_path, "-W", "error")
     assert re.findall(r"\[(\w+)\]: all 3 seeds produced the same simulation: omit seed=", printed) == ["fixed"]
@@ -193,7 +196,7 @@ def test_teardown(database):
 
 
 @pytest.mark.slow
-def test_no_failure_is_hidden(tmp_path: Path) -> None:
+def test_plugin_reports_failures_after_skipped_seeds_in_teardown_and_in_unread_violations(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert ".FFs.F....E" in printed and "2 warnings" in printed
@@ -205,7 +208,7 @@ def test_no_failure_is_hidden(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_project_may_have_its_own_mark_and_fixture_of_these_names(tmp_path: Path) -> None:
+def test_plugin_leaves_a_projects_own_seeds_marker_and_seed_fixture_alone(tmp_path: Path) -> None:
     for name, text in {
         "pytest.ini": "[pytest]\nmarkers = seeds: tables to fill\naddopts = -p other",
         "other.py": "import pytest\n@pytest.fixture\ndef seed(): return 42",
@@ -216,7 +219,7 @@ def test_a_project_may_have_its_own_mark_and_fixture_of_these_names(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_the_script_of_a_report_runs_from_any_folder(tmp_path: Path) -> None:
+def test_script_in_a_pytest_failure_report_runs_with_either_import_mode(tmp_path: Path) -> None:
     (tmp_path / "tests").mkdir()
     (tmp_path / "project.py").touch()
     (tmp_path / "tests" / "test_own.py").write_text(f"import project\n{TESTS}", encoding="utf-8")
@@ -270,7 +273,7 @@ async def test_right_async():
 
 
 @pytest.mark.slow
-def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
+def test_plugin_reports_unchecked_storms_unawaited_futures_and_errors_in_tasks(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OVERSIGHTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert "...F..." in printed and "test_right" not in printed
@@ -303,7 +306,7 @@ class Case(unittest.TestCase):
 
 
 @pytest.mark.slow
-def test_each_seed_has_its_own_output_and_instance(tmp_path: Path) -> None:
+def test_each_seed_gets_its_own_captured_output_and_test_class_instance(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OWN_SEED, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert re.findall(r"(?:printed|logged) \d", printed) == ["printed 3", "logged 3"]
@@ -337,7 +340,7 @@ async def test_it(how):
 
 
 @pytest.mark.slow
-def test_an_assert_in_a_gather_or_a_callback_fails_the_test(tmp_path: Path) -> None:
+def test_plugin_fails_a_test_if_an_assert_fails_in_an_unawaited_gather_or_a_callback(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(IN_THE_BACKGROUND, encoding="utf-8")
     assert "FFF." in pytest_in(tmp_path)
 
@@ -401,7 +404,7 @@ def test_asyncio_run():
 
 
 @pytest.mark.slow
-def test_seeds_and_failures_reach_tests_that_others_run(tmp_path: Path) -> None:
+def test_plugin_passes_seeds_and_failures_to_tests_run_by_anyio_unittest_or_asyncio_run(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OTHER_RUNNERS, encoding="utf-8")
     printed = pytest_in(tmp_path, "-p", "anyio.pytest_plugin")
     assert "3 failed, 2 passed" in printed and "test_hidden - seed 2: " in printed
@@ -433,7 +436,7 @@ def test_it(seed, number):
 
 
 @pytest.mark.slow
-def test_each_violated_property_is_named_once_with_its_first_seed(tmp_path: Path) -> None:
+def test_plugin_warns_once_about_each_violated_invariant_with_its_first_seed(tmp_path: Path) -> None:
     random, plans, first_seeds, forgotten = Random(1), [], {}, {}
     for number in range(20):
         plans.append([])
@@ -468,7 +471,7 @@ class TestTwo(TestOne):
 
 
 @pytest.mark.slow
-def test_each_failed_test_has_a_page_of_its_own(tmp_path: Path) -> None:
+def test_plugin_writes_a_separate_html_page_for_each_failed_test_even_with_similar_names(tmp_path: Path) -> None:
     (tmp_path / "test_a.py").write_text(NAMESAKES, encoding="utf-8")
     (tmp_path / "test_b.py").write_text(f"{NAMESAKES}def test_only(): TestOne().test_it(1)", encoding="utf-8")
     pages = re.findall(r"^watch: (.*)", pytest_in(tmp_path), re.MULTILINE)

@@ -1,4 +1,7 @@
-"""Every rule can be switched off and seen to matter: its schedule breaks a group without it, and none with it."""
+"""Tests ``groupkit.schedules``, which has one scripted scenario to show why each Raft rule is needed.
+
+Each schedule must cause harm when its rule is off, and none when the rule is on.
+"""
 
 from __future__ import annotations
 
@@ -18,14 +21,14 @@ SAFETY = {
 }
 
 
-def test_every_rule_has_a_schedule_that_names_its_section() -> None:
+def test_every_raft_rule_has_a_schedule_that_cites_the_paper_or_the_dissertation() -> None:
     assert set(schedules.ALL) == {field.name for field in fields(Rules)}
     for schedule in schedules.ALL.values():
         assert schedule.section.startswith(("Raft", "dissertation")), schedule
 
 
 @pytest.mark.parametrize("rule", schedules.ALL)
-def test_without_its_rule_a_schedule_does_harm(rule: str) -> None:
+def test_schedule_causes_the_expected_harm_when_its_raft_rule_is_off(rule: str) -> None:
     schedule = schedules.ALL[rule]
 
     async def main() -> None:
@@ -48,7 +51,7 @@ def test_without_its_rule_a_schedule_does_harm(rule: str) -> None:
 @pytest.mark.in_ci
 @pytest.mark.parametrize("rule", schedules.ALL)
 @pytest.mark.parametrize("seed", [1, 2, 3])
-def test_with_its_rule_a_schedule_does_none(rule: str, seed: int) -> None:
+def test_schedule_causes_no_harm_when_its_raft_rule_is_on(rule: str, seed: int) -> None:
     schedule = schedules.ALL[rule]
 
     async def main() -> None:

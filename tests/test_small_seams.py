@@ -1,4 +1,4 @@
-"""groupkit beside mocks, pickles and exceptions of users."""
+"""Tests how groupkit works with Python features in users' code: mocks, partials, exceptions and pickles."""
 
 import pickle
 import subprocess
@@ -35,11 +35,11 @@ assert groupkit.run(main) == groupkit.run(main) == [100, mock.ANY]
 
 
 @pytest.mark.further
-def test_a_mock_at_the_first_use_does_not_last():
+def test_mock_of_time_that_is_active_during_the_first_import_does_not_affect_later_runs():
     subprocess.run([sys.executable, "-c", UNDER_A_MOCK], check=True, timeout=60)
 
 
-def test_a_partial_of_an_async_invariant_gets_its_sentence():
+def test_async_invariant_wrapped_in_a_partial_is_refused_by_name():
     async def sound(limit, nodes):
         pass
 
@@ -74,7 +74,7 @@ async def restarted(machine, **options):
 
 @pytest.mark.parametrize("disk", ["memory", "sqlite"])
 @virtual
-async def test_a_snapshot_gives_back_exceptions(disk, tmp_path):
+async def test_snapshot_restores_exceptions_that_have_custom_constructors(disk, tmp_path):
     storage = None if disk == "memory" else lambda peer: SqliteLog(tmp_path / f"{peer}.db")
     async with await restarted(Remembers, storage=storage) as cluster:
         await cluster.clock.advance(10)
@@ -87,7 +87,7 @@ async def test_a_snapshot_gives_back_exceptions(disk, tmp_path):
 
 
 @virtual
-async def test_a_peer_that_cannot_be_restored_says_so():
+async def test_peer_stays_down_with_a_warning_if_restore_raises_at_a_restart():
     class Broken(Remembers):
         def restore(self, data):
             if data:
@@ -98,7 +98,7 @@ async def test_a_peer_that_cannot_be_restored_says_so():
 
 
 @pytest.mark.parametrize("most", [1, 2])
-def test_a_pickled_exploration_of_nodes_loads(most):
+def test_result_of_explore_keeps_its_verdict_and_timeline_after_pickling(most):
     class Greets(Node):
         count = 0
 

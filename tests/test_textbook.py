@@ -1,4 +1,7 @@
-"""``groupkit.textbook.Raft`` is short, and works. ``tests/experiments`` searches it for mistakes."""
+"""Tests that ``groupkit.textbook.Raft`` stays short, and works in basic scenarios from the Raft paper.
+
+The tests in ``tests/experiments`` search it for bugs.
+"""
 
 import pytest
 
@@ -9,12 +12,12 @@ from tests.helpers import others, virtual
 from tests.repository import tree
 
 
-def test_it_has_at_most_200_lines():
+def test_textbook_module_has_at_most_200_lines():
     assert len((tree.ROOT / "groupkit" / "textbook.py").read_text(encoding="utf-8").splitlines()) <= 200
 
 
 @virtual
-async def test_it_replicates_over_a_crash_of_the_leader():
+async def test_textbook_raft_keeps_replicating_after_the_leader_crashes():
     cluster = Cluster(5, node=Raft, seed=1)
     first = await cluster.when().leader_elected()
     assert await cluster[first].request("x") == 1
@@ -32,7 +35,7 @@ async def test_it_replicates_over_a_crash_of_the_leader():
 
 
 @virtual
-async def test_entries_that_only_an_isolated_leader_has_are_replaced():
+async def test_textbook_raft_replaces_entries_that_only_an_isolated_leader_has():
     cluster = Cluster(3, node=Raft, seed=2)
     former = await cluster.when().leader_elected()
     cluster.isolate(former)
@@ -48,8 +51,8 @@ async def test_entries_that_only_an_isolated_leader_has_are_replaced():
 
 
 @virtual
-async def test_8_entries_of_an_earlier_term_wait_for_the_next_command():
-    """A new leader appends no entry of its own: the module's docstring says so."""
+async def test_8_textbook_raft_commits_entries_of_an_earlier_term_only_with_the_next_command():
+    """Unlike in section 8 of the paper, a new leader appends no no-op. The module's docstring documents this."""
     cluster = Cluster(3, node=Raft, seed=1)
     first = await cluster.when().leader_elected()
     answer = cluster[first].request("x")

@@ -1,10 +1,10 @@
-"""Sorts the cases of each test function into the three tiers, and puts them in order. This is a plugin of pytest.
+"""A pytest plugin that assigns the cases of each test function to the three tiers, and orders them.
 
-`dev.py test` selects tests by their markers. People mark functions, and two rules then mark single cases:
+`dev.py test` selects tests by their markers. Authors mark whole functions, and two rules then mark individual cases:
 
-1. ``sampled(n)`` leaves n of the quick cases as they are. The others get the marker ``slow``.
-2. CI runs at least one case of each function, unless all are ``long``. It runs the quick cases and those with
-   ``in_ci``; of a function that has none of these it runs the first case. The others get the marker ``exhaustive``.
+1. ``sampled(n)`` leaves n of the quick cases unchanged. The others get the marker ``slow``.
+2. CI runs at least one case of each function, unless all are ``long``. It runs the quick cases and those marked
+   ``in_ci``. If a function has none of these, CI runs its first case. The others get the marker ``exhaustive``.
 """
 
 from collections import defaultdict
@@ -23,7 +23,7 @@ def is_quick(markers: set[str]) -> bool:
 
 
 def keep_sample_quick(cases: list[pytest.Item]) -> None:
-    """Rule 1, for the cases of one function. The sample is evenly spread."""
+    """Applies rule 1 to the cases of one function. The sample is evenly spread."""
     sampled = cases[0].get_closest_marker("sampled")
     if sampled is None:
         return
@@ -36,7 +36,7 @@ def keep_sample_quick(cases: list[pytest.Item]) -> None:
 
 
 def keep_one_case_in_ci(cases: list[pytest.Item]) -> None:
-    """Rule 2, for the cases of one function."""
+    """Applies rule 2 to the cases of one function."""
     has_case_in_ci, others = False, []
     for case in cases:
         markers = markers_of(case)

@@ -1,4 +1,7 @@
-"""A frozen dataclass that computes its fields is written as Python only if that gives the same value."""
+"""Tests how ``SourceWriter`` writes frozen dataclasses that compute their fields, and a repeated class warning.
+
+The generated source must evaluate to the original value. Otherwise, the writer must report the value as unwritten.
+"""
 
 import random
 import warnings
@@ -42,13 +45,13 @@ class Checked:
 
 
 @pytest.mark.parametrize("value", [Numbered(), Cents(3), Doubled(3), Checked(3)], ids=repr)
-def test_the_source_gives_the_value_or_the_writer_names_it(value):
+def test_dataclass_is_written_as_source_only_if_evaluating_the_source_gives_the_same_value(value):
     writer = SourceWriter()
     source = writer.write(value)
     assert eval(source) == value if isinstance(value, Checked) else writer.unwritten == [value]
 
 
-def test_a_warning_about_a_class_can_be_an_error_after_it_was_ignored():
+def test_repeatability_warning_is_issued_again_for_a_class_after_it_was_ignored_once():
     class Draws(Node):
         def draw(self):
             return random.random()

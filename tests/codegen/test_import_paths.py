@@ -1,4 +1,7 @@
-"""The line of a printed script that sets ``sys.path``."""
+"""Tests ``path_lines``, which writes the line of a generated script that sets ``sys.path``.
+
+The tests put fake modules into ``sys.modules``, and expect to find their folders in that line.
+"""
 
 import sys
 from types import ModuleType
@@ -27,25 +30,25 @@ def load(monkeypatch):
     return load
 
 
-def names(folder):
+def is_in_path_line(folder):
     (line,) = path_lines(["my_protocol"])
     return repr(folder.as_posix()) in line
 
 
 @pytest.mark.parametrize("kind", [ModuleType, Lazy])
-def test_it_follows_a_module_that_is_loaded_again_from_another_folder(load, tmp_path, kind):
+def test_sys_path_line_is_updated_when_a_module_is_reloaded_from_another_folder(load, tmp_path, kind):
     old, new = tmp_path / "old", tmp_path / "new"
     load("my_protocol", tmp_path)
-    assert names(tmp_path) and not names(old)
+    assert is_in_path_line(tmp_path) and not is_in_path_line(old)
 
     load("my_helpers", old, kind)
-    assert names(old) and not names(new)
+    assert is_in_path_line(old) and not is_in_path_line(new)
 
     load("my_helpers", new, kind)
-    assert names(new) and not names(old)
+    assert is_in_path_line(new) and not is_in_path_line(old)
 
 
-def test_a_second_call_does_not_examine_all_modules_again(load, tmp_path, monkeypatch):
+def test_second_call_of_path_lines_does_not_examine_all_modules_again(load, tmp_path, monkeypatch):
     load("my_protocol", tmp_path)
     first, examined = path_lines(["my_protocol"]), set()
     monkeypatch.setattr(import_paths, "is_library", examined.add)

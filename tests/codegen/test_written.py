@@ -1,4 +1,7 @@
-"""Values as Python, and scripts that define what ``__main__`` defined."""
+"""Tests how values are written as Python source, and how generated scripts copy definitions from ``__main__``.
+
+The expected source is written by hand. Most generated scripts are executed, and must compute the original values.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ def at_most(most: int, nodes: Any) -> bool:
         (Secret(1), "..."),
     ],
 )  # fmt: skip
-def test_values_are_written_as_the_calls_that_make_them(value: Any, text: str) -> None:
+def test_values_are_written_as_the_python_expressions_that_create_them(value: Any, text: str) -> None:
     assert written(value) == text
 
 
@@ -101,8 +104,8 @@ print(groupkit.storm(1, node=Setter, requests=ask, invariants=checks, faults=["c
 
 
 @pytest.mark.slow
-def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
-    """It runs alone, and the storm is not in it."""
+def test_storm_script_runs_alone_because_it_copies_the_definitions_from_the_users_script(tmp_path: Path) -> None:
+    """The generated script must not copy the user's call of ``storm``."""
     (tmp_path / "own.py").write_text(SCRIPT, encoding="utf-8")
     printed = [SCRIPT]
     for name in ("own.py", "printed.py"):
@@ -115,7 +118,7 @@ def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
     assert printed[2].startswith("[<AtMost violated at ")
 
 
-def test_a_lambda_may_call_an_attribute_of_an_imported_name() -> None:
+def test_lambda_that_calls_an_attribute_of_an_imported_name_is_written_as_source() -> None:
     assert written(lambda r: KeyValue.Put("k", r.random())) == "lambda r: KeyValue.Put('k', r.random())"
 
 
@@ -131,28 +134,28 @@ def x_in_printed_script(cell: str) -> Any:
     return printed["x"]
 
 
-def test_a_script_has_the_definition_that_a_later_one_extends() -> None:
+def test_generated_script_keeps_a_definition_that_a_later_definition_depends_on() -> None:
     assert x_in_printed_script("x = 1\nx = x + 1") == 2
     assert x_in_printed_script("class A: n = 3\nclass A(A): pass\nx = A.n") == 3
 
 
-def test_a_script_runs_a_line_of_several_statements_once() -> None:
+def test_generated_script_runs_a_line_with_several_statements_only_once() -> None:
     assert x_in_printed_script("x = []\nx.append(1); x.append(2)\nx.append(3)\nx.append(3)") == [1, 2, 3, 3]
 
 
-def test_a_script_has_deletions_and_the_changes_of_a_deque() -> None:
+def test_generated_script_keeps_del_statements_and_appends_to_a_deque() -> None:
     assert x_in_printed_script("x = {1: 1, 2: 2}\ndel x[2]") == {1: 1}
     assert list(x_in_printed_script("from collections import deque\nx = deque()\nx.append(1)")) == [1]
 
 
-def test_a_script_has_a_definition_that_was_replaced_after_its_use() -> None:
+def test_generated_script_keeps_a_definition_that_was_replaced_after_it_was_used() -> None:
     assert x_in_printed_script("n = 3\nx = n + 4\nn = 5") == 7
     assert x_in_printed_script("n = 3\nx = [n for _ in 'ab']\nfor n in range(2): pass") == [3, 3]
     assert x_in_printed_script("import math\ndef f(n=math.floor(7.5)): return n\nimport math\nx = f()") == 7
     assert x_in_printed_script("from enum import Enum\nclass A(Enum): n = 7\nfrom enum import Enum\nx = A.n.value") == 7
 
 
-def test_a_script_imports_each_submodule() -> None:
+def test_generated_script_imports_both_a_package_and_its_submodule() -> None:
     main = ModuleType("__main__")
     main.In = ["import os.misspelt", "import os.path\nimport os\ndef get(): return os.path"]
     exec(main.In[1], vars(main))
@@ -161,11 +164,11 @@ def test_a_script_imports_each_submodule() -> None:
         assert Preamble([main.get], MainModule()).lines([])[0].startswith("import os.path\nimport os\n")
 
 
-def test_a_form_feed_does_not_shift_the_lines_of_a_script() -> None:
+def test_form_feed_or_line_separator_in_a_cell_does_not_corrupt_the_generated_script() -> None:
     assert x_in_printed_script("\f\nx = [\n'a\u2028b']") == ["a\u2028b"]
 
 
-def test_an_object_is_written_with_its_starred_arguments() -> None:
+def test_object_is_written_as_source_with_its_args_and_kwargs() -> None:
     class Batch:
         def __init__(self, first: int, *rest: int, **options: int) -> None:
             self.first, self.rest, self._options = first, rest, options
@@ -173,13 +176,15 @@ def test_an_object_is_written_with_its_starred_arguments() -> None:
     assert written(Batch(1, 2, 3, limit=4)) == "Batch(1, 2, 3, limit=4)"
 
 
-def test_lambdas_of_one_line_keep_their_own_defaults() -> None:
+def test_lambdas_on_the_same_line_are_written_as_source_with_their_own_defaults() -> None:
     limits = [lambda n, most=1: n <= most, lambda n, most=2: n <= most]
     assert written(limits) == "[lambda n, most=1: n <= most, lambda n, most=2: n <= most]"
 
 
 @pytest.mark.parametrize("definition", ["class In: pass", "In = 3", "In = 'a'", "In = [1]"])
-def test_a_script_may_use_the_name_of_ipythons_history(definition, tmp_path, monkeypatch):
+def test_definitions_are_found_in_a_script_that_reuses_the_name_of_ipythons_input_history(
+    definition, tmp_path, monkeypatch
+):
     script = tmp_path / "script.py"
     script.write_text(f"{definition}\nx = 1\n", encoding="utf-8")
     main = ModuleType("__main__")

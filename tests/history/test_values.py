@@ -1,4 +1,7 @@
-"""The checker's equalities, on every pair of some small values, against Python's ``==`` and ``repr``."""
+"""Tests the ways in which the linearizability checker compares values.
+
+Every pair of some small values is compared. The expected results come from Python's ``==`` and ``repr``.
+"""
 
 from itertools import product
 
@@ -9,23 +12,23 @@ SHAPES = [lambda x: x, lambda x: [x], lambda x: (x,), lambda x: [x, 0], lambda x
 VALUES = [outer(inner(x)) for outer, inner, x in product(SHAPES[1:], SHAPES[:5:2], SIMPLE)] + SIMPLE
 
 
-def listed(value):
-    """The value with lists in place of its tuples."""
+def tuples_to_lists(value):
+    """Returns the value with all of its tuples replaced by lists."""
     if isinstance(value, dict):
-        return {name: listed(part) for name, part in value.items()}
-    return list(map(listed, value)) if isinstance(value, list | tuple) else value
+        return {name: tuples_to_lists(part) for name, part in value.items()}
+    return list(map(tuples_to_lists, value)) if isinstance(value, list | tuple) else value
 
 
-def test_each_equality_ignores_only_what_it_says():
+def test_value_comparisons_of_the_history_checker_agree_with_python_equality_and_repr():
     for left, right in product(VALUES, [eval(repr(value)) for value in VALUES]):
         equal = repr(left) == repr(right)
         assert same(left, right) == (token(left) == token(right)) == (exact(left) == exact(right)) == equal
-        assert alike(left, right, False) == (repr(listed(left)) == repr(listed(right)))
-        is_alike = listed(left) == listed(right)
+        assert alike(left, right, False) == (repr(tuples_to_lists(left)) == repr(tuples_to_lists(right)))
+        is_alike = tuples_to_lists(left) == tuples_to_lists(right)
         assert alike(left, right, True) == (alike_token(token(left)) == alike_token(token(right))) == is_alike
 
 
-def test_objects_without_an_equality_are_one_state_only_if_they_are_one_object():
+def test_history_checker_compares_objects_without_an_eq_method_by_identity():
     class Lease:
         pass
 

@@ -1,4 +1,4 @@
-"""Every error and warning that groupkit defines has the common base, and every warning that it gives is its own."""
+"""Tests the base classes of groupkit's errors and warnings, by inspecting all of its modules."""
 
 import ast
 import builtins
@@ -15,12 +15,12 @@ def below(kind):
     return {kind}.union(*map(below, type.__subclasses__(kind)))
 
 
-def test_each_error_and_warning_has_its_base():
+def test_public_errors_derive_from_groupkit_error_and_warnings_from_groupkit_warning():
     for package in (groupkit, groupkit_widgets):
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             if not module.name.endswith("__main__"):
                 importlib.import_module(module.name)
-    # A private class, and one that is no Exception, only ends a piece of groupkit's own work.
+    # Private classes, and those that do not derive from Exception, are only used for groupkit's own control flow.
     ours = [kind for kind in below(Exception) if kind.__module__.startswith("groupkit") and kind.__name__[0] != "_"]
     assert len(ours) > 50
     assert not [
@@ -28,7 +28,7 @@ def test_each_error_and_warning_has_its_base():
     ]
 
 
-def test_no_warning_has_a_class_of_python():
+def test_no_call_of_warnings_warn_uses_a_built_in_warning_category():
     for path in tree.sources("groupkit", "widgets"):
         if "warnings.warn" in path.read_text(encoding="utf-8"):
             for node in ast.walk(tree.parse(path)):

@@ -1,4 +1,7 @@
-"""``groupkit.internal.bytecode`` gives the same answers on every version of Python."""
+"""Tests ``groupkit.internal.bytecode`` on small functions.
+
+The expected results are written by hand, and are the same for every version of Python.
+"""
 
 import pytest
 
@@ -11,7 +14,7 @@ def code(body):
     return names["outer"](0).__code__
 
 
-def test_names_are_found_also_in_inner_functions():
+def test_bytecode_analysis_finds_names_that_are_read_or_set_including_in_inner_functions():
     found = code("import time; self.x = any(self.now > settings.limit for _ in self.peers())")
     assert set(bytecode.globals_read(found)) == {"any", "settings"}
     assert set(bytecode.attributes_read(found)) == {"now", "limit", "peers"}
@@ -28,12 +31,12 @@ def test_names_are_found_also_in_inner_functions():
      ("return True", False, False), ("return False", True, False), ("assert self", True, False),
      ("return self.x", True, False), ("return self.x and True", True, False)],
 )  # fmt: skip
-def test_what_a_function_returns(body, may_fail, empty):
+def test_bytecode_analysis_detects_functions_that_can_fail_are_empty_or_return_nothing(body, may_fail, empty):
     assert (bytecode.raises(code(body)) or bytecode.may_return_false(code(body))) == may_fail
     assert bytecode.does_nothing(code(body)) == empty
     assert bytecode.returns_nothing(code(body)) != body.startswith("return")
 
 
-def test_functions_differ_by_their_constants():
+def test_same_instructions_is_false_for_functions_that_differ_only_in_a_constant():
     one, same, other = (code(f"return lambda: self.x < {limit}") for limit in (1000, 1000, 2000))
     assert bytecode.same_instructions(one, same) and not bytecode.same_instructions(one, other)

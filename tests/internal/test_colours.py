@@ -1,4 +1,8 @@
-"""The colours of terms, measured in Oklab, where equal distances look equally large."""
+"""Tests that the colours of terms are easy to tell apart and to read.
+
+Hues and distances are measured in the Oklab colour space, where equal distances look equally large. The contrast ratio
+of 4.5 is the minimum that WCAG requires for text.
+"""
 
 import math
 
@@ -31,7 +35,7 @@ def degrees_of_hue_between(one, other):
 
 
 @pytest.mark.parametrize("theme", [LIGHT, DARK], ids=["light", "dark"])
-def test_no_term_looks_like_harm_even_when_it_is_pale(theme):
+def test_term_colours_differ_in_hue_from_the_warning_colours_even_when_pale(theme):
     for term in TERMS:
         full = term_colour(term, theme.dark)
         pale = 0.3 * np.array(to_rgb(full)) + 0.7 * np.array(to_rgb(theme.paper))
@@ -40,7 +44,7 @@ def test_no_term_looks_like_harm_even_when_it_is_pale(theme):
         assert math.hypot(*oklab(full)[1:]) > 0.08, f"term {term} looks grey"
 
 
-def test_a_term_has_one_colour_in_both_themes_and_its_text_can_be_read():
+def test_term_colour_is_the_same_in_both_themes_and_has_enough_contrast_with_its_text():
     for term in TERMS:
         assert term_colour(term, dark=True) == term_colour(term)
         fill, text = (linear(colour) @ [0.2126, 0.7152, 0.0722] for colour in (term_colour(term), LIGHT.on_term))
@@ -48,6 +52,6 @@ def test_a_term_has_one_colour_in_both_themes_and_its_text_can_be_read():
 
 
 @pytest.mark.parametrize("eye", EYES, ids=["usual", "deuteranopia"])
-def test_neighbouring_terms_differ(eye):
+def test_consecutive_terms_have_distinct_colours_with_normal_vision_and_with_deuteranopia(eye):
     for term in TERMS:
         assert math.dist(oklab(term_colour(term), eye), oklab(term_colour(term + 1), eye)) > 0.1, term

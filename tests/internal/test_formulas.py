@@ -1,4 +1,7 @@
-"""Each ``_repr_html_`` keeps MathJax out. ``tests/browser/test_formulas.py`` tries that in JupyterLab."""
+"""Tests that every ``_repr_html_`` method tells MathJax to ignore its output.
+
+``tests/browser/test_formulas.py`` checks the effect in JupyterLab.
+"""
 
 from pathlib import Path
 
@@ -7,7 +10,7 @@ from tests.helpers import virtual
 
 
 @virtual
-async def test_each_html_output_has_the_class_that_mathjax_skips():
+async def test_every_repr_html_output_has_the_css_class_that_mathjax_ignores():
     assert groupkit.Cluster(1)._repr_html_().startswith('<div class="mathjax_ignore tex2jax_ignore">')
     for path in Path(groupkit.__file__).parent.rglob("*.py"):
         source = path.read_text(encoding="utf-8")

@@ -1,4 +1,7 @@
-"""What handlers and apps print reaches their own run, also while other threads print."""
+"""Tests that the output of handlers and apps is recorded in their own run, even while other threads print.
+
+The expected lines are those that the tests print.
+"""
 
 import asyncio
 import sys
@@ -39,7 +42,7 @@ async def in_app(speak):
 
 @pytest.mark.parametrize("one", [in_handler, in_app])
 @pytest.mark.parametrize("other", [in_handler, in_app])
-def test_two_threads_keep_their_lines(one, other, capsys):
+def test_runs_in_two_threads_each_record_only_their_own_printed_lines(one, other, capsys):
     def begin(main, name):
         inside, go_on = Event(), Event()
 
@@ -57,7 +60,7 @@ def test_two_threads_keep_their_lines(one, other, capsys):
     with ThreadPoolExecutor(2) as pool:
         begun = [begin(one, "one"), begin(other, "other")]
         print("cell")
-        for result, go_on in begun:  # the first to begin is the first to end
+        for result, go_on in begun:  # The threads finish in the order in which they started.
             go_on.set()
             lines.append(result.result())
     assert lines == [["one 1", "one 2"], ["other 1", "other 2"]]
@@ -65,7 +68,7 @@ def test_two_threads_keep_their_lines(one, other, capsys):
     assert sys.stdout is before
 
 
-def test_silence_covers_an_inner_run_and_no_other_thread(capsys):
+def test_silence_suppresses_the_output_of_a_nested_run_but_not_of_another_thread(capsys):
     async def cell():
         with ThreadPoolExecutor(1) as pool:
             pool.submit(int).result()
@@ -77,19 +80,19 @@ def test_silence_covers_an_inner_run_and_no_other_thread(capsys):
     assert capsys.readouterr().out == "loud\n"
 
 
-def test_a_line_is_captured_once(capsys):
+def test_printed_line_is_recorded_only_by_the_innermost_capture(capsys):
     outer, inner = Capture(), Capture()
     outer.call(lambda: (inner.call(print, ("in",), {}), print("out")), (), {})
     assert (inner.text, outer.text, capsys.readouterr().out) == ("in\n", "out\n", "in\nout\n")
 
 
-def test_a_program_without_a_console_records_its_lines(monkeypatch):
+def test_printed_lines_are_recorded_when_sys_stdout_is_none(monkeypatch):
     monkeypatch.setattr(sys, "stdout", None)
     assert run(in_handler, lambda: print("kept", flush=True)) == ["kept"]
     assert sys.stdout is None
 
 
-def test_events_run_in_the_context_of_the_cell_that_caused_them_and_not_of_one_that_watches():
+def test_events_run_with_the_context_variables_of_the_cell_that_caused_them():
     cell, seen = ContextVar("cell"), []
 
     class Notes(NoOp):

@@ -1,7 +1,7 @@
-"""Each name of the table "Borrowed internals" is taken away in turn. The main job goes on, with one warning.
+"""Tests that groupkit keeps working, with one warning, if a private name of another library disappears.
 
-For groupkit it is the same whether a library renames a name, or groupkit asks for another one. So a process gets an
-import hook that changes the name in groupkit's source.
+The names come from the table in ``docs/contributing/borrowed-internals.md``. To simulate that a library has renamed one
+of them, the test process gets an import hook that changes the name in groupkit's own source.
 """
 
 import ast
@@ -73,7 +73,7 @@ def private_names(source):
 
 
 @pytest.mark.habit
-def test_the_table_has_each_private_name_and_no_other():
+def test_borrowed_internals_table_lists_exactly_the_private_names_that_groupkit_uses():
     paths = tree.sources("groupkit", "widgets")
     found = {tree.name_of(path): private_names(tree.parse(path)) for path in paths}
     own = set().union(*(defined for defined, _ in found.values()))
@@ -83,7 +83,7 @@ def test_the_table_has_each_private_name_and_no_other():
     assert OWNERS.keys() <= words and all(why for _, _, why in ROWS)
 
 
-def test_a_lost_guard_warns_once_and_raises_nothing():
+def test_private_name_guard_turns_repeated_errors_into_one_compatibility_warning():
     guard = PrivateNameGuard("pytest", "there is no tea")
     with warnings.catch_warnings(record=True, action="error") as shown:
         for _ in range(2):
@@ -96,7 +96,7 @@ def test_a_lost_guard_warns_once_and_raises_nothing():
 
 
 @pytest.mark.parametrize("stop", [KeyboardInterrupt, SystemExit, asyncio.CancelledError, GeneratorExit])
-def test_a_guard_lets_the_stop_button_and_its_kind_pass(stop):
+def test_private_name_guard_does_not_swallow_interrupts_exits_or_cancellation(stop):
     guard = PrivateNameGuard("pytest", "there is no tea")
     with pytest.raises(stop), guard:
         raise stop
@@ -104,7 +104,7 @@ def test_a_guard_lets_the_stop_button_and_its_kind_pass(stop):
 
 
 @pytest.mark.parametrize("name", ["_set_running_loop", "_leave_task", "_enter_task"])
-def test_a_run_in_a_browser_refuses_without(name, monkeypatch):
+def test_nested_event_loop_is_refused_if_a_private_asyncio_function_is_missing(name, monkeypatch):
     monkeypatch.delattr(f"asyncio.{name}")
     monkeypatch.setattr(asyncio_internals.INNER_LOOP, "lost", "")
     with pytest.warns(CompatibilityWarning), pytest.raises(RuntimeError, match=f"{name} is gone.*second event loop"):
@@ -147,7 +147,7 @@ IN_KERNELS = {"_ready", "_fut_waiter", "nest-asyncio", "IPython", "ipykernel", "
 
 
 @pytest.mark.parametrize("name", cases(IN_KERNELS, "_fut_waiter"))
-def test_the_first_cell_runs_without(name, tmp_path):
+def test_readme_example_runs_in_a_kernel_with_one_warning_if_a_private_name_is_missing(name, tmp_path):
     with front_end(tmp_path, **without(name, tmp_path)) as front:
         text = run_in_kernel(front)
     (warning,) = re.findall("CompatibilityWarning: .*", text)
@@ -170,7 +170,7 @@ kernel._publish_status("busy", "control", None, more=2)
 
 
 @pytest.mark.slow
-def test_a_wrapper_passes_on_arguments_that_it_does_not_know(tmp_path):
+def test_wrapper_of_a_private_kernel_method_forwards_unknown_arguments(tmp_path):
     with front_end(tmp_path) as front:
         assert "Warning" not in front.run(OTHER_ARGUMENTS) + run_in_kernel(front)
 
@@ -189,7 +189,7 @@ import groupkit, groupkit_widgets
 
 @pytest.mark.slow
 @pytest.mark.parametrize("switch", "01")
-def test_the_switch_leaves_nothing_of_the_import(switch, tmp_path):
+def test_import_leaves_the_kernel_unpatched_only_if_groupkit_adapt_kernel_is_0(switch, tmp_path):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL=switch) as front:
         assert front.run(f"{STATE}state() == before") == str(switch == "0")
         assert "Warning" not in run_in_kernel(front)
@@ -237,7 +237,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("name", cases({"pytest", "asyncio"}, "_setupstate"))
-def test_other_tests_run_without(name, tmp_path):
+def test_pytest_plugin_fails_only_the_tests_that_need_a_missing_private_name(name, tmp_path):
     (tmp_path / "test_own.py").write_text(TESTS, encoding="utf-8")
     environment = {**os.environ, **without(name, tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "COLUMNS": "300"}
     command = [sys.executable, "-m", "pytest", "-p", "groupkit.pytest_plugin", "-W", "error", "--tb=no"]

@@ -1,4 +1,7 @@
-"""Calls that take long show a progress bar in a notebook or a terminal, and nowhere else."""
+"""Tests that slow calls show a progress bar in a notebook or a terminal, and nowhere else.
+
+The tests change ``progress.DELAY`` to make a call count as slow or as fast.
+"""
 
 import io
 import sys
@@ -27,7 +30,7 @@ class Terminal(io.StringIO):
         return True
 
 
-async def a_run():
+async def record_run():
     async with Cluster(3, machine=Counter, seed=1) as cluster:
         cluster.client(every=0.2)
         await cluster.clock.advance(10)
@@ -38,8 +41,10 @@ async def a_run():
 @pytest.mark.in_ci
 @pytest.mark.parametrize("name", CALLS)
 @virtual
-async def test_only_a_long_call_in_a_terminal_has_a_bar(name, monkeypatch, tmp_path):
-    (await a_run()).save(tmp_path / "run.gz")
+async def test_progress_bar_appears_for_a_slow_call_in_a_terminal_but_not_in_a_pipe_or_when_silenced(
+    name, monkeypatch, tmp_path
+):
+    (await record_run()).save(tmp_path / "run.gz")
 
     def written(stream, delay):
         monkeypatch.setattr(sys, "stderr", stream)
@@ -57,10 +62,10 @@ async def test_only_a_long_call_in_a_terminal_has_a_bar(name, monkeypatch, tmp_p
 
 @pytest.mark.parametrize("name", CALLS)
 @virtual
-async def test_each_stage_reports_its_share(name, monkeypatch, tmp_path):
+async def test_each_stage_of_a_slow_call_reports_its_progress_as_a_fraction(name, monkeypatch, tmp_path):
     monkeypatch.setattr(progress, "BATCH", 20)
     monkeypatch.setattr("groupkit.cluster.replays.playback.SLICE", 20)
-    timeline, reports = await a_run(), []
+    timeline, reports = await record_run(), []
     timeline.save(tmp_path / "run.gz")
     with progress.reported_to(lambda *report: reports.append(report)):
         CALLS[name](timeline, tmp_path)
@@ -69,9 +74,9 @@ async def test_each_stage_reports_its_share(name, monkeypatch, tmp_path):
         assert max(share for _, share in of_stage) > 0.5, stage
 
 
-def test_the_runs_of_a_sweep_have_no_bars_of_their_own(monkeypatch):
+def test_replay_inside_a_sweep_shows_no_progress_bar_of_its_own(monkeypatch):
     async def again(seed):
-        await replay(await a_run()).close()
+        await replay(await record_run()).close()
         return {"done": True}
 
     monkeypatch.setattr(sys, "stderr", Terminal())
@@ -80,7 +85,7 @@ def test_the_runs_of_a_sweep_have_no_bars_of_their_own(monkeypatch):
     assert not sys.stderr.getvalue()
 
 
-def test_an_error_removes_the_bar(monkeypatch):
+def test_progress_bar_is_removed_when_the_call_is_interrupted(monkeypatch):
     monkeypatch.setattr(sys, "stderr", Terminal())
     monkeypatch.setattr(progress, "DELAY", 0)
     with pytest.raises(KeyboardInterrupt), progress.shown("fork"):
@@ -93,7 +98,7 @@ def test_an_error_removes_the_bar(monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_notebook_shows_the_bar_and_keeps_nothing_of_it(tmp_path):
+def test_notebook_shows_a_progress_bar_for_a_slow_replay_and_clears_it_afterwards(tmp_path):
     with front_end(tmp_path) as page:
         page.run(
             "from groupkit import *\nfrom groupkit.internal import progress\ncluster = Cluster(3, pace=float('inf'))"
@@ -110,7 +115,7 @@ def test_a_notebook_shows_the_bar_and_keeps_nothing_of_it(tmp_path):
 @pytest.mark.parametrize(
     ("options", "lines"), [({}, 1), ({"leave": False}, 0), ({"delay": 1000}, 0), ({"disable": True}, 0)]
 )
-def test_a_log_gets_only_the_line_that_would_remain_in_a_terminal(options, lines):
+def test_progress_bar_writes_at_most_its_final_line_if_the_stream_is_not_a_terminal(options, lines):
     def written(stream, **options):
         with progress.progress_bar(total=3, file=stream, mininterval=0, **options) as bar:
             for step in range(3):

@@ -1,4 +1,7 @@
-"""A file is replaced whole or not at all."""
+"""Tests that files are replaced atomically, so that a failed write leaves the previous contents in place.
+
+The last test checks that text is escaped correctly for SVG files.
+"""
 
 import errno
 import os
@@ -16,7 +19,7 @@ posix = pytest.mark.skipif(os.name != "posix", reason="needs links, pipes and pe
 
 
 @pytest.mark.parametrize("error", [OSError(errno.ENOSPC, "No space left on device"), KeyboardInterrupt()])
-def test_a_failed_write_leaves_the_earlier_file_and_nothing_else(tmp_path, error):
+def test_failed_atomic_write_keeps_the_previous_file_and_leaves_no_temporary_file(tmp_path, error):
     path = tmp_path / "grades.csv"
     write_whole(path, "earlier")
     with pytest.raises(type(error)) as raised, replacing(path) as partial:
@@ -26,13 +29,13 @@ def test_a_failed_write_leaves_the_earlier_file_and_nothing_else(tmp_path, error
     assert getattr(raised.value, "filename", str(path)) == str(path)
 
 
-def test_an_error_names_the_file_that_was_asked_for(tmp_path):
+def test_write_whole_error_shows_the_requested_path_rather_than_the_temporary_one(tmp_path):
     with pytest.raises(FileNotFoundError, match=r"run\.json'$"):
         write_whole(tmp_path / "missing" / "run.json", b"")
 
 
 @posix
-def test_links_and_permissions_stay(tmp_path):
+def test_write_whole_preserves_symbolic_links_and_file_permissions(tmp_path):
     real, link = tmp_path / ("long" * 62), tmp_path / "link"
     write_whole(real, "earlier")
     real.chmod(0o600)
@@ -42,7 +45,7 @@ def test_links_and_permissions_stay(tmp_path):
 
 
 @posix
-def test_a_pipe_is_written_to(tmp_path):
+def test_write_whole_writes_into_a_named_pipe_instead_of_replacing_it(tmp_path):
     os.mkfifo(pipe := tmp_path / "pipe")
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
     write_whole(pipe, "text")
@@ -69,7 +72,7 @@ sys.exit(command.main(["class", "disk", "class"]))
 
 @posix
 @pytest.mark.slow
-def test_a_full_disk_leaves_the_earlier_grades(tmp_path):
+def test_grading_on_a_full_disk_reports_an_error_and_keeps_the_previous_grades_file(tmp_path):
     (tmp_path / "class").mkdir()
     write_whole(tmp_path / "class" / "ann.py", "x = 1")
     write_whole(tmp_path / "grades.csv", "earlier")
@@ -81,7 +84,7 @@ def test_a_full_disk_leaves_the_earlier_grades(tmp_path):
     ]
 
 
-def test_no_character_makes_an_svg_malformed():
+def test_svg_text_gives_well_formed_xml_for_control_characters_and_surrogates():
     text = "".join(map(chr, [*range(0x300), 0xD800, 0xDFFF, 0xFFFE, 0xFFFF, 0x1F600]))
     assert ElementTree.fromstring(f'<text id="{svg_text(text)}">{svg_text(text)}</text>').text.endswith("\U0001f600")
     assert svg_text("\x1b[1;31m<red>\x1b[0m") == "&lt;red&gt;"

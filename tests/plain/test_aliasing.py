@@ -1,4 +1,7 @@
-"""``cuts_ties`` against a trial: after a deep copy, does a write to one attribute still show in the other?"""
+"""Tests ``cuts_ties``, which detects that a deep copy has separated attributes that shared memory.
+
+The expected result comes from an experiment: the test writes to one attribute, and looks for the change in the other.
+"""
 
 from array import array
 from copy import deepcopy
@@ -11,7 +14,7 @@ from groupkit.plain.aliasing import cuts_ties
 
 @pytest.mark.parametrize("memory", [bytearray(4), array("B", bytes(4)), np.zeros(4, "B")])
 @pytest.mark.parametrize("other", [lambda one: one, deepcopy, lambda one: np.frombuffer(one, "B")])
-def test_a_copy_cuts_a_tie_exactly_if_a_write_no_longer_shows_in_both(memory, other):
+def test_cuts_ties_is_true_exactly_if_a_deep_copy_separates_attributes_that_shared_memory(memory, other):
     def tied(attributes):
         attributes["one"][0] += 1
         return attributes["one"][0] == attributes["other"][0]

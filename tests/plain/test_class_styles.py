@@ -1,4 +1,8 @@
-"""A restart keeps the state of any ordinary class. Each style adds numbers, as a machine and as a node."""
+"""Tests that machines and nodes keep their state across restarts, in many common styles of writing a class.
+
+The styles include slots, attrs, pydantic, frozen dataclasses and NumPy arrays. Each class adds up numbers, so the
+expected state is the sum of the numbers that the test has sent.
+"""
 
 import copy
 import enum
@@ -215,7 +219,7 @@ class Pickled(Copied):
 MACHINES = [*styles(Machine), Pydantic, Container, SetAsList, SetAsJson, Copied, Pickled]
 
 
-def from_a_file(cluster, folder):
+def save_and_load(cluster, folder):
     cluster.timeline.save(folder / "run.jsonl")
     return Timeline.load(folder / "run.jsonl")
 
@@ -225,7 +229,9 @@ def from_a_file(cluster, folder):
 @pytest.mark.parametrize("trusted", [None, False])
 @pytest.mark.parametrize("machine", MACHINES)
 @virtual
-async def test_a_machine_equals_a_plain_object(machine, trusted, tmp_path):
+async def test_machine_of_any_class_style_keeps_its_state_through_snapshots_restarts_and_replay(
+    machine, trusted, tmp_path
+):
     random, plain, total = Random(machine.__name__), machine(), 0
     for first in (True, False):
         options = {"storage": lambda name: SqliteLog(tmp_path / name, trusted=trusted), "strict": True}
@@ -241,21 +247,21 @@ async def test_a_machine_equals_a_plain_object(machine, trusted, tmp_path):
                 await cluster.when().converged()
                 assert {(await peer.group.query(None, "weak")).result for peer in cluster} == {plain.read()} == {total}
             if first:
-                async with replay(from_a_file(cluster, tmp_path), machine=machine) as again:
+                async with replay(save_and_load(cluster, tmp_path), machine=machine) as again:
                     assert {peer.node.machine.read() for peer in again} == {total}
 
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
-def test_storms_blame_no_style(machine, seeds):
+def test_storms_pass_for_a_correct_machine_of_any_class_style(machine, seeds):
     for seed in seeds:
         assert storm(seed, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
 
 @pytest.mark.parametrize("node", styles(Server))
 @virtual
-async def test_a_node_equals_the_sum(node):
+async def test_node_of_any_class_style_keeps_its_durable_state_through_restarts_and_replay(node):
     cluster, random, total = Cluster(1, node=node), Random(node.__name__), 0
     for _ in range(12):
         before = cluster.status()
@@ -268,7 +274,7 @@ async def test_a_node_equals_the_sum(node):
 
 
 @pytest.mark.parametrize("node", [one for one in styles(Server) if one.__name__ != "Handlers"])  # it has a lock
-def test_the_search_finds_every_sum_and_no_other(node):
+def test_explore_reaches_the_expected_states_for_a_node_of_any_class_style(node):
     limits = {"requests": [("a", 1), ("a", 4)], "crashes": 1, "progress": False}
     assert explore(node, 1, settled=lambda nodes: nodes[0].read() == 5, **limits)
     assert len(explore(node, 1, invariants=[lambda nodes: nodes[0].read() != 4], **limits).steps) == 1
@@ -284,8 +290,8 @@ class Jobs(StateMachine):
 
 
 @virtual
-async def test_a_queue_of_equal_words_is_replayed_and_opened_again(tmp_path):
-    """The words are one object in the run and several in its replay, so the snapshots have different pickles."""
+async def test_machine_with_a_queue_of_equal_strings_can_be_replayed_and_reopened_from_disk(tmp_path):
+    """The strings are one object in the run but separate objects in its replay, so the pickled snapshots differ."""
     options = {"config": ConsensusConfig(snapshot_every=2), "storage": lambda name: SqliteLog(tmp_path / name)}
     async with Cluster(3, machine=Jobs, **options) as cluster:
         cluster.kill("b")
@@ -294,7 +300,7 @@ async def test_a_queue_of_equal_words_is_replayed_and_opened_again(tmp_path):
         cluster.restart("b")
         await cluster.when().converged()
         assert "snapshot" in set(cluster.timeline.messages()["kind"])
-        async with replay(from_a_file(cluster, tmp_path), machine=Jobs) as again:
+        async with replay(save_and_load(cluster, tmp_path), machine=Jobs) as again:
             assert again["b"].node.machine.waiting.qsize() == 7
     async with Cluster(3, machine=Jobs, **options) as cluster:
         assert (await cluster["b"].group.execute("dry")).result == 8
@@ -304,7 +310,7 @@ async def test_a_queue_of_equal_words_is_replayed_and_opened_again(tmp_path):
     "make", [lambda: np.zeros(2, int), lambda: pd.DataFrame([[0, 0]]), lambda: defaultdict(lambda: 0)]
 )
 @virtual
-async def test_a_node_shows_any_value_and_has_an_enum_as_its_role(make, tmp_path):
+async def test_timeline_records_arrays_dataframes_and_defaultdicts_of_a_node_with_an_enum_role(make, tmp_path):
     class Shows(Server):
         durable = shows = ("data",)
         role = Ruler.role
@@ -322,7 +328,7 @@ async def test_a_node_shows_any_value_and_has_an_enum_as_its_role(make, tmp_path
     for total in (21, 42):
         assert await cluster["a"].request(21) == total
         cluster.kill("a"), cluster.restart("a")
-    loaded = from_a_file(cluster, tmp_path)
+    loaded = save_and_load(cluster, tmp_path)
     assert "leader" in set(loaded.roles()["role"]) and "42" in str(loaded.states().iloc[-1]["data"])
     assert replay(loaded, node=Shows)["a"].node.read() == 42
 
@@ -332,8 +338,8 @@ class Ruler(Node):
 
 
 @virtual
-async def test_files_of_0_3_0_replay():
-    """Its snapshots lack slots, it found equal sets unequal, and it wrote the ``repr`` of a role."""
+async def test_runs_saved_by_0_3_0_with_various_class_styles_still_replay():
+    """Version 0.3.0 omitted slots from snapshots, treated equal sets as unequal, and saved the ``repr`` of a role."""
     folder = Path(__file__).parents[1] / "data" / "styles-0.3.0"
     for machine in (MACHINES[0], SetAsList, Copied):
         again = replay(Timeline.load(folder / f"{machine.__name__}.jsonl.gz"), machine=machine)
@@ -352,9 +358,12 @@ def on_disk(machine, folder):
 
 @pytest.mark.parametrize("machine", STORED)
 @virtual
-async def test_disks_of_0_4_0_open(machine, tmp_path, monkeypatch):
-    """They have added 1 to 7. Their snapshots name slots, items, methods, lambdas, a lock and a sentinel."""
-    monkeypatch.setitem(sys.modules, "tests.trust.test_class_styles", sys.modules[__name__])  # its name on the disks
+async def test_sqlite_disks_written_by_0_4_0_with_various_class_styles_still_open(machine, tmp_path, monkeypatch):
+    """The stored machines have added the numbers 1 to 7.
+
+    Their snapshots refer to slots, list items, methods, lambdas, a lock and a sentinel.
+    """
+    monkeypatch.setitem(sys.modules, "tests.trust.test_class_styles", sys.modules[__name__])  # as stored on the disks
     shutil.copytree(Path(__file__).parents[1] / "data" / "styles-0.4.0", tmp_path, dirs_exist_ok=True)
     async with on_disk(machine, tmp_path) as cluster:
         await cluster["a"].group.execute(8)
@@ -391,11 +400,11 @@ class UnequalClosures(Container):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
-def test_wrong_machines_fail(machine):
+def test_storm_fails_for_a_machine_that_is_nondeterministic_or_has_a_faulty_snapshot(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
 
-def test_what_cannot_work_is_refused_when_the_cluster_is_made():
+def test_cluster_refuses_classes_with_unusable_methods_or_state_that_cannot_be_stored():
     async def waits(self, command, ctx):
         pass
 
@@ -419,7 +428,7 @@ def test_what_cannot_work_is_refused_when_the_cluster_is_made():
 
 
 class Worklist(Node):
-    """One plain dict stands in two durable attributes."""
+    """Keeps the same dict in two durable attributes."""
 
     durable = ("jobs", "pending")
 
@@ -435,7 +444,7 @@ class Worklist(Node):
 
 
 @pytest.mark.further
-def test_an_object_in_two_durable_attributes_stays_one():
+def test_object_shared_by_two_durable_attributes_is_still_shared_after_a_restart():
     def none_lost(nodes):
         return all(sum(not job["done"] for job in node.jobs.values()) == len(node.pending) for node in nodes)
 

@@ -1,4 +1,7 @@
-"""``first_difference`` finds the one place at which a large value was changed, and shows both values there."""
+"""Tests ``first_difference``, which finds where two large values differ and shows both values at that point.
+
+The tests change one part of a generated value, so they know the expected path.
+"""
 
 from collections import deque
 from random import Random
@@ -13,7 +16,7 @@ class Box:
 
 
 def nested(seed, leaf):
-    """Returns a random value around ``leaf``, which is too long to be shown, and the code that reads the leaf."""
+    """Returns a long random value that contains ``leaf``, and the Python expression that accesses the leaf."""
     random, value, path = Random(seed), leaf, ""
     for _ in range(random.randint(1, 5)):
         before = [random.choice(["x" * 90, Box(name="y" * 90)]) for _ in range(random.randint(1, 3))]
@@ -28,13 +31,13 @@ def nested(seed, leaf):
     return value, path
 
 
-def test_it_names_the_changed_place():
+def test_first_difference_returns_the_path_to_the_changed_leaf_and_both_values():
     for seed in range(100):
         (ours, path), (theirs, _) = nested(seed, 1), nested(seed, 2)
         assert first_difference(ours, theirs, same) == (path, "1", "2"), seed
 
 
-def test_long_texts_are_shown_from_shortly_before_their_difference():
+def test_first_difference_shows_long_strings_from_shortly_before_the_differing_character():
     for seed in range(100):
         random = Random(seed)
         start = "".join(random.choices(random.choice(["ab", "\0", "a\n\u200b"]), k=random.randint(0, 300)))
@@ -47,13 +50,13 @@ def test_long_texts_are_shown_from_shortly_before_their_difference():
         assert repr(eval(f"ours{path}")).startswith(our_text.removesuffix("…")), seed
 
 
-def test_a_missing_item_and_the_elements_of_sets():
+def test_first_difference_reports_a_missing_list_item_and_differing_set_elements():
     many = list(range(100))
     assert first_difference(many, many[:-1], same) == ("[99]", "99", "missing")
     assert first_difference({*many, "a"}, {*many, "b"}, same)[1:] == ("{'a'}", "{'b'}")
 
 
-def test_it_does_not_go_back_up_to_a_parent():
+def test_first_difference_does_not_follow_a_cyclic_reference_back_to_a_parent():
     def tree(value):
         root = Box(padding="x" * 90)
         root.child = Box(parent=root, padding="x" * 90, value=value)
@@ -62,6 +65,6 @@ def test_it_does_not_go_back_up_to_a_parent():
     assert first_difference(tree(1), tree(2), same) == (".child.value", "1", "2")
 
 
-def test_equal_values_and_failing_comparisons_give_none():
+def test_first_difference_returns_none_if_the_values_are_equal_or_the_comparison_raises():
     assert first_difference([], [], same) is None
     assert first_difference([1] * 99, [2] * 99, lambda one, other: 1 / 0) is None

@@ -1,4 +1,4 @@
-"""The state of a user's object comes back whole, and nothing else does."""
+"""Tests that saving and restoring the state of a user's object gives back exactly the saved attributes."""
 
 import threading
 
@@ -20,12 +20,12 @@ def stored_and_loaded(owner):
     return states.load(states.dump(vars(owner), lambda value: value is owner), owner)
 
 
-def test_a_reentrant_lock_stays_reentrant():
+def test_reentrant_lock_is_still_reentrant_after_its_owner_is_saved_and_loaded():
     lock = stored_and_loaded(Owner())["lock"]
     assert lock.acquire() and lock.acquire(blocking=False)
 
 
-def test_a_function_keeps_its_keyword_defaults():
+def test_function_attribute_keeps_its_keyword_defaults_after_its_owner_is_saved_and_loaded():
     assert stored_and_loaded(Owner())["add"](1) == 3
 
 
@@ -42,14 +42,14 @@ class InSlots(InDict):
 
 
 @pytest.mark.parametrize("kind", [InDict, InSlots])
-def test_a_replaced_state_has_no_other_attributes(kind):
+def test_replace_state_removes_attributes_that_are_not_in_the_new_state(kind):
     machine = kind()
     replace_state(machine, {"kept": 3})
     assert attributes(machine) == {"kept": 3}
 
 
 @pytest.mark.parametrize("kind", [InDict, InSlots])
-def test_a_deleted_attribute_is_not_there_after_a_restore(kind):
+def test_restore_removes_an_attribute_that_was_deleted_before_the_snapshot(kind):
     machine, other = kind(), kind()
     machine.apply("delete", None)
     other.restore(machine.snapshot())

@@ -1,4 +1,8 @@
-"""Generated values go through a restart, timers, statuses, two processes and a printed script, and stay the same."""
+"""Tests that values are preserved exactly by durable storage, timers, statuses, digests and generated code.
+
+The values come from ``values.py``. They include pairs that are easily confused, such as ``1`` and ``True``. Results are
+compared with ``described``, which does not use groupkit.
+"""
 
 import collections
 import copy
@@ -57,7 +61,7 @@ class Keeper(Node):
 
 @pytest.mark.further
 @pytest.mark.parametrize("disk", ["sound", "slow", "handler raises"])
-def test_an_acknowledged_change_survives_a_restart(disk):
+def test_acknowledged_change_to_a_durable_attribute_survives_a_restart(disk):
     async def main():
         for seed in range(80):
             before, after = values.twins(Random(seed))
@@ -80,8 +84,8 @@ def test_an_acknowledged_change_survives_a_restart(disk):
     run(main)
 
 
-def changed(random, log):
-    """Changes one container of ``log`` in place, mostly in a way that ``==`` overlooks."""
+def mutate(random, log):
+    """Changes one container in ``log`` in place, usually in a way that ``==`` does not detect."""
     containers = [log]
     for part in containers:
         inside = part.values() if isinstance(part, dict) else part
@@ -89,7 +93,7 @@ def changed(random, log):
     place = random.choice([one for one in containers if one and type(one) is not tuple])
     key = random.choice(list(place) if isinstance(place, dict) else range(len(place)))
     old, how = place[key], random.randrange(4)
-    if how == 0 and isinstance(place, dict):  # to the end: under the same name, an equal one, or another one
+    if how == 0 and isinstance(place, dict):  # Move the item to the end, with the same, an equal or a new key.
         place[random.choice([key, key, PeerId(key), key + "'"])] = place.pop(key)
     elif how == 1 and isinstance(old, dict):
         place[key] = collections.OrderedDict(old) if random.random() < 0.1 else dict(reversed(old.items()))
@@ -102,7 +106,7 @@ def changed(random, log):
 @pytest.mark.sampled(4)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(40))
-def test_a_disk_has_each_change_of_a_long_log(seed):
+def test_durable_save_stores_every_change_to_a_long_list_without_altering_earlier_copies(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
     durable = Durable(node, ("log",))
     leaves = [1, 1, 1, 0.0, "a", {}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}]
@@ -112,7 +116,7 @@ def test_a_disk_has_each_change_of_a_long_log(seed):
         if not node.log or random.random() < 0.6:
             node.log.append({key: copy.deepcopy(random.choice(leaves)) for key in "pq"[: random.randint(1, 2)]})
         else:
-            changed(random, node.log)
+            mutate(random, node.log)
         assert described(disk) == expected
         durable.save(node, disk)
         assert described(disk["log"]) == described(node.log) and described(before) == expected
@@ -121,7 +125,7 @@ def test_a_disk_has_each_change_of_a_long_log(seed):
 @pytest.mark.sampled(2)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
-def test_a_disk_has_each_change_of_a_long_dict(seed):
+def test_durable_save_stores_every_change_to_a_long_dict_without_altering_earlier_copies(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}
     durable = Durable(node, ("slots",))
     leaves = [1, True, 0.0, (1, "a"), (True, "a")]
@@ -135,13 +139,13 @@ def test_a_disk_has_each_change_of_a_long_dict(seed):
         elif way < 0.6 and key in node.slots:
             del node.slots[key]
         else:
-            changed(random, node.slots)
+            mutate(random, node.slots)
         assert described(disk) == expected
         durable.save(node, disk)
         assert described(disk["slots"]) == described(node.slots) and described(before) == expected
 
 
-def test_one_change_of_a_long_dict_copies_few_values():
+def test_durable_save_copies_few_values_after_a_small_change_to_a_long_dict():
     node, disk = types.SimpleNamespace(slots={slot: [slot] for slot in range(1000)}), {}
     durable = Durable(node, ("slots",))
     durable.save(node, disk)
@@ -156,7 +160,7 @@ def test_one_change_of_a_long_dict_copies_few_values():
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(5))
-def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
+def test_same_value_is_true_exactly_if_all_nested_parts_match_in_type_and_value(seed):
     random = Random(seed)
 
     def small(depth):
@@ -172,7 +176,7 @@ def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
 
 
 @pytest.mark.further
-def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
+def test_timer_is_replaced_or_cancelled_only_by_a_call_with_exactly_the_same_arguments():
     async def main():
         for seed in range(80):
             one, other = values.twins(Random(seed))
@@ -189,7 +193,7 @@ def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
 
 @pytest.mark.further
 @pytest.mark.parametrize("padding", [0, 40])  # a long list is compared before it is copied
-def test_a_status_differs_exactly_if_a_value_does(padding):
+def test_cluster_statuses_are_unequal_exactly_if_a_value_in_a_node_has_changed(padding):
     async def main():
         async with Cluster(1, node=Keeper) as cluster:
             for seed in range(80):
@@ -204,7 +208,7 @@ def test_a_status_differs_exactly_if_a_value_does(padding):
     run(main)
 
 
-def test_timers_with_names_of_peers_and_with_objects_that_change():
+def test_cancel_matches_timer_arguments_that_are_peer_ids_numpy_ints_or_mutated_objects():
     class Task:
         def __init__(self, steps):
             self.steps = steps
@@ -232,7 +236,7 @@ def test_timers_with_names_of_peers_and_with_objects_that_change():
     assert run(main) == [2]
 
 
-def test_a_register_swaps_exactly_where_its_model_does():
+def test_register_compare_and_set_succeeds_exactly_when_the_register_model_expects_it():
     pairs = [([1, 2], (1, 2)), ({1}, frozenset({1})), (float("nan"), float("nan"))]
     pairs += [values.twins(Random(seed)) for seed in range(200)]
     for held, expected in [*pairs, *[(held, copy.deepcopy(held)) for held, _ in pairs]]:
@@ -242,7 +246,7 @@ def test_a_register_swaps_exactly_where_its_model_does():
         assert check.RegisterModel().step(held, RegisterSwap(("cas", expected, "new")), swapped)[0], (held, expected)
 
 
-def python(*arguments, hash_seed="0", cwd=ROOT):
+def run_python(*arguments, hash_seed="0", cwd=ROOT):
     environment = os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT), "PYTHONUTF8": "1"}
     done = subprocess.run([sys.executable, *arguments], env=environment, cwd=cwd, capture_output=True, encoding="utf-8")
     assert done.returncode == 0, done.stderr
@@ -264,11 +268,12 @@ run(main)
 
 
 @pytest.mark.slow
-def test_a_digest_is_the_same_under_any_hash_seed():
-    assert python("-c", DIGEST, hash_seed="1") == python("-c", DIGEST, hash_seed="2")
+def test_timeline_digest_does_not_depend_on_pythonhashseed():
+    assert run_python("-c", DIGEST, hash_seed="1") == run_python("-c", DIGEST, hash_seed="2")
 
 
-def test_a_text_that_was_stable_stays_as_stored_runs_have_it():
+def test_stable_repr_equals_repr_for_values_whose_repr_is_already_deterministic():
+    """Stored runs contain these texts, so they must not change."""
     for value in [
         Pair(PeerId("a"), {10, 2, 8}),
         Pair({"only"}, np.int64(3)),
@@ -277,14 +282,14 @@ def test_a_text_that_was_stable_stays_as_stored_runs_have_it():
         assert stable_repr(value) == repr(value)
 
 
-def executed(value):
+def round_trip_through_cell(value):
     names = {}
     exec(Code(["Cluster"], [value], [f"made = {written(value)}"]).cell, names)
     return names["made"]
 
 
 @pytest.mark.slow
-def test_a_cell_makes_the_same_values():
+def test_generated_cell_recreates_values_of_many_types_exactly():
     more = [
         collections.deque([1], 3),
         Path("a"),
@@ -294,7 +299,7 @@ def test_a_cell_makes_the_same_values():
         np.eye(2, dtype="int8"),
     ]
     for value in [*values.LEAVES, *more, *[values.twins(Random(seed)) for seed in range(200)]]:
-        assert described(executed(value)) == described(value)
+        assert described(round_trip_through_cell(value)) == described(value)
 
 
 def test_a_cell_names_what_it_lacks():
@@ -337,7 +342,7 @@ print(storm(1, machine=Store, commands=commands, invariants=[few], faults=["cras
     ("imports", "now"),
     [("from datetime import datetime", "datetime(2026, 1, 1)"), ("import datetime", "datetime.datetime(2026, 1, 1)")],
 )
-def test_the_script_of_a_failed_storm_runs(tmp_path, imports, now):
+def test_script_of_a_failed_storm_reproduces_the_violation_with_either_style_of_import(tmp_path, imports, now):
     (tmp_path / "own.py").write_text(STORM.format(imports=imports, now=now), encoding="utf-8")
-    (tmp_path / "printed.py").write_text(python("own.py", cwd=tmp_path), encoding="utf-8")
-    assert python("printed.py", cwd=tmp_path).startswith("[<few violated at ")
+    (tmp_path / "printed.py").write_text(run_python("own.py", cwd=tmp_path), encoding="utf-8")
+    assert run_python("printed.py", cwd=tmp_path).startswith("[<few violated at ")

@@ -1,4 +1,7 @@
-"""Values as text and as JSON."""
+"""Tests ``stable_repr``, and the encoding of values as JSON.
+
+Decoded values are compared with the originals, and texts with ``repr`` or with strings that are written by hand.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +60,7 @@ def test_simple_values_show_as_their_repr(value: Any) -> None:
     assert stable_repr(value) == repr(value)
 
 
-def test_a_users_command_comes_back_as_its_text() -> None:
+def test_user_defined_command_is_decoded_from_json_as_its_text_and_fields() -> None:
     put = Put("k", (1, frozenset({"b", "a"})))
     back = decode(json.loads(json.dumps(encode(put))))
     assert isinstance(back, Shown)
@@ -70,7 +73,7 @@ def test_a_users_command_comes_back_as_its_text() -> None:
     assert hash(back) == hash(Shown(back.text))
 
 
-def test_names_and_numbers_of_the_library_are_plain() -> None:
+def test_peer_ids_indexes_and_numpy_scalars_are_shown_and_encoded_as_plain_values() -> None:
     assert stable_repr((PeerId("a"), Index(3), Term(2))) == "('a', 3, 2)"
     assert encode((PeerId("a"), Index(3))) == ["a", 3]
     assert stable_repr(Colour.RED) == "<Colour.RED: 1>"
@@ -81,20 +84,20 @@ def test_names_and_numbers_of_the_library_are_plain() -> None:
     assert stable_repr(Fraction(1, 3)) == "Fraction(1, 3)"
 
 
-def test_a_packed_command_shows_as_what_it_holds() -> None:
+def test_packed_command_is_shown_and_encoded_as_the_value_that_it_wraps() -> None:
     packed = Packed({"k": {2, 1}})
     assert stable_repr(packed) == "{'k': {1, 2}}"
     assert decode(encode(packed)) == {"k": {1, 2}}
 
 
-def test_a_term_that_knows_its_leader_keeps_it() -> None:
+def test_stamped_term_keeps_its_leader_after_a_round_trip_through_json() -> None:
     back = decode(json.loads(json.dumps(encode((Stamp(3, "a"),)))))
     assert back == (Stamp(3, "a"),)
     assert back != (Stamp(3, "b"),)
     assert stable_repr(back) == "(3@a,)"
 
 
-def test_what_json_cannot_say() -> None:
+def test_infinity_nan_and_ranges_are_encoded_although_json_has_no_such_values() -> None:
     assert encode(math.inf) == {"float": "inf"}
     assert math.isnan(decode(encode(math.nan)))
     for numbers in (range(3, 9), range(3, 9, 2), range(9, 3, -1)):
@@ -105,13 +108,13 @@ def test_what_json_cannot_say() -> None:
 
 
 @pytest.mark.parametrize("data", [{"what": 1}, {"bytes": "zz"}, {"a": 1, "b": 2}, {"float": "x"}])
-def test_what_was_never_written_is_refused(data: Any) -> None:
+def test_decode_refuses_data_that_encode_cannot_have_produced(data: Any) -> None:
     with pytest.raises(ValueError):
         decode(data)
 
 
 @pytest.mark.further
-def test_text_does_not_depend_on_the_hash_seed() -> None:
+def test_stable_repr_of_sets_does_not_depend_on_pythonhashseed() -> None:
     code = "from groupkit.values import stable_repr; print(stable_repr((frozenset('abcdefgh'), {'x': {3, 'y', 2.5}})))"
     texts = {
         subprocess.run(

@@ -1,4 +1,7 @@
-"""Where code is installed changes no verdict, and a check that can fail is not said to be unable to."""
+"""Tests how ``explore`` analyses users' code: global state in installed packages, and checks that cannot fail.
+
+The results of ``can_fail`` are compared with what each check actually does when it is called with an invalid node.
+"""
 
 import importlib
 import itertools
@@ -66,14 +69,14 @@ class Account(Node):
 
 
 @pytest.mark.parametrize("folder", ["site-packages", "dist-packages"])
-def test_what_a_library_keeps_is_not_the_state_of_an_invariant(install, folder):
+def test_explore_accepts_an_invariant_that_calls_an_installed_library_with_global_state(install, folder):
     distinct = install(folder, LIBRARY).distinct
     assert explore(Account, 2, invariants=[lambda nodes: distinct(node.id for node in nodes) == 2], progress=False)
 
 
 @pytest.mark.parametrize("folder", ["site-packages", "dist-packages", "src"])
 @pytest.mark.parametrize("given", [lambda cls: cls, partial, lambda cls: type("Mine", (cls,), {})])
-def test_a_protocol_that_changes_a_global_is_refused_wherever_it_is_installed(install, folder, given):
+def test_explore_refuses_a_protocol_that_changes_a_global_wherever_it_is_installed(install, folder, given):
     with pytest.raises(TypeError, match="changes heard"):
         explore(given(install(folder, PROTOCOL).Gossip), 2, invariants=[lambda nodes: len(nodes) > 0], progress=False)
 
@@ -119,7 +122,7 @@ FORMS = [
 
 
 @pytest.mark.further
-def test_the_guess_agrees_with_what_a_check_does_with_a_wrong_node():
+def test_can_fail_predicts_whether_a_check_fails_on_an_invalid_node():
     wrong = object.__new__(Account)
     wrong.balance = -1
     for form, line in itertools.product(FORMS, FAILING + IDLE):
@@ -132,7 +135,7 @@ def test_the_guess_agrees_with_what_a_check_does_with_a_wrong_node():
         assert failed == (line in FAILING) == can_fail(names["check"], Account), form.format(line)
 
 
-def test_an_invariant_that_calls_a_method_with_an_assert_gets_no_note():
+def test_explore_gives_no_cannot_fail_warning_if_the_invariant_calls_a_method_that_asserts():
     def verified(nodes):
         for node in nodes:
             node.verify()
@@ -145,7 +148,7 @@ def test_an_invariant_that_calls_a_method_with_an_assert_gets_no_note():
     assert "forgets_return cannot fail" in notes and "verified" not in notes
 
 
-def test_a_goal_may_call_a_method_with_an_assert():
+def test_explore_accepts_a_settled_condition_that_calls_a_method_that_asserts():
     class Paid(Account):
         def verify(self):
             assert self.balance == 1

@@ -1,4 +1,4 @@
-"""Generated values of the usual kinds, nested, and a description of a value that is independent of groupkit's."""
+"""Generates nested values of common types, and describes them without using groupkit."""
 
 import collections
 import dataclasses
@@ -48,7 +48,7 @@ LEAVES = [
     datetime.datetime(2026, 1, 2, 3), datetime.datetime(2026, 1, 2, tzinfo=datetime.UTC),
     datetime.datetime(2026, 1, 2, tzinfo=datetime.timezone(datetime.timedelta(hours=2), "east")),
 ]  # fmt: skip
-# Each function gives two values that are easily taken for one another.
+# Each function returns two different values that are easily confused.
 TWINS = [
     lambda part: (Job(part, uncompared=1), Job(part, uncompared=2)),
     lambda part: (Job(part, hidden=1), Job(part, hidden=2)),
@@ -89,7 +89,7 @@ def twins(random: Random) -> tuple[Any, Any]:
 
 
 def described(value: Any) -> Any:
-    """Nested lists that are equal only for values of the same types with the same parts."""
+    """Returns nested lists that are equal only for values with the same types and the same parts."""
     kind = type(value).__name__
     if dataclasses.is_dataclass(value):
         return [kind, *[described(getattr(value, field.name)) for field in dataclasses.fields(value)]]

@@ -1,4 +1,4 @@
-"""The tests of the protocol's rules, which deliver messages by hand, run with and without pipelining."""
+"""Runs each test twice, with and without pipelining, if its module uses ``Nodes`` to deliver messages by hand."""
 
 import pytest
 

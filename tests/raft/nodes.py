@@ -1,4 +1,4 @@
-"""A handful of pure nodes whose messages are delivered by hand: no clock, no wire, no disk."""
+"""A group of Raft nodes whose messages the test delivers by hand, without a clock, a network or disks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Sent = tuple[str, str, Message]
 
 
 class Nodes(dict[str, Raft]):
-    """``nodes["a"]`` is a node; ``nodes.wire`` holds what was sent and not delivered yet, in order."""
+    """Maps names to nodes. The attribute ``wire`` lists the messages in flight, in the order of sending."""
 
     pipelining = False  # conftest.py runs each test with both values
 
@@ -45,10 +45,10 @@ class Nodes(dict[str, Raft]):
     # -- what has been sent --------------------------------------------------------------------------------------
 
     def collect(self) -> list[Sent]:
-        """Move what the nodes want to send onto the wire; returns it."""
+        """Moves the messages from the nodes' outboxes to the wire, and returns them."""
         new = []
         for name, node in self.items():
-            node.flush()  # the moment is over
+            node.flush()  # Send what the node has held back for batching.
             new += [(name, dst, message) for dst, message in node.outbox]
             node.outbox.clear()
         self.wire += new
@@ -56,7 +56,7 @@ class Nodes(dict[str, Raft]):
         return new
 
     def of(self, kind: str, src: str | None = None, dst: str | None = None) -> list[Message]:
-        """The messages of this kind on the wire."""
+        """Returns the messages of this kind that are on the wire."""
         self.collect()
         return [m for s, d, m in self.wire if m.kind == kind and src in (None, s) and dst in (None, d)]
 
@@ -65,7 +65,7 @@ class Nodes(dict[str, Raft]):
     def settle(
         self, to: Iterable[str] | None = None, *, drop: Callable[[str, str, Message], bool] | None = None
     ) -> None:
-        """Deliver everything, and what follows from it, among the peers ``to`` (default: all); the rest is lost."""
+        """Delivers messages among the peers ``to`` (default: all) until none are left. Other messages are lost."""
         among = set(self if to is None else to)
         for _ in range(200):
             self.collect()
@@ -87,14 +87,14 @@ class Nodes(dict[str, Raft]):
             self[target].receive(origin, message)
 
     def lose(self) -> None:
-        """Everything on the wire is lost."""
+        """Drops all messages on the wire."""
         self.collect()
         self.wire.clear()
 
     # -- shortcuts -----------------------------------------------------------------------------------------------
 
     def elect(self, name: str, among: Iterable[str] | None = None) -> Raft:
-        """Let ``name`` win an election: everybody's leader has been silent for long."""
+        """Expires the leases of all nodes, and lets ``name`` win an election."""
         for node in self.values():
             node.on_lease_timeout()
         self[name].on_election_timeout()
@@ -116,7 +116,7 @@ class Nodes(dict[str, Raft]):
 
 
 def fill(node: Raft, *terms: int, commit: int = 0) -> None:
-    """Give ``node`` a log whose entries have these terms, as if it came back with it from its disk."""
+    """Gives ``node`` a log whose entries have these terms, as if it had been loaded from disk."""
     entries: list[Entry] = [(term, f"{term}.{place}", None) for place, term in enumerate(terms, start=1)]
     node.log.extend(entries)
     node.term = max([node.term, *terms])

@@ -1,4 +1,4 @@
-"""Raft 5.2: leader election."""
+"""Tests leader election. The expected behaviour is from sections 5.2 and 5.4.1 of the Raft paper."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_5_2_a_candidate_raises_its_term_votes_for_itself_and_asks_all_others() 
     assert {dst for _, dst, m in nodes.collect() if m.kind == "vote"} == {"b", "c"}
 
 
-def test_5_2_one_vote_a_term() -> None:
+def test_5_2_peer_votes_for_at_most_one_candidate_per_term() -> None:
     nodes = Nodes("abc")
     nodes["a"].receive("b", Vote(1, 0, 0))
     nodes["a"].receive("c", Vote(1, 0, 0))
@@ -38,14 +38,14 @@ def test_5_2_one_vote_a_term() -> None:
     assert nodes["a"].vote == "b"
 
 
-def test_5_2_the_same_candidate_may_ask_twice() -> None:
+def test_5_2_repeated_vote_request_from_the_same_candidate_is_granted_again() -> None:
     nodes = Nodes("abc")
     nodes["a"].receive("b", Vote(1, 0, 0))
     nodes["a"].receive("b", Vote(1, 0, 0))
     assert [m.granted for _, _, m in nodes.collect()] == [True, True]  # type: ignore[attr-defined]
 
 
-def test_5_2_a_vote_counts_once_however_often_it_arrives() -> None:
+def test_5_2_duplicated_vote_reply_is_counted_only_once() -> None:
     nodes = Nodes("abcde")
     nodes["a"].timeout_now("test")
     for _ in range(5):
@@ -61,7 +61,7 @@ def test_5_2_votes_from_another_term_or_election_phase_do_not_count() -> None:
     assert nodes["a"].role == CANDIDATE
 
 
-def test_5_2_granting_a_vote_restarts_the_election_timer_and_goes_to_the_disk() -> None:
+def test_5_2_granting_a_vote_restarts_the_election_timer_and_persists_the_vote() -> None:
     nodes = Nodes("abc")
     nodes["a"].dirty = 0
     nodes["a"].receive("b", Vote(1, 0, 0))
@@ -71,7 +71,7 @@ def test_5_2_granting_a_vote_restarts_the_election_timer_and_goes_to_the_disk() 
     assert not nodes["a"].dirty & ELECTION_TIMER, "a refusal does not"
 
 
-def test_5_2_the_first_heartbeat_goes_out_at_once() -> None:
+def test_5_2_new_leader_sends_its_first_heartbeat_immediately() -> None:
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     nodes.deliver("vote", dst="b")
@@ -99,7 +99,7 @@ def test_5_2_a_split_vote_is_tried_again_in_a_new_term() -> None:
     assert nodes["a"].term == 2
 
 
-def test_5_2_a_candidate_that_was_refused_by_too_many_gives_up_at_once() -> None:
+def test_5_2_candidate_becomes_a_follower_as_soon_as_a_majority_refuses_to_vote_for_it() -> None:
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     for peer in "bc":
@@ -108,7 +108,7 @@ def test_5_2_a_candidate_that_was_refused_by_too_many_gives_up_at_once() -> None
     assert nodes["a"].vote == "a", "its vote of this term is spent"
 
 
-def test_5_2_a_follower_that_hears_its_leader_starts_no_election() -> None:
+def test_5_2_heartbeat_restarts_the_election_timer_of_a_follower() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].dirty = 0
@@ -117,14 +117,14 @@ def test_5_2_a_follower_that_hears_its_leader_starts_no_election() -> None:
     assert nodes["b"].dirty & ELECTION_TIMER
 
 
-def test_5_2_without_the_rule_a_peer_votes_twice_in_a_term() -> None:
+def test_5_2_peer_votes_twice_in_a_term_if_the_one_vote_a_term_rule_is_off() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("one_vote_a_term"))
     nodes["a"].receive("b", Vote(1, 0, 0))
     nodes["a"].receive("c", Vote(1, 0, 0))
     assert [m.granted for _, _, m in nodes.collect()] == [True, True]  # type: ignore[attr-defined]
 
 
-def test_5_4_1_a_vote_goes_only_to_a_log_at_least_as_up_to_date() -> None:
+def test_5_4_1_votes_and_pre_votes_are_granted_only_if_the_candidates_log_is_up_to_date() -> None:
     cases = {(2, 3): True, (3, 1): True, (2, 4): True, (2, 2): False, (1, 9): False, (0, 0): False}
     for (last_term, last_index), granted in cases.items():
         for kind in (Vote, PreVote):
@@ -136,7 +136,7 @@ def test_5_4_1_a_vote_goes_only_to_a_log_at_least_as_up_to_date() -> None:
             assert nodes["a"].vote == ("b" if granted and kind is Vote else None)
 
 
-def test_5_4_1_the_refusal_says_how_far_behind_the_log_is() -> None:
+def test_5_4_1_refused_vote_reports_the_last_term_and_index_of_both_logs() -> None:
     nodes = Nodes("abc")
     fill(nodes["a"], 1, 2)
     nodes["a"].receive("b", Vote(3, 1, 5))
@@ -144,20 +144,20 @@ def test_5_4_1_the_refusal_says_how_far_behind_the_log_is() -> None:
     assert reply.reason == ("log_behind", 1, 5, 2, 2)  # type: ignore[attr-defined]
 
 
-def test_5_4_1_without_the_rule_an_empty_log_may_win() -> None:
+def test_5_4_1_candidate_with_an_empty_log_gets_a_vote_if_the_log_up_to_date_rule_is_off() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("log_up_to_date"))
     fill(nodes["a"], 1, 2)
     nodes["a"].receive("b", Vote(3, 0, 0))
     assert nodes.of("vote_reply", "a", "b")[0].granted  # type: ignore[attr-defined]
 
 
-def test_5_2_a_single_peer_elects_itself_at_once() -> None:
+def test_5_2_single_peer_becomes_leader_at_its_first_election_timeout() -> None:
     nodes = Nodes("a")
     nodes["a"].on_election_timeout()
     assert (nodes["a"].role, nodes["a"].term) == (LEADER, 1)
 
 
-def test_5_2_a_vote_goes_to_the_disk_also_when_the_term_is_known_already() -> None:
+def test_5_2_vote_is_persisted_even_if_the_term_does_not_change() -> None:
     nodes = Nodes("abc")
     nodes["a"].become_follower(1, None)
     nodes["a"].dirty = 0
@@ -174,14 +174,14 @@ def test_5_2_a_follower_votes_for_no_other_candidate_in_its_leaders_term() -> No
     assert reply.reason == ("term_has_leader", 1, "a")  # type: ignore[attr-defined]
 
 
-def test_5_2_only_votes_of_voters_count() -> None:
+def test_5_2_vote_from_a_peer_that_is_not_a_voter_does_not_count() -> None:
     nodes = Nodes("abco", voters="abc")
     nodes["a"].timeout_now("test")
     nodes["a"].receive("o", VoteReply(1, False, True, ""))
     assert nodes["a"].role == CANDIDATE
 
 
-def test_5_2_bonded_observers_have_no_vote() -> None:
+def test_5_2_bonded_candidate_wins_alone_if_all_other_peers_are_observers() -> None:
     node = BondedRaft("a", ConsensusConfig())
     node.on_connected("o", passive=True)
     node.on_connected("p", passive=True)

@@ -1,4 +1,7 @@
-"""What peers agree on beforehand, refused at the door where it makes no sense."""
+"""Tests the defaults, validation, copying and subclassing of ``ConsensusConfig``, and the switches in ``Rules``.
+
+The expected defaults are those of Mosaik. The expected error messages are written by hand.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ TIMES = ["heartbeat_interval", "heartbeat_jitter", "election_timeout", "election
          "forward_timeout", "query_timeout"]  # fmt: skip
 
 
-def test_defaults_match_those_of_mosaik() -> None:
+def test_consensus_config_defaults_match_those_of_mosaik() -> None:
     config = ConsensusConfig()
     assert [getattr(config, name) for name in TIMES] == [0.5, 0.15, 2.0, 0.5, 3.0, 2.0, 2.0]
     assert (config.max_missed_heartbeats, config.quorum, config.voters) == (10, Quorum.BONDED, None)
@@ -28,14 +31,16 @@ def test_defaults_match_those_of_mosaik() -> None:
 
 @pytest.mark.parametrize("name", TIMES)
 @pytest.mark.parametrize("bad", [-1, -0.1, math.nan, math.inf, "2", True, None])
-def test_bad_times_are_refused_clearly(name: str, bad: Any) -> None:
+def test_config_refuses_an_invalid_duration_and_shows_the_setting_and_the_value(name: str, bad: Any) -> None:
     with pytest.raises((ValueError, TypeError), match=name) as caught:
         ConsensusConfig(**{name: bad})
     assert repr(bad) in str(caught.value)
 
 
 @pytest.mark.parametrize(("timeout", "interval"), [(0.5, 0.5), (0.3, 0.5)])
-def test_the_election_timeout_is_above_the_heartbeat_interval(timeout: float, interval: float) -> None:
+def test_config_refuses_an_election_timeout_that_is_not_above_the_heartbeat_interval(
+    timeout: float, interval: float
+) -> None:
     with pytest.raises(
         ValueError, match=r"election_timeout \(0\.\d s\) must be greater than heartbeat_interval \(0\.5 s\)"
     ):
@@ -43,7 +48,7 @@ def test_the_election_timeout_is_above_the_heartbeat_interval(timeout: float, in
 
 
 @pytest.mark.parametrize("bad", [0, -1, 1.5, True, "3"])
-def test_integer_settings_below_one_are_refused(bad: Any) -> None:
+def test_config_refuses_counts_that_are_not_integers_of_at_least_one(bad: Any) -> None:
     for name in ("max_missed_heartbeats", "snapshot_every"):
         with pytest.raises((ValueError, TypeError), match=f"{name} must be an integer of at least 1"):
             ConsensusConfig(**{name: bad})
@@ -51,13 +56,13 @@ def test_integer_settings_below_one_are_refused(bad: Any) -> None:
 
 @pytest.mark.parametrize("name", ["heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"])
 @pytest.mark.parametrize("bad", [5e-324, 1e-300, 9.9e-7])
-def test_intervals_below_a_microsecond_are_refused(name: str, bad: float) -> None:
+def test_config_refuses_intervals_below_a_microsecond(name: str, bad: float) -> None:
     with pytest.raises(ValueError, match=rf"{name} must be at least 1e-06 s \(a microsecond\), not {bad!r}"):
         ConsensusConfig(**{name: bad})
     assert ConsensusConfig(heartbeat_interval=1e-6, forward_timeout=1e-6).heartbeat_range == (5e-7, 1e-6)
 
 
-def test_a_number_that_no_float_holds_is_refused_clearly() -> None:
+def test_config_refuses_durations_that_overflow_a_float() -> None:
     for name in ("heartbeat_interval", "election_timeout_jitter", "bootstrap_delay"):
         with pytest.raises(ValueError, match=rf"{name} is a finite number of seconds.*, not 1000"):
             ConsensusConfig(**{name: 10**400})
@@ -65,7 +70,7 @@ def test_a_number_that_no_float_holds_is_refused_clearly() -> None:
         ConsensusConfig(election_timeout=1.7e308, election_timeout_jitter=1.7e308)
 
 
-def test_voters_must_be_distinct_non_empty_names() -> None:
+def test_config_refuses_invalid_voters_and_invalid_quorum_settings() -> None:
     assert ConsensusConfig(voters=["b", "a"]).voters == ("a", "b")  # type: ignore[arg-type]
     for bad, text in [("ab", "not the string 'ab'"), (("a", "a"), "'a' more than once"), ((), "is empty"),
                       (("",), "empty name"), (3, "not 3")]:  # fmt: skip
@@ -77,7 +82,7 @@ def test_voters_must_be_distinct_non_empty_names() -> None:
         ConsensusConfig(quorum="all")
 
 
-def test_a_config_is_frozen_and_plain() -> None:
+def test_config_is_frozen_hashable_and_convertible_to_a_dict() -> None:
     config = ConsensusConfig(voters=("a", "b"))
     with pytest.raises(dataclasses.FrozenInstanceError):
         config.election_timeout = 3.0  # type: ignore[misc]
@@ -85,7 +90,7 @@ def test_a_config_is_frozen_and_plain() -> None:
     assert config.as_dict()["voters"] == ["a", "b"] and config.as_dict()["quorum"] == "members"
 
 
-def test_heartbeats_come_never_earlier_than_half_the_interval() -> None:
+def test_heartbeat_jitter_shortens_the_interval_by_at_most_half() -> None:
     assert ConsensusConfig().heartbeat_range == (0.35, 0.5)
     assert ConsensusConfig(heartbeat_interval=0.1).heartbeat_range == (0.05, 0.1)
 
@@ -102,14 +107,14 @@ def test_every_rule_is_on_and_can_be_switched_off_by_name() -> None:
 
 
 @pytest.mark.parametrize("bad", [0.5, 0, -1, math.nan, math.inf, "2", True])
-def test_reluctant_takes_a_factor_from_1(bad: Any) -> None:
+def test_reluctant_refuses_a_factor_that_is_not_a_finite_number_of_at_least_1(bad: Any) -> None:
     with pytest.raises((ValueError, TypeError), match="1 or more"):
         reluctant(bad)
     assert repr(reluctant(3)) == "reluctant(3)"
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_a_cluster_takes_from_a_config_what_was_named_in_it_or_in_its_originals(seed: int) -> None:
+def test_cluster_honours_explicit_config_settings_after_copying_pickling_and_replace(seed: int) -> None:
     random = Random(seed)
     values = {"quorum": [Quorum.BONDED, "bonded", "members", None], "bootstrap_delay": [3, 3.0, 0, 1]}
     values["election_timeout"] = [1.0, 2.0]
@@ -132,14 +137,14 @@ def test_a_cluster_takes_from_a_config_what_was_named_in_it_or_in_its_originals(
     assert used.bootstrap_delay == named.get("bootstrap_delay", 0)
 
 
-def test_a_config_shows_its_settings_and_defaults() -> None:
+def test_config_exposes_its_defaults_and_treats_a_positional_argument_as_explicit() -> None:
     assert ConsensusConfig().quorum is Quorum.BONDED
     assert ConsensusConfig(0.5, 0.15, 10, 2.0, 0.5, 3.0).delay_named
     assert inspect.signature(ConsensusConfig).parameters["bootstrap_delay"].default == 3.0
 
 
 @pytest.mark.parametrize("decorate", [lambda cls: cls, dataclasses.dataclass(frozen=True)])
-def test_a_subclass_of_a_config_can_check_its_settings(decorate: Any) -> None:
+def test_config_subclass_can_validate_its_settings_in_post_init(decorate: Any) -> None:
     @decorate
     class Quick(ConsensusConfig):
         def __post_init__(self) -> None:
@@ -154,7 +159,7 @@ def test_a_subclass_of_a_config_can_check_its_settings(decorate: Any) -> None:
 @pytest.mark.parametrize(
     "named", [{}, {"election_timeout": 1}, {"quorum": "bonded"}, {"bootstrap_delay": 3.0}, {"voters": ["a", "b"]}]
 )
-def test_a_config_is_a_field_of_pydantic(named: dict[str, Any]) -> None:
+def test_config_can_be_validated_and_serialised_by_pydantic(named: dict[str, Any]) -> None:
     adapter = pytest.importorskip("pydantic").TypeAdapter(ConsensusConfig)
     plain = ConsensusConfig(**named)
     for config in (adapter.validate_python(named), adapter.validate_json(json.dumps(named))):
@@ -164,7 +169,7 @@ def test_a_config_is_a_field_of_pydantic(named: dict[str, Any]) -> None:
     assert not [name for name in dir(plain) if name.endswith("_named")]
 
 
-def test_a_subclass_with_a_field_of_its_own_configures_a_cluster() -> None:
+def test_extra_field_in_a_config_subclass_does_not_change_the_group_id() -> None:
     @dataclasses.dataclass(frozen=True)
     class Labelled(ConsensusConfig):
         label: str = "fast"

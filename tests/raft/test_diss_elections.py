@@ -1,4 +1,7 @@
-"""Ongaro's dissertation: 3.10 (timeout now), 4.2.3 and 6.2 (leases, check-quorum), 9.6 (pre-vote)."""
+"""Tests the extensions to elections that are described in Ongaro's dissertation.
+
+The expected behaviour is from sections 3.10 (timeout now), 4.2.3 and 6.2 (leases and check-quorum), and 9.6 (pre-vote).
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ def test_9_6_only_a_majority_of_pre_votes_leads_to_an_election() -> None:
     assert (nodes["a"].term, nodes["a"].in_pre_vote, nodes["a"].vote) == (1, False, "a")
 
 
-def test_9_6_an_isolated_peer_does_not_raise_its_term() -> None:
+def test_9_6_pre_vote_keeps_an_isolated_peer_from_raising_its_term() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     for _ in range(10):
@@ -55,7 +58,7 @@ def test_9_6_a_peer_that_hears_a_leader_refuses_the_pre_vote() -> None:
     assert not reply.granted and reply.reason == ("leader_alive", "a")  # type: ignore[attr-defined]
 
 
-def test_9_6_a_pre_candidate_of_a_former_term_learns_the_newer_one() -> None:
+def test_9_6_peer_learns_a_newer_term_from_the_reply_to_its_pre_vote() -> None:
     nodes = Nodes("abc")
     nodes["b"].receive("c", AppendReply(7, False, 0, 0))
     nodes["a"].on_election_timeout()
@@ -63,14 +66,14 @@ def test_9_6_a_pre_candidate_of_a_former_term_learns_the_newer_one() -> None:
     assert nodes["a"].term == 7 and nodes["a"].role == FOLLOWER
 
 
-def test_9_6_pre_vote_answers_of_an_earlier_question_do_not_count_as_votes() -> None:
+def test_9_6_granted_pre_vote_does_not_count_as_a_real_vote() -> None:
     nodes = Nodes("abc")
     nodes["a"].timeout_now("test")
     nodes["a"].receive("b", VoteReply(2, True, True, ""))
     assert nodes["a"].role == CANDIDATE
 
 
-def test_9_6_without_the_rule_an_isolated_peer_raises_its_term() -> None:
+def test_9_6_isolated_peer_raises_its_term_if_the_pre_vote_rule_is_off() -> None:
     nodes = Nodes("abc", rules=ALL_RULES.without("pre_vote"))
     for _ in range(3):
         nodes["c"].on_election_timeout()
@@ -96,7 +99,7 @@ def test_4_2_3_a_leader_ignores_a_vote_request_of_a_higher_term() -> None:
     assert (nodes["a"].role, nodes["a"].term) == (LEADER, 1)
 
 
-def test_3_10_timeout_now_goes_past_pre_vote_and_leases() -> None:
+def test_3_10_timeout_now_bypasses_pre_vote_and_leases() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].timeout_now("test")
@@ -120,7 +123,7 @@ def test_6_2_a_leader_without_a_quorum_steps_down() -> None:
     assert (nodes["a"].role, nodes["a"].leader, nodes["a"].term) == (FOLLOWER, None, 1)
 
 
-def test_6_2_answers_of_a_quorum_renew_the_lease() -> None:
+def test_6_2_leader_renews_its_lease_only_after_replies_from_a_quorum_of_distinct_peers() -> None:
     nodes = Nodes("abcde")
     nodes.elect("a")
     nodes["a"].contacts, nodes["a"].contact_round = 0, nodes["a"].contact_round + 1
@@ -132,7 +135,7 @@ def test_6_2_answers_of_a_quorum_renew_the_lease() -> None:
     assert nodes["a"].dirty & QUORUM_TIMER
 
 
-def test_6_2_a_single_voter_commits_alone() -> None:
+def test_6_2_single_voter_stays_leader_when_its_check_quorum_timer_expires() -> None:
     nodes = Nodes("ab", voters="a")
     nodes["a"].on_election_timeout()
     nodes["a"].dirty = 0
@@ -149,7 +152,7 @@ def test_6_2_without_check_quorum_an_isolated_leader_stays_in_office() -> None:
 
 @pytest.mark.parametrize("one_way", [False, True])
 @pytest.mark.parametrize("off", [(), ("check_quorum",), ("pre_vote",)])
-def test_9_6_a_peer_behind_a_broken_link_starts_no_term_while_others_hear_the_leader(off, one_way) -> None:
+def test_9_6_pre_vote_keeps_the_term_stable_while_one_follower_is_cut_off_from_the_leader(off, one_way) -> None:
     async def main() -> tuple[bool, bool]:
         cluster, leader = await led(5, rules=ALL_RULES.without(*off))
         term = cluster[leader].group.term()
@@ -175,7 +178,7 @@ def test_9_6_after_a_leader_is_gone_the_others_elect_the_longest_log() -> None:
     assert nodes["b"].role == LEADER and nodes["c"].log.entries == [(1, "x", None)]
 
 
-def test_9_6_a_pre_vote_that_is_refused_leaves_a_follower() -> None:
+def test_9_6_peer_becomes_a_follower_again_when_its_pre_vote_is_refused() -> None:
     nodes = Nodes("abc")
     fill(nodes["b"], 1)
     fill(nodes["c"], 1)
@@ -184,7 +187,7 @@ def test_9_6_a_pre_vote_that_is_refused_leaves_a_follower() -> None:
     assert (nodes["a"].role, nodes["a"].vote) == (FOLLOWER, None)
 
 
-def test_5_2_a_leader_of_the_same_term_ends_a_pre_candidacy() -> None:
+def test_5_2_peer_abandons_its_pre_vote_when_it_hears_from_the_leader_of_its_term() -> None:
     nodes = Nodes("abc")
     nodes["a"].term = nodes["b"].term = 3
     nodes["b"].on_election_timeout()
@@ -202,7 +205,7 @@ def test_9_6_a_pre_vote_granted_for_a_former_term_does_not_count() -> None:
     assert nodes["a"].term == 6
 
 
-def test_4_2_3_the_leader_of_a_former_term_prevents_no_vote() -> None:
+def test_4_2_3_lease_from_the_leader_of_an_older_term_does_not_prevent_a_vote() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["b"].receive("c", AppendReply(4, True, 0, 1))
@@ -210,45 +213,45 @@ def test_4_2_3_the_leader_of_a_former_term_prevents_no_vote() -> None:
     assert nodes["b"].vote == "c"
 
 
-def contacts(nodes: Nodes, *peers: str) -> bool:
-    """Whether the leader ``a`` renews its lease when these peers answer."""
+def renews_lease(nodes: Nodes, *peers: str) -> bool:
+    """Returns whether the leader ``a`` renews its lease when these peers reply."""
     nodes["a"].dirty = 0
     for peer in peers:
         nodes["a"].receive(peer, AppendReply(nodes["a"].term, True, 0, 1))
     return bool(nodes["a"].dirty & QUORUM_TIMER)
 
 
-def test_6_2_each_renewal_of_the_lease_needs_a_quorum_of_its_own() -> None:
+def test_6_2_each_renewal_of_the_leaders_lease_needs_new_replies_from_a_quorum() -> None:
     nodes = Nodes("abcde")
     nodes.elect("a")
-    assert contacts(nodes, "b", "c")
+    assert renews_lease(nodes, "b", "c")
     for _ in range(3):
-        assert not contacts(nodes, "b")
-        assert contacts(nodes, "c")
+        assert not renews_lease(nodes, "b")
+        assert renews_lease(nodes, "c")
 
 
-def test_6_2_contacts_of_a_former_leadership_do_not_count() -> None:
+def test_6_2_replies_from_an_earlier_term_as_leader_do_not_count_towards_the_lease() -> None:
     nodes = Nodes("abcdefg")
     nodes["a"].timeout_now("test")
     nodes.deliver("vote")
     nodes.deliver("vote_reply")
-    assert not contacts(nodes, "b", "c")
+    assert not renews_lease(nodes, "b", "c")
     nodes["a"].become_follower(1, None)
     nodes["a"].timeout_now("test")
     nodes.deliver("vote")
     nodes.deliver("vote_reply")
-    assert not contacts(nodes, "d")
-    assert contacts(nodes, "e", "f")
+    assert not renews_lease(nodes, "d")
+    assert renews_lease(nodes, "e", "f")
 
 
-def test_6_2_a_peer_whose_bond_was_renewed_is_counted_once() -> None:
+def test_6_2_reconnected_follower_counts_only_once_towards_the_leaders_lease() -> None:
     nodes = Nodes("abcde")
     nodes.elect("a")
-    assert contacts(nodes, "b", "c")
-    assert not contacts(nodes, "b")
+    assert renews_lease(nodes, "b", "c")
+    assert not renews_lease(nodes, "b")
     nodes["a"].on_connected("b")
-    assert not contacts(nodes, "b")
+    assert not renews_lease(nodes, "b")
     nodes["a"].on_disconnected("b")
     nodes["a"].on_connected("b")
-    assert not contacts(nodes, "b")
-    assert contacts(nodes, "c")
+    assert not renews_lease(nodes, "b")
+    assert renews_lease(nodes, "c")

@@ -1,4 +1,7 @@
-"""What is watched besides the five properties, and what a user sees of a faulty machine."""
+"""Tests how a cluster reports state machines that are nondeterministic or cannot take a snapshot.
+
+Each machine has a deliberate bug, which the error or violation must describe.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from groupkit import ApplyFailed, Cluster, CommandError, ConsensusConfig, Safety
 
 
 class Moody(StateMachine):
-    """Counts, and adds a number that is another one on every peer."""
+    """A nondeterministic counter: the command "feel" adds a different number on each peer."""
 
     made = itertools.count()
 
@@ -29,7 +32,7 @@ class Moody(StateMachine):
         self.mood = data
 
 
-def test_a_machine_that_is_not_deterministic_is_named_with_its_first_index() -> None:
+def test_nondeterministic_machine_violates_machines_equal_at_the_first_differing_index() -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Moody, seed=2)
         leader = await cluster.when().leader_elected()
@@ -45,7 +48,7 @@ def test_a_machine_that_is_not_deterministic_is_named_with_its_first_index() -> 
     run(main)
 
 
-def test_strict_raises_a_violation_in_the_awaiting_cell() -> None:
+def test_strict_cluster_raises_a_machines_equal_violation_in_the_awaiting_code() -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Moody, seed=2, strict=True)
         leader = await cluster.when().leader_elected()
@@ -57,7 +60,7 @@ def test_strict_raises_a_violation_in_the_awaiting_cell() -> None:
 
 
 class Shy(StateMachine):
-    """Shows its state once."""
+    """A machine whose ``snapshot`` raises an error from the second call on."""
 
     def __init__(self) -> None:
         self.asked = 0
@@ -75,7 +78,7 @@ class Shy(StateMachine):
         """Nothing."""
 
 
-def test_a_snapshot_that_raises_stops_its_peer_as_apply_would() -> None:
+def test_exception_in_snapshot_fails_the_command_and_stops_the_peer() -> None:
     async def main() -> None:
         cluster = Cluster(1, machine=Shy, seed=2, config=ConsensusConfig(snapshot_every=1))
         await cluster.when().leader_elected()
@@ -89,7 +92,7 @@ def test_a_snapshot_that_raises_stops_its_peer_as_apply_would() -> None:
 
 
 class Closed(StateMachine):
-    """Has nothing that could be kept."""
+    """A machine whose snapshot is a generator, which cannot be stored."""
 
     def snapshot(self) -> Any:
         return (n for n in range(3))

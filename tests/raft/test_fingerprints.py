@@ -1,4 +1,8 @@
-"""Equal machines are found equal after a restart or a snapshot, and true differences are still found."""
+"""Tests the fingerprints that the "Machines Equal" check uses to compare state machines.
+
+The pairs of equal and of different states are written by hand. In a cluster, restarts and snapshots must not make equal
+machines look different.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ class Account:
 
 
 class Loose:
-    """Its text does not show what it holds."""
+    """An object whose ``repr`` does not show its value."""
 
     def __init__(self, value: int) -> None:
         self.value = value
@@ -41,7 +45,7 @@ class Reading:
 
 
 def ring(*values: int) -> list[Any]:
-    """Objects in a circle: each holds a value and the next one."""
+    """Returns a circular linked list of these values."""
     cells: list[list[Any]] = [[value, None] for value in values]
     for place, cell in enumerate(cells):
         cell[1] = cells[place - len(cells) + 1]
@@ -88,13 +92,13 @@ DIFFERENT = {
 
 
 @pytest.mark.parametrize("name", EQUAL)
-def test_equal_states_have_one_fingerprint(name: str) -> None:
+def test_equal_states_have_the_same_fingerprint_even_after_pickling(name: str) -> None:
     one, other = EQUAL[name]
     assert fingerprint(one)[0] == fingerprint(other)[0] == fingerprint(pickle.loads(pickle.dumps(one)))[0]
 
 
 @pytest.mark.parametrize("name", DIFFERENT)
-def test_different_states_have_two_fingerprints(name: str) -> None:
+def test_different_states_have_different_fingerprints(name: str) -> None:
     one, other = DIFFERENT[name]
     assert fingerprint(one)[0] != fingerprint(other)[0]
 
@@ -110,7 +114,7 @@ def test_fingerprinting_a_dense_object_graph_scales_with_its_references() -> Non
     assert fingerprint(crowd)[1] < 20_000
 
 
-def test_a_nan_is_the_same_command_as_its_copy() -> None:
+def test_command_that_contains_nan_is_the_same_as_its_pickled_copy() -> None:
     for command in (NAN, (1, NAN), Reading(NAN), Packed([NAN])):
         assert same(command, pickle.loads(pickle.dumps(command)))
     assert not same(Reading(1.0), Reading(2.0)) and not same((1, NAN), (2, NAN))
@@ -128,14 +132,14 @@ class Bank(StateMachine):
 
 
 class Diary(Bank):
-    """Writes down which object it is: that is another one on every peer."""
+    """A nondeterministic machine that stores its own ``id()``, which differs between peers."""
 
     def apply(self, command: Any, ctx: Any) -> None:
         self.account.owner = str(id(self))
 
 
-async def restarted(machine: Any, path: Any, every: int | None, command: Any) -> list[str]:
-    """The violations of a cluster whose peers are restarted from their disks while it takes commands."""
+async def violations_after_restarts(machine: Any, path: Any, every: int | None, command: Any) -> list[str]:
+    """Restarts a peer from its disk between commands, and returns the names of the violated properties."""
     cluster = Cluster(
         3, machine=machine, config=ConsensusConfig(snapshot_every=every), storage=lambda name: SqliteLog(path / name)
     )
@@ -152,26 +156,33 @@ async def restarted(machine: Any, path: Any, every: int | None, command: Any) ->
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
-async def test_objects_cause_no_violation_after_a_snapshot_or_a_restart(every: int | None, tmp_path: Any) -> None:
-    assert await restarted(Bank, tmp_path, every, lambda number: "always the same text") == []
+async def test_objects_without_eq_do_not_violate_machines_equal_after_a_snapshot_or_restart(
+    every: int | None, tmp_path: Any
+) -> None:
+    assert await violations_after_restarts(Bank, tmp_path, every, lambda number: "always the same text") == []
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
-async def test_a_nan_in_a_command_is_not_a_violation(every: int | None, tmp_path: Any) -> None:
-    assert await restarted(Bank, tmp_path, every, lambda number: (number, Reading(float("nan")), [NAN])) == []
+async def test_nan_in_a_command_causes_no_violation_after_a_snapshot_or_restart(
+    every: int | None, tmp_path: Any
+) -> None:
+    assert (
+        await violations_after_restarts(Bank, tmp_path, every, lambda number: (number, Reading(float("nan")), [NAN]))
+        == []
+    )
     (tmp_path / "more").mkdir()
-    assert await restarted(Bank, tmp_path / "more", every, lambda number: (number, NAN)) == []
+    assert await violations_after_restarts(Bank, tmp_path / "more", every, lambda number: (number, NAN)) == []
 
 
 @virtual
-async def test_objects_that_truly_differ_are_a_violation(tmp_path: Any) -> None:
-    assert await restarted(Diary, tmp_path, 5, str) == ["Machines Equal"]
+async def test_objects_that_differ_between_peers_violate_machines_equal(tmp_path: Any) -> None:
+    assert await violations_after_restarts(Diary, tmp_path, 5, str) == ["Machines Equal"]
 
 
 class Stamped(StateMachine):
-    """Its snapshot has a plain number where it had an ``Index``."""
+    """A machine that stores an ``Index``, but restores it as a plain ``int``."""
 
     def __init__(self) -> None:
         self.first = 0
@@ -184,7 +195,7 @@ class Stamped(StateMachine):
 
 
 @virtual
-async def test_an_index_that_is_restored_as_a_plain_number_is_not_a_violation() -> None:
+async def test_index_restored_as_a_plain_int_does_not_violate_machines_equal() -> None:
     cluster = Cluster(3, machine=Stamped, config=ConsensusConfig(snapshot_every=2))
     await cluster["a"].group.execute_many(["x", "y", "z"])
     cluster.kill("a")
@@ -196,5 +207,5 @@ async def test_an_index_that_is_restored_as_a_plain_number_is_not_a_violation() 
 
 @pytest.mark.parametrize("wrap", [lambda v: {"k": v}, lambda v: {v: 0}, lambda v: [{"k": {"a": 1.5, "b": v}}]])
 @pytest.mark.parametrize(("plain", "derived"), [(1, Index(1)), ("it's", PeerId("it's"))])
-def test_indexes_and_names_in_a_dict_equal_numbers_and_text(wrap, plain, derived) -> None:
+def test_index_and_peer_id_in_a_dict_have_the_same_fingerprint_as_int_and_str(wrap, plain, derived) -> None:
     assert fingerprint(wrap(plain)) == fingerprint(wrap(derived)) != fingerprint(wrap(plain * 2))

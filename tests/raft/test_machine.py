@@ -1,4 +1,7 @@
-"""Raft 5.3: committed commands are applied in order, each once."""
+"""Tests ``Replica``, which applies committed commands to a state machine (Raft paper, section 5.3).
+
+The logs and the expected states are written by hand.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from groupkit.raft.machine import ApplyError, Replica
 
 
 class Notebook(StateMachine):
-    """Writes down what it was given, and where."""
+    """Records each command with its index and term. It raises on "burn", and modifies commands that are lists."""
 
     def __init__(self) -> None:
         self.lines: list[Any] = []
@@ -41,14 +44,14 @@ def test_5_3_each_command_is_applied_once_and_in_order() -> None:
     assert replica.applied == 3
 
 
-def test_a_new_leaders_noop_reaches_no_machine() -> None:
+def test_noop_entry_of_a_new_leader_is_not_passed_to_the_state_machine() -> None:
     machine = Notebook()
     replica = Replica(machine)
     replica.apply(log_of((1, "x"), (2, BLANK), (2, "y")), 3)
     assert [line[0] for line in machine.lines] == [1, 3] and replica.applied == 3
 
 
-def test_a_machine_that_raises_is_named_with_index_and_command() -> None:
+def test_exception_in_apply_is_reported_with_the_index_and_the_command() -> None:
     replica = Replica(Notebook())
     with pytest.raises(ApplyError) as caught:
         replica.apply(log_of((1, "x"), (1, "burn"), (1, "y")), 3)
@@ -64,7 +67,7 @@ def test_every_peer_gets_its_own_copy_of_a_mutable_command() -> None:
     assert one.lines[0][2] is not other.lines[0][2]
 
 
-def test_restore_goes_back_to_a_snapshot_or_to_the_beginning() -> None:
+def test_replica_restore_returns_the_machine_to_a_snapshot_or_to_its_initial_state() -> None:
     counter = Counter()
     replica = Replica(counter)
     replica.apply(log_of((1, Counter.Increment(2)), (1, Counter.Increment(3))), 1)
@@ -77,7 +80,7 @@ def test_restore_goes_back_to_a_snapshot_or_to_the_beginning() -> None:
     assert (counter.value, replica.applied) == (0, 0)
 
 
-def test_a_snapshot_shares_nothing_with_the_machine() -> None:
+def test_snapshot_is_not_affected_by_later_changes_to_the_machine() -> None:
     machine = Notebook()
     replica = Replica(machine)
     replica.apply(log_of((1, Packed(["x"]))), 1)
@@ -87,7 +90,7 @@ def test_a_snapshot_shares_nothing_with_the_machine() -> None:
     assert machine.lines == [(1, 1, ["x", "scribble"])]
 
 
-def test_signatures_default_to_the_class_name() -> None:
+def test_machine_signature_defaults_to_the_class_name_and_is_not_inherited() -> None:
     class Other(Notebook):
         signature = "mine"
 

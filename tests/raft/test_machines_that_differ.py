@@ -1,4 +1,8 @@
-"""Machines that differ are reported: whatever their size, and wherever the batches of commands end."""
+"""Tests that the "Machines Equal" check finds differences for any size of machine and any batching of commands.
+
+The tests make the peers differ on purpose. Caches that are filled by queries or invariants must neither cause a
+violation nor hide one.
+"""
 
 from itertools import count
 from random import Random
@@ -36,7 +40,7 @@ async def led(items, **options):
 
 @pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.slow)])
 @virtual
-async def test_there_is_a_violation_exactly_if_a_poll_shows_different_machines(seeds):
+async def test_machines_equal_is_violated_exactly_if_a_command_made_the_machines_differ(seeds):
     for seed in seeds:
         random = Random(seed)
         cluster, group = await led(random.choice([0, 10, 100, 1000]))
@@ -50,7 +54,7 @@ async def test_there_is_a_violation_exactly_if_a_poll_shows_different_machines(s
             total += size
         await cluster.when().converged()
         differ = len({peer.node.machine.ticket for peer in cluster}) > 1
-        for peer in cluster if seed % 2 else ():  # what the last queries change does not count
+        for peer in cluster if seed % 2 else ():  # Changes made by these final queries must be ignored.
             await peer.group.query("wrong", "weak")
         assert [violation.property for violation in cluster.violations] == ["Machines Equal"] * differ, seed
         assert differ == (seed % 3 == 1)
@@ -59,7 +63,7 @@ async def test_there_is_a_violation_exactly_if_a_poll_shows_different_machines(s
 
 @pytest.mark.parametrize("then", ["idle", "close", "load"])
 @virtual
-async def test_a_strict_cluster_raises_it_without_being_asked(then):
+async def test_strict_cluster_raises_for_differing_machines_when_idle_closed_or_under_load(then):
     cluster, group = await led(10, strict=True)
     await group.execute_many(["right"] * 301)  # from now on, all commits end at odd indexes
     await group.execute_many(["wrong", "right"])
@@ -73,7 +77,7 @@ async def test_a_strict_cluster_raises_it_without_being_asked(then):
 
 
 @virtual
-async def test_a_violation_found_by_an_inspection_is_saved_and_replayed(tmp_path):
+async def test_machines_equal_violation_found_by_reading_violations_is_saved_and_replayed(tmp_path):
     cluster, group = await led(100)
     await group.execute_many(["right", "wrong", "right"])
     await cluster.when().converged()
@@ -90,7 +94,7 @@ async def test_a_violation_found_by_an_inspection_is_saved_and_replayed(tmp_path
 @pytest.mark.parametrize("items", [0, 10])
 @pytest.mark.parametrize("writes", [5, 33, 300, 317])
 @virtual
-async def test_the_last_command_is_compared_however_many_reads_came_before(writes, items):
+async def test_machines_equal_detects_a_difference_in_the_last_command_after_many_reads(writes, items):
     cluster, group = await led(items)
     for _ in range(writes):
         await group.execute("right")
@@ -126,7 +130,7 @@ CACHES = [
 @pytest.mark.parametrize("in_condition", [False, True])
 @pytest.mark.parametrize("fill", CACHES)
 @virtual
-async def test_an_invariant_or_a_condition_may_fill_a_cache_and_hides_no_difference(fill, in_condition):
+async def test_cache_filled_by_an_invariant_or_condition_neither_causes_nor_hides_a_violation(fill, in_condition):
     class Cached(shop(40)):
         def __init__(self):
             super().__init__()
@@ -157,7 +161,7 @@ async def test_an_invariant_or_a_condition_may_fill_a_cache_and_hides_no_differe
 
 
 class Memo(StateMachine):
-    """Its queries fill a cache, which each command clears. It is right while all peers apply with the same ``step``."""
+    """Queries fill a cache, and each command clears it. The peers agree as long as they use the same ``step``."""
 
     step = 1
 
@@ -173,12 +177,12 @@ class Memo(StateMachine):
 
 @pytest.mark.parametrize("seed", range(12))
 @virtual
-async def test_the_no_op_of_a_new_leader_clears_no_cache_and_hides_no_difference(seed, monkeypatch):
+async def test_cache_that_outlives_a_new_leaders_noop_neither_causes_nor_hides_a_violation(seed, monkeypatch):
     random = Random(seed)
     cluster = Cluster(3, machine=Memo, seed=seed)
     old = cluster[await cluster.when().leader_elected()]
     await old.group.execute_many(["write"] * 256)
-    for _ in range(2 * random.randint(1, 40)):  # so the no-op has an odd index, which is not among the usual ones
+    for _ in range(2 * random.randint(1, 40)):  # The no-op gets an odd index, which is not routinely compared.
         await old.group.execute("write")
         await (old.group.query("read", "weak") if seed % 3 else cluster.when().holds(fills_the_leader))
     cluster.timeout_now(random.choice([peer.id for peer in cluster if peer is not old]))
@@ -196,7 +200,7 @@ def fills_the_leader(nodes):
 
 
 @virtual
-async def test_a_query_before_a_restart_hides_no_difference_after_it(monkeypatch):
+async def test_query_before_a_restart_does_not_hide_a_later_machines_equal_violation(monkeypatch):
     cluster = Cluster(3, machine=Memo, seed=1)
     leader = await cluster.when().leader_elected()
     await cluster[leader].group.execute_many(["other"] * 300 + ["write"])
@@ -210,7 +214,7 @@ async def test_a_query_before_a_restart_hides_no_difference_after_it(monkeypatch
 
 
 @virtual
-async def test_a_query_before_a_snapshot_arrives_hides_no_wrong_restore():
+async def test_query_before_a_snapshot_arrives_does_not_hide_a_faulty_restore_method():
     class Forgets(Memo):
         def restore(self, data):
             self.total, self.memo = 0, None

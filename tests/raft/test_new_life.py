@@ -1,4 +1,7 @@
-"""Raft 5.1: a crash destroys what is in memory. A peer that comes back begins with a new state machine."""
+"""Tests that a crash destroys a peer's memory, so that a restarted peer begins with a fresh state machine.
+
+The machines count distinct commands. State that was left over from before the crash would change their totals.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +17,12 @@ from tests.helpers import virtual
 
 
 class Once(StateMachine):
-    """Counts each command once. ``snapshot`` forgets which ones it has seen."""
+    """Counts distinct commands. Its snapshot deliberately omits the set of commands that it has seen."""
 
     def __init__(self, start: int = 0) -> None:
         self.start = start
         self.total, self.done = start, set[int]()
-        self.add = self.count  # a method of its own, which must belong to the new machine
+        self.add = self.count  # After a restart, this method must be bound to the new machine.
         self.late = lambda: self.total
 
     def count(self, command: int) -> None:
@@ -39,7 +42,7 @@ class Once(StateMachine):
 
 
 class Locked(Once):
-    """It holds what cannot be copied."""
+    """A machine with an attribute that cannot be copied."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -60,7 +63,7 @@ class Slotted(StateMachine):
 
 
 def one_by_one() -> Any:
-    """A function that makes as many machines as there are peers, and no more."""
+    """Returns a factory that can provide only three machines, one for each peer."""
     machines = iter([Once(), Once(), Once()])
     return lambda: next(machines)
 
@@ -80,7 +83,7 @@ MACHINES = {
 
 @pytest.mark.parametrize("wipe", [False, True])
 @pytest.mark.parametrize("kind", MACHINES)
-def test_5_1_a_peer_that_comes_back_has_a_new_machine(kind: str, wipe: bool) -> None:
+def test_5_1_restarted_peer_rebuilds_its_state_in_a_fresh_state_machine(kind: str, wipe: bool) -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=MACHINES[kind](), seed=1)
         begin = totals(cluster)
@@ -100,7 +103,7 @@ def test_5_1_a_peer_that_comes_back_has_a_new_machine(kind: str, wipe: bool) -> 
 
 
 @virtual
-async def test_7_a_snapshot_of_the_leader_begins_a_new_machine() -> None:
+async def test_7_snapshot_from_the_leader_is_restored_into_a_fresh_state_machine() -> None:
     cluster = Cluster(3, machine=Once, seed=1, config=ConsensusConfig(snapshot_every=2))
     leader = await cluster.when().leader_elected()
     behind = next(peer for peer in cluster if peer.id != leader)
@@ -115,7 +118,7 @@ async def test_7_a_snapshot_of_the_leader_begins_a_new_machine() -> None:
 
 
 @virtual
-async def test_the_instance_that_was_given_stays_the_machine_of_its_peer() -> None:
+async def test_machine_instance_passed_to_the_builder_is_reset_and_reused_after_a_restart() -> None:
     network, machines = Network(seed=1), {name: Once() for name in "ab"}
     key = GroupKey.from_secret("once")
     groups = {
@@ -136,7 +139,7 @@ async def test_the_instance_that_was_given_stays_the_machine_of_its_peer() -> No
     assert [machine.total for machine in machines.values()] == [3, 3]
 
 
-def test_an_instance_that_cannot_be_copied_is_refused() -> None:
+def test_with_state_machine_refuses_an_instance_that_cannot_be_copied() -> None:
     builder = Network(seed=1).peer("a").groups().with_key(GroupKey.from_secret("locked"))
     with pytest.raises(
         TypeError, match=r"^Locked\.lock cannot be copied: .*lock.*Cluster\(machine=\.\.\.\) with a class"

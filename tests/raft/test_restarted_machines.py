@@ -1,4 +1,8 @@
-"""What a machine is after a restart, and what "Machines Equal" says of two that differ."""
+"""Tests how a state machine is recreated after a restart, and the text of a "Machines Equal" violation.
+
+The machines have aliased attributes, or come from factories that count their calls. The expected states follow from the
+commands that the tests send.
+"""
 
 from collections import defaultdict
 from functools import partial
@@ -10,7 +14,7 @@ from groupkit import Cluster, Counter, MachineWarning, StateMachine, Timeline, r
 
 
 class Hall(StateMachine):
-    """Each way of counting is tied to another attribute, in a way that a deep copy cuts."""
+    """Has attributes that share memory with each other. A deep copy would separate them."""
 
     def __init__(self, seats=4):
         self.hall = np.zeros((2, seats), dtype=int)
@@ -49,7 +53,7 @@ def test_aliased_attributes_stay_aliased_after_a_restart(machine):
 
 
 MISSING = object()
-TIES = {  # each takes a machine and its list, and returns what adds to that list
+TIES = {  # Each function takes a machine and its list, and returns a function that appends to the list.
     "closure": lambda machine, items: lambda item: items.append(item),
     "default": lambda machine, items: lambda item, into=items: into.append(item),
     "partial of a method": lambda machine, items: partial(items.append),
@@ -78,7 +82,7 @@ class Tied(StateMachine):
 
 
 @pytest.mark.parametrize("tie", TIES)
-def test_a_factory_is_called_again_only_if_copying_would_break_an_alias(tie):
+def test_restart_calls_the_machine_factory_again_only_if_copying_would_break_an_alias(tie):
     made = []
 
     async def main():
@@ -90,7 +94,7 @@ def test_a_factory_is_called_again_only_if_copying_would_break_an_alias(tie):
     assert len(made) == (7 if tie in ("closure", "default", "partial of a method") else 3)
 
 
-def test_a_restart_warns_if_a_pool_has_no_machine_to_preserve_aliases():
+def test_restart_warns_if_copying_breaks_aliases_and_the_machine_factory_is_exhausted():
     async def main():
         await restart_all(Cluster(3, machine=[Hall() for _ in range(3)].pop, seed=1), [0])
 
@@ -98,7 +102,7 @@ def test_a_restart_warns_if_a_pool_has_no_machine_to_preserve_aliases():
         run(main)
 
 
-def test_a_restart_takes_no_machine_from_a_pool():
+def test_restart_does_not_consume_a_machine_from_a_factory_with_a_limited_pool():
     pool = [Counter() for _ in range(4)]
 
     async def main():
@@ -122,7 +126,7 @@ class Named(Counter):
 
 
 @pytest.mark.parametrize("count", [3, 30])
-def test_a_function_that_hands_out_different_machines_leaves_each_peer_its_own(count):
+def test_each_peer_keeps_its_own_machine_after_a_restart_if_the_factory_returns_different_ones(count):
     async def main():
         machines = [Named(str(number)) for number in range(count)]
         async with Cluster(3, machine=partial(next, iter(machines)), seed=1) as cluster:
@@ -133,7 +137,7 @@ def test_a_function_that_hands_out_different_machines_leaves_each_peer_its_own(c
     run(main)
 
 
-def test_machines_that_a_function_has_kept_still_show_their_peers():
+def test_machine_instances_returned_by_a_factory_are_still_updated_after_restarts():
     made = []
 
     async def main():
@@ -162,7 +166,7 @@ class Stock(StateMachine):
         (20, ["Stock.counts['pear'] is", "0 on b", "missing on "]),
     ],
 )
-def test_machines_equal_names_the_attribute_both_values_and_the_query(items, said, tmp_path):
+def test_machines_equal_violation_shows_the_attribute_both_values_and_a_hint_about_queries(items, said, tmp_path):
     async def main():
         async with Cluster(3, machine=Stock, seed=1, strict=False) as cluster:
             await cluster["a"].group.execute_many([f"item {number}" for number in range(items)])

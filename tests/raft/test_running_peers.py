@@ -1,4 +1,4 @@
-"""What a running peer does beside the protocol: its timers, its snapshots, and the outcome of its commands."""
+"""Tests the timers, snapshots and command outcomes of peers in a running cluster, in hand-written scenarios."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.helpers import INC, led, others, virtual
 
 @pytest.mark.parametrize("rate", [0.8, 2, 4])
 @virtual
-async def test_a_leader_sends_heartbeats_by_its_own_clock(rate):
+async def test_heartbeat_interval_follows_the_clock_drift_of_the_leader(rate):
     cluster, leader = await led(2, config=ConsensusConfig(heartbeat_interval=0.2, heartbeat_jitter=0))
     cluster.drift(leader, rate)
     await cluster.clock.advance(3)
@@ -19,7 +19,7 @@ async def test_a_leader_sends_heartbeats_by_its_own_clock(rate):
 
 @pytest.mark.parametrize("has_own_entry", [False, True])
 @virtual
-async def test_7_a_snapshot_reverts_a_log_only_if_it_removes_an_entry(has_own_entry):
+async def test_7_snapshot_triggers_when_log_reverted_only_if_it_discards_an_entry(has_own_entry):
     cluster, first = await led(config=ConsensusConfig(snapshot_every=2))
     group = cluster[first].group
     reverted = group.when().log().reverted()
@@ -38,7 +38,7 @@ async def test_7_a_snapshot_reverts_a_log_only_if_it_removes_an_entry(has_own_en
 
 @pytest.mark.parametrize("restarts", [0, 1, 2])
 @virtual
-async def test_a_follower_repeats_a_lost_forward_in_each_of_its_lives(restarts):
+async def test_follower_resends_a_lost_forwarded_command_even_after_restarts(restarts):
     cluster, leader = await led()
     follower = others(cluster, leader)[0]
     for _ in range(restarts):
@@ -54,7 +54,7 @@ async def test_a_follower_repeats_a_lost_forward_in_each_of_its_lives(restarts):
 
 
 @virtual
-async def test_a_command_is_not_called_lost_while_an_earlier_leader_has_a_copy():
+async def test_command_outcome_is_unknown_rather_than_lost_while_an_earlier_leader_has_a_copy():
     cluster, first = await led()
     second, voter = others(cluster, first)
     cluster.drop(lambda message: message.kind == "forward_reply")

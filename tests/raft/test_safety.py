@@ -1,4 +1,4 @@
-"""The checker names property, peers, index and time when a rule is missing, and says nothing otherwise."""
+"""Tests that the safety checker reports violations when a Raft rule is off, and none in correct runs."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 async def two_leaders(strict: bool = False) -> Cluster:
-    """Votes are given twice: two candidates of one term win."""
+    """Returns a cluster in which peers can vote twice, so that two candidates win the same term."""
     cluster = Cluster(5, rules=Rules().without("one_vote_a_term"), strict=strict, seed=2)
     cluster.timeout_now("a")
     cluster.timeout_now("b")
@@ -17,7 +17,7 @@ async def two_leaders(strict: bool = False) -> Cluster:
 
 
 @virtual
-async def test_two_leaders_of_a_term_are_named() -> None:
+async def test_two_leaders_in_one_term_are_reported_as_an_election_safety_violation() -> None:
     cluster = await two_leaders()
     await cluster.clock.advance(0.1)
     violation = cluster.violations[0]
@@ -28,7 +28,7 @@ async def test_two_leaders_of_a_term_are_named() -> None:
 
 
 @virtual
-async def test_strict_raises_it_in_the_awaiting_cell() -> None:
+async def test_strict_cluster_raises_an_election_safety_violation_in_the_awaiting_code() -> None:
     cluster = await two_leaders(strict=True)
     with pytest.raises(SafetyViolated, match="Election Safety violated at") as caught:
         await cluster.clock.advance(1)
@@ -36,7 +36,7 @@ async def test_strict_raises_it_in_the_awaiting_cell() -> None:
 
 
 @virtual
-async def test_a_leader_without_a_committed_entry_is_named() -> None:
+async def test_leader_that_lacks_a_committed_entry_violates_leader_completeness() -> None:
     cluster, leader = await led(3, rules=Rules().without("log_up_to_date"))
     behind = others(cluster, leader)[0]
     cluster.isolate(behind)
@@ -50,7 +50,7 @@ async def test_a_leader_without_a_committed_entry_is_named() -> None:
 
 
 @virtual
-async def test_a_quiet_run_with_all_rules_has_no_violation() -> None:
+async def test_failover_with_all_rules_on_causes_no_violation() -> None:
     cluster, leader = await led(5)
     await cluster[leader].group.execute_many([INC()] * 50)
     cluster.kill(leader)
@@ -61,8 +61,8 @@ async def test_a_quiet_run_with_all_rules_has_no_violation() -> None:
 
 
 @virtual
-async def test_a_snapshot_one_index_ahead_is_not_a_violation() -> None:
-    """What it swallowed is not in the log: the checker must not look there."""
+async def test_snapshot_one_index_ahead_of_a_followers_log_causes_no_violation() -> None:
+    """The entry that the snapshot replaces is not in the log, so the checker must not look for it there."""
     cluster, leader = await led(3, config=ConsensusConfig(snapshot_every=1))
     far = others(cluster, leader)[0]
     await cluster[leader].group.execute(INC(1))

@@ -1,4 +1,7 @@
-"""What the machines of two peers share is from outside: a restart does not replace it by a copy."""
+"""Tests that an object shared by the machines of several peers is treated as external, and survives restarts.
+
+A restart must not replace such an object with a copy. The tests count the writes that reach the original.
+"""
 
 from collections import namedtuple
 from dataclasses import dataclass
@@ -30,7 +33,7 @@ class Slotted:
 
 
 Named = namedtuple("Named", "audit")
-PLACES = [  # how a machine holds the audit, and how it finds the way to write
+PLACES = [  # Pairs of functions: one stores the audit in a machine, and the other retrieves its write method.
     (lambda audit: audit, lambda held: held.write),
     (lambda audit: audit.write, lambda held: held),
     (lambda audit: {"sinks": [audit]}, lambda held: held["sinks"][0].write),
@@ -60,7 +63,7 @@ class WithSnapshot(Audited):
 
 @pytest.mark.parametrize("kind", [Audited, WithSnapshot])
 @pytest.mark.parametrize("place", range(len(PLACES)))
-def test_each_peer_writes_to_the_shared_object_after_restarts(kind, place):
+def test_object_shared_by_all_machines_is_not_replaced_by_a_copy_at_a_restart(kind, place):
     async def main(random):
         audit = Audit()
         pool = [kind(audit, place) for _ in range(3)]
@@ -90,7 +93,7 @@ class Collects(StateMachine):
 
 
 @pytest.mark.parametrize("snapshot_every", [None, 2])
-def test_what_only_one_peer_has_does_not_outlive_its_crash(snapshot_every):
+def test_machine_state_that_is_not_shared_is_reset_at_a_restart(snapshot_every):
     async def main():
         pool = [Collects() for _ in range(3)]
         cluster = Cluster(3, machine=pool.pop, config=ConsensusConfig(snapshot_every=snapshot_every))

@@ -1,4 +1,8 @@
-"""The shortcut for machines with simple attributes has the verdict, the cost and the words of the full comparison."""
+"""Tests the fast path that compares state machines whose attributes are simple values.
+
+It must give the same verdict, cost and description as the full comparison. ``ROWS`` lists the equivalent values by
+hand.
+"""
 
 import math
 from functools import cached_property
@@ -20,7 +24,7 @@ class EqualToAll(int):
         return True
 
 
-# Two values count as equal exactly if they stand in one row.
+# Two values count as equal exactly if they are in the same row.
 ROWS = [
     [0], [0.0], [-0.0], [False], [1, Index(1)], [1.0], [True], [2, EqualToAll(2)], [math.nan, float("nan")], [None],
     ["None"], ["1"], [b"1"], ["x" * 300], [(1,), [1]], [(True,)], [10**5000],
@@ -69,7 +73,7 @@ def replica_of(kind, state):
 
 
 def compared(first, second):
-    """Returns the cost and the difference (None for equal machines). The first machine moves on meanwhile."""
+    """Returns the cost and the difference (None if equal). The first machine is modified after its fingerprint."""
     expected = fingerprint_of(first)
     keep_snapshot(expected, first)
     first.machine.x = "later"
@@ -99,7 +103,7 @@ def generated_outcome(seed):
     return compared(replica_of(kind, state), replica_of(other_kind, other))
 
 
-def test_generated_machines_have_the_same_outcome_without_the_shortcut(monkeypatch):
+def test_fast_path_for_simple_machines_gives_the_same_result_as_the_full_comparison(monkeypatch):
     outcomes = [generated_outcome(seed) for seed in range(500)]
     assert 100 < sum(found is None for _, found in outcomes) < 400
 
@@ -107,7 +111,7 @@ def test_generated_machines_have_the_same_outcome_without_the_shortcut(monkeypat
     assert outcomes == [generated_outcome(seed) for seed in range(500)]
 
 
-def test_equal_simple_machines_need_one_hash_and_no_pickle(monkeypatch):
+def test_equal_simple_machines_are_compared_without_a_second_fingerprint_or_a_snapshot(monkeypatch):
     first, second = (replica_of(Plain, {"x": 1, "y": "a", "z": None}) for _ in range(2))
     expected = fingerprint_of(first)
     monkeypatch.delattr(machine_equality, "fingerprint")
@@ -117,12 +121,12 @@ def test_equal_simple_machines_need_one_hash_and_no_pickle(monkeypatch):
     assert fingerprint_of(second, like=expected) is expected
 
 
-def test_keys_in_the_dict_of_attributes_are_compared_as_strictly_as_values():
+def test_machines_differ_if_their_attribute_keys_are_equal_but_of_different_types():
     first, second = replica_of(Plain, {}), replica_of(Plain, {})
     vars(first.machine)[1] = vars(second.machine)[True] = 0
     assert not machine_equality.machines_equal(first, second)
 
 
-def test_an_attribute_that_hides_the_method_snapshot_is_an_error():
+def test_fingerprinting_a_machine_fails_if_an_attribute_shadows_its_snapshot_method():
     with pytest.raises(ApplyError):
         fingerprint_of(replica_of(Plain, {"snapshot": None}))

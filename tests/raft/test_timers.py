@@ -1,4 +1,7 @@
-"""Election timers aligned and spread, and the latency of all links, at the level of the world."""
+"""Tests ``align_timers``, ``spread_timers`` and ``set_latency``, mostly by running the simulated world directly.
+
+The expected deadlines are calculated from the election timers before the call.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +15,7 @@ from groupkit.raft.faults import hosts_with_timers
 from tests.helpers import virtual
 
 
-def orphaned(count: int = 5, **options: Any) -> Cluster:
-    """A cluster whose leader has just been killed."""
+def cluster_with_killed_leader(count: int = 5, **options: Any) -> Cluster:
     cluster = Cluster(count, machine=Counter, **options)
     world = cluster._world
     while cluster.leader() is None:
@@ -24,7 +26,7 @@ def orphaned(count: int = 5, **options: Any) -> Cluster:
 
 
 def timers(cluster: Cluster) -> dict[str, tuple[float, float]]:
-    """(lapse, due) of each election timer that runs."""
+    """Returns (lapse, due) for the election timer of each peer that has one and is not frozen."""
     shown = cluster.view()["peers"]
     return {name: peer["timer"][:2] for name, peer in shown.items() if peer["timer"] and not peer["frozen"]}
 
@@ -33,8 +35,8 @@ def faults(cluster: Cluster) -> list[str]:
     return [row[3] for row in cluster.recorder.rows if row[1] == "fault" and row[3] != "kill"]
 
 
-def test_aligned_timers_expire_together_and_not_before_their_time() -> None:
-    cluster = orphaned()
+def test_aligned_election_timers_expire_simultaneously_and_not_before_their_minimum_timeout() -> None:
+    cluster = cluster_with_killed_leader()
     before = timers(cluster)
     cluster.align_timers()
     after = timers(cluster)
@@ -48,8 +50,8 @@ def test_aligned_timers_expire_together_and_not_before_their_time() -> None:
     assert stood == {peer.id for peer in cluster if peer.alive}
 
 
-def test_spread_timers_are_evenly_apart_and_keep_their_order() -> None:
-    cluster = orphaned()
+def test_spread_election_timers_are_evenly_spaced_and_keep_their_order() -> None:
+    cluster = cluster_with_killed_leader()
     before = timers(cluster)
     cluster.spread_timers()
     after = timers(cluster)
@@ -63,8 +65,8 @@ def test_spread_timers_are_evenly_apart_and_keep_their_order() -> None:
     assert faults(cluster) == ["spread_timers"], "twice is once"
 
 
-def test_a_peer_without_a_running_timer_is_unaffected() -> None:
-    cluster = orphaned(5)
+def test_align_timers_skips_frozen_and_killed_peers() -> None:
+    cluster = cluster_with_killed_leader(5)
     one, other, *rest = (p.id for p in cluster if p.alive)
     cluster.freeze(one)
     cluster.kill(other)
@@ -86,7 +88,7 @@ def test_a_heartbeat_resets_an_aligned_timer() -> None:
     assert len({due for _, due in timers(cluster).values()}) == 2 and cluster.leader() is not None
 
 
-def test_a_reluctant_peer_and_a_slow_clock_are_aligned_with_the_others() -> None:
+def test_align_timers_includes_a_reluctant_peer_and_a_peer_with_a_slow_clock() -> None:
     class Slow(Counter):
         leadership = reluctant(5.0)
         signature = "Counter"
@@ -103,8 +105,8 @@ def test_a_reluctant_peer_and_a_slow_clock_are_aligned_with_the_others() -> None
     assert len(set(dues)) == 1 and dues[0] >= max(lapses)
 
 
-def test_reading_and_setting_timers_uses_no_random_numbers() -> None:
-    plain, set_ = orphaned(), orphaned()
+def test_align_timers_and_spread_timers_consume_no_random_numbers() -> None:
+    plain, set_ = cluster_with_killed_leader(), cluster_with_killed_leader()
     set_.spread_timers()
     set_.align_timers()
     for name in ("timers", "latency", "faults", "bonds"):
@@ -112,7 +114,7 @@ def test_reading_and_setting_timers_uses_no_random_numbers() -> None:
         assert one == other, name
 
 
-def test_timers_without_jitter_cannot_be_spread() -> None:
+def test_spread_timers_is_refused_if_the_election_timeout_has_no_jitter() -> None:
     cluster = Cluster(4, config=ConsensusConfig(election_timeout_jitter=0))
     with pytest.raises(
         ValueError, match=r"election_timeout_jitter, which is 0 s in this group: make one with Consensus"
@@ -124,7 +126,7 @@ def test_timers_without_jitter_cannot_be_spread() -> None:
     assert faults(cluster) == [], "they are aligned from the beginning, and that is why nobody may wait for them"
 
 
-def test_groups_of_one_network_are_aligned_each_for_itself() -> None:
+def test_align_timers_aligns_each_group_of_a_network_separately() -> None:
     network = Network(seed=3)
     for name in "abcd":
         key = GroupKey.from_secret("one" if name in "ab" else "two")
@@ -150,7 +152,7 @@ def test_set_latency_applies_to_all_links() -> None:
     assert cluster.link("a", "b").latency == (0.01, 0.01)
 
 
-def test_new_links_have_the_new_latency_and_the_view_shows_what_was_changed() -> None:
+def test_set_latency_applies_to_later_links_and_the_view_lists_only_changed_links() -> None:
     network = Network(seed=1, latency=0.02)
     network.peer("a"), network.peer("b")
     network.set_latency(0.3)
@@ -163,7 +165,7 @@ def test_new_links_have_the_new_latency_and_the_view_shows_what_was_changed() ->
 
 @pytest.mark.parametrize("quorum", ["bonded", "members"])
 @virtual
-async def test_a_leader_that_was_alone_keeps_its_term_whenever_a_second_voter_comes(quorum: str) -> None:
+async def test_lone_leader_keeps_its_term_whenever_a_second_voter_is_added(quorum: str) -> None:
     for tenths in range(20):  # a whole election timeout
         cluster = Cluster(1, machine=Counter, quorum=quorum, seed=1, latency=0.05)
         group = cluster["a"].group

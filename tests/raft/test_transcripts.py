@@ -1,6 +1,7 @@
-"""Whole runs of Raft as text, in ``transcripts/``: comments (#), calls (>>>), and the sentences that follow each call.
+"""Compares whole runs of Raft with the text files in ``transcripts/``.
 
-After a change of behaviour or wording: ``python -m tests.raft.test_transcripts --rewrite``, then read the difference.
+A transcript contains comments (#), calls (>>>), and the events that follow each call. After a change of behaviour or
+wording, run ``python -m tests.raft.test_transcripts --rewrite`` and review the diff.
 """
 
 import ast
@@ -18,7 +19,7 @@ LEFT_OUT = ("join", "bond", "online")  # kinds of rows that are not about the pr
 
 
 async def played(text: str) -> str:
-    """``text`` with what its calls do today. The first call makes the cluster ``c``."""
+    """Runs the calls in ``text``, and returns the resulting transcript. The first call creates the cluster ``c``."""
     names = {"Cluster": Cluster, "ConsensusConfig": ConsensusConfig, "Counter": Counter}
     lines, read = [], 0
     for line in text.splitlines():
@@ -36,7 +37,7 @@ async def played(text: str) -> str:
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_a_run_matches_its_transcript(path: Path) -> None:
+def test_events_of_a_raft_run_match_the_stored_transcript(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     assert run(played, text) == text, __doc__
 

@@ -1,4 +1,7 @@
-"""The values people see."""
+"""Tests the public value types, such as ``Index``, ``Term``, ``Cursor``, ``IndexRange`` and ``GroupKey``.
+
+The numeric types are compared with plain ints, tuples and ranges.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ def test_counts_behave_as_plain_ints(kind: Any, a: int, b: int) -> None:
 
 @pytest.mark.parametrize("kind", [Index, Term])
 @pytest.mark.parametrize("bad", [-1, 2**64, True, False, 1.0, "1", None])
-def test_bad_counts_are_refused_clearly(kind: Any, bad: Any) -> None:
+def test_index_and_term_refuse_invalid_values_and_show_them_in_the_error(kind: Any, bad: Any) -> None:
     error = ValueError if type(bad) is int else TypeError
     with pytest.raises(error, match=kind.__name__) as caught:
         kind(bad)
@@ -54,7 +57,7 @@ def test_cursors_are_ordered_by_term_then_index(t1: int, i1: int, t2: int, i2: i
     assert pickle.loads(pickle.dumps(one)) == one
 
 
-def test_a_cursor_is_frozen() -> None:
+def test_cursor_is_immutable_hashable_and_converts_to_its_index() -> None:
     cursor = Cursor(2, 5)
     with pytest.raises(AttributeError, match="frozen"):
         cursor.index = 3  # type: ignore[misc]
@@ -90,7 +93,7 @@ def test_peer_ids_act_as_strings_and_group_ids_can_be_shortened() -> None:
     assert GroupId("ab" * 32).short() == "ababababab"
 
 
-def test_a_key_never_shows_its_secret() -> None:
+def test_group_key_compares_by_its_secret_and_hides_it_in_its_repr() -> None:
     key = GroupKey.from_secret("swordfish")
     assert repr(key) == str(key) == "GroupKey(…)" and "swordfish" not in str(vars(type(key)))
     assert key == GroupKey.from_secret("swordfish") != GroupKey.from_secret("other")
@@ -99,7 +102,7 @@ def test_a_key_never_shows_its_secret() -> None:
 
 
 @pytest.mark.parametrize(("bad", "error"), [("", ValueError), (3, TypeError), (b"x", TypeError), (None, TypeError)])
-def test_a_key_needs_a_text(bad: Any, error: type[Exception]) -> None:
+def test_group_key_from_secret_requires_a_non_empty_string(bad: Any, error: type[Exception]) -> None:
     with pytest.raises(error, match="from_secret"):
         GroupKey.from_secret(bad)
 
@@ -112,6 +115,6 @@ def test_enum_arguments_also_accept_strings() -> None:
         choice(Consistency, "strongish")
 
 
-def test_a_range_without_results_does_not_only_blame_a_snapshot() -> None:
+def test_error_for_an_index_range_without_results_mentions_execute_many() -> None:
     with pytest.raises(LookupError, match="execute_many"):
         _ = IndexRange(1, 2).results

@@ -1,4 +1,7 @@
-"""Messages on their way, one by one, without a group around them."""
+"""Tests how single messages in flight are listed, delayed, duplicated and dropped.
+
+Most tests run the simulated world directly, one event at a time.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +15,8 @@ from groupkit.sim.world import World
 from tests.helpers import virtual
 
 
-def sending(**options: Any) -> tuple[Cluster, World]:
-    """A cluster, stopped where it has just sent something."""
+def run_until_first_message(**options: Any) -> tuple[Cluster, World]:
+    """Returns a cluster and its world, stopped right after the first messages were sent."""
     cluster = Cluster(3, machine=Counter, **options)
     world = cluster._world
     while not links.in_flight(world):
@@ -22,22 +25,25 @@ def sending(**options: Any) -> tuple[Cluster, World]:
 
 
 def test_messages_in_flight_are_ordered_by_arrival() -> None:
-    _, world = sending()
+    _, world = run_until_first_message()
     flying = links.in_flight(world)
     assert len(flying) == 2 and [m.arrival for m in flying] == sorted(m.arrival for m in flying)
     assert all(m.sent == world.now < m.arrival and m.kind == "prevote" and m.term == 1 for m in flying)
     assert {m.payload["last_index"] for m in flying} == {0} and "request for term 1" in flying[0].brief
 
 
-def test_without_a_recorder_the_numbers_are_the_same_and_sending_times_are_unknown() -> None:
-    one, other = links.in_flight(sending()[1]), links.in_flight(sending(record=False)[1])
+def test_messages_in_flight_are_the_same_without_recording_except_for_their_send_times() -> None:
+    one, other = (
+        links.in_flight(run_until_first_message()[1]),
+        links.in_flight(run_until_first_message(record=False)[1]),
+    )
     assert [m.number for m in one] == [m.number for m in other]
     assert [m.arrival for m in one] == [m.arrival for m in other] and {m.sent for m in other} == {None}
 
 
 @pytest.mark.parametrize("record", [True, False])
-def test_the_heap_stays_in_order_whatever_is_taken_out_of_it(record: bool) -> None:
-    _, world = sending(record=record)
+def test_events_stay_in_time_order_after_messages_are_delayed_duplicated_and_dropped(record: bool) -> None:
+    _, world = run_until_first_message(record=record)
     first, second = links.in_flight(world)
     links.delay_message(world, first.number, 0.5)
     links.duplicate_message(world, second.number, 0.25)
@@ -52,7 +58,7 @@ def test_the_heap_stays_in_order_whatever_is_taken_out_of_it(record: bool) -> No
 
 
 def test_a_message_held_for_a_frozen_peer_is_no_longer_in_flight() -> None:
-    cluster, world = sending()
+    cluster, world = run_until_first_message()
     first = links.in_flight(world)[0]
     cluster.freeze(first.dst)
     world.run(first.arrival, 100)
@@ -64,7 +70,7 @@ def test_a_message_held_for_a_frozen_peer_is_no_longer_in_flight() -> None:
 
 
 def test_handshake_messages_are_listed_as_in_flight() -> None:
-    cluster, world = sending()
+    cluster, world = run_until_first_message()
     cluster.kill("a")
     world.run(20.0, 10_000)
     cluster.restart("a")
@@ -79,9 +85,9 @@ def test_handshake_messages_are_listed_as_in_flight() -> None:
 
 
 def test_a_postponed_election_timer_does_not_fire_at_its_old_deadline() -> None:
-    cluster, world = sending()
+    cluster, world = run_until_first_message()
     world.run(3.0, 10_000)
-    alone, *others = sorted(cluster, key=lambda peer: peer.group.is_leader())  # a follower that nobody writes to
+    alone, *others = sorted(cluster, key=lambda peer: peer.group.is_leader())  # This follower will hear from nobody.
     for peer in others:
         cluster.kill(peer)
     host = alone.group._host
@@ -98,7 +104,7 @@ def test_a_postponed_election_timer_does_not_fire_at_its_old_deadline() -> None:
 
 
 @virtual
-async def test_a_drop_rule_that_raises_ends_in_the_recording_too() -> None:
+async def test_drop_rule_that_raises_is_switched_off_and_its_removal_is_recorded() -> None:
     cluster = Cluster(3, seed=1)
     cluster.drop(lambda message: message.payload["missing"])
     with pytest.warns(Warning, match="switched off"):

@@ -1,4 +1,7 @@
-"""Random sequences of all calls that cut and heal links, against a model made of sets."""
+"""Tests overlapping cuts, partitions and heals in random sequences of calls.
+
+The expected state of the links comes from ``Model``, which tracks each fault as a set of directed links.
+"""
 
 from itertools import permutations
 from random import Random
@@ -15,7 +18,7 @@ def cut_links(cluster):
 
 
 class Model:
-    """Makes random calls. ``lasting`` has each fault as (verb, start, the directions that it still cuts)."""
+    """Makes random calls. ``lasting`` lists each active fault as (verb, start, the directions that it still cuts)."""
 
     def __init__(self, cluster, seed):
         self.cluster, self.random, self.lasting = cluster, Random(seed), []
@@ -57,7 +60,7 @@ def lasting_in(frame, time):
 
 
 def check_recording(cluster, random):
-    """The rows give the links of the simulation, also if a summary replaces the older ones."""
+    """Asserts that the recorded rows give the actual cuts, even if a summary replaces the older rows."""
     rows, peers = [row for row in cluster.recorder.rows if row[1] == "fault"], others(cluster)
     shown = {pair: link["cut"] for pair, link in cluster.view()["wires"].items()}
     assert RunState.after(rows, peers).links.cut == shown
@@ -85,7 +88,7 @@ async def test_a_link_is_cut_while_any_fault_cuts_it(seed):
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
-async def test_random_faults_end_their_own_cuts_and_no_others(seed, tmp_path):
+async def test_random_faults_heal_their_own_cuts_but_not_manual_cuts(seed, tmp_path):
     cluster = Cluster(4)
     model = Model(cluster, seed)
     cluster.random_faults(seed)
@@ -99,7 +102,7 @@ async def test_random_faults_end_their_own_cuts_and_no_others(seed, tmp_path):
     frame = cluster.timeline.faults()
     at_random = frame[frame.verb.isin(["cut", "isolate"]) & (frame.time % 1 > 0)]
     assert lasting_in(frame.drop(at_random.index), 20) == [(verb, start) for verb, start, _ in model.lasting]
-    for start in at_random.time[at_random.open]:  # a row lasts while it shares a cut link with an earlier random fault
+    for start in at_random.time[at_random.open]:  # A fault stays open if it shares a cut link with an earlier one.
         assert len(lasting_in(at_random, start)) > 1
     cluster.timeline.save(tmp_path / "run")
     assert cut_links(replay(Timeline.load(tmp_path / "run"))) == model.cut()
@@ -108,7 +111,9 @@ async def test_random_faults_end_their_own_cuts_and_no_others(seed, tmp_path):
 @pytest.mark.parametrize("verb, repair", [("kill", "restart"), ("freeze", "thaw")])
 @pytest.mark.parametrize("repaired", [False, True])
 @virtual
-async def test_random_faults_do_not_undo_my_stop_of_the_peer_that_they_had_stopped(verb, repair, repaired):
+async def test_random_faults_do_not_undo_a_manual_kill_or_freeze_of_a_peer_that_they_had_stopped(
+    verb, repair, repaired
+):
     cluster = Cluster(3)
     cluster.random_faults(1)
     while not (stopped := [row[2] for row in cluster.recorder.rows if row[1] == "fault" and row[3] == verb]):
@@ -122,7 +127,7 @@ async def test_random_faults_do_not_undo_my_stop_of_the_peer_that_they_had_stopp
 
 
 @virtual
-async def test_a_look_at_the_links_does_not_change_the_run():
+async def test_inspecting_links_does_not_change_the_digest_of_the_run():
     digests = set()
     for look in (cut_links, lambda cluster: None):
         cluster = Cluster(4, seed=1)

@@ -1,4 +1,4 @@
-"""Random faults as a switch: drawn from a seed, mended again, and ended with all of it mended."""
+"""Tests ``random_faults`` and ``end_random_faults``, by examining the faults that a cluster records."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ def broken(cluster: Cluster) -> list[str]:
     return [*down, *(f"{a}>{b}" for (a, b), wire in cluster.view()["wires"].items() if wire["cut"])]
 
 
-async def stormy(seed: int, seconds: float = 40.0, peers: int = 5) -> Cluster:
+async def run_with_random_faults(seed: int, seconds: float = 40.0, peers: int = 5) -> Cluster:
     cluster = Cluster(peers, machine=Counter, seed=3, pace=math.inf)
     cluster.random_faults(seed)
     await cluster.clock.advance(seconds)
     return cluster
 
 
-def test_the_same_seed_breaks_the_same_things_and_another_one_others() -> None:
-    one, again, other = (run(lambda seed=seed: stormy(seed)) for seed in (1, 1, 2))
+def test_random_faults_repeat_for_the_same_seed_and_differ_for_another_seed() -> None:
+    one, again, other = (run(lambda seed=seed: run_with_random_faults(seed)) for seed in (1, 1, 2))
     assert faults(one) == faults(again) != faults(other)
     assert one.timeline.digest() == again.timeline.digest()
     assert {row[3] for row in faults(one)} >= FAULTS
@@ -39,9 +39,9 @@ def test_the_same_seed_breaks_the_same_things_and_another_one_others() -> None:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_when_they_end_all_their_faults_are_ended_and_recorded(seed: int) -> None:
+def test_end_random_faults_repairs_all_active_faults_and_causes_no_new_ones(seed: int) -> None:
     async def main() -> None:
-        cluster = await stormy(seed)
+        cluster = await run_with_random_faults(seed)
         while not broken(cluster):
             await cluster.clock.advance(0.1)
         cluster.end_random_faults()
@@ -71,7 +71,7 @@ def test_random_faults_do_not_repair_manual_faults() -> None:
     run(main)
 
 
-def test_another_seed_takes_the_place_of_the_first_and_the_same_one_changes_nothing() -> None:
+def test_calling_random_faults_again_has_an_effect_only_with_a_different_seed() -> None:
     async def main() -> None:
         cluster = Cluster(3, seed=3)
         cluster.random_faults()
@@ -86,7 +86,7 @@ def test_another_seed_takes_the_place_of_the_first_and_the_same_one_changes_noth
     run(main)
 
 
-def test_an_invalid_seed_is_refused_immediately() -> None:
+def test_random_faults_refuses_invalid_arguments_immediately_even_when_scheduled() -> None:
     cluster = Cluster(3, seed=3)
     with pytest.raises(TypeError, match="seed must be an integer, not 'x'"):
         cluster.random_faults("x")  # type: ignore[arg-type]
@@ -111,12 +111,12 @@ def test_a_run_with_random_faults_replays() -> None:
 
 @pytest.mark.parametrize("peers", [1, 2, 7])
 def test_random_faults_work_in_groups_of_any_size(peers: int) -> None:
-    cluster = run(lambda: stormy(5, peers=peers))
+    cluster = run(lambda: run_with_random_faults(5, peers=peers))
     assert faults(cluster) and not cluster.violations
 
 
 def test_killing_one_peer_does_not_change_the_random_faults_of_the_others() -> None:
-    """Who is down already is passed over, and the rest comes all the same."""
+    """Faults for a peer that is already down are skipped, and the rest of the schedule stays the same."""
 
     async def main(kill: bool) -> list[tuple[object, ...]]:
         cluster = Cluster(5, seed=3)
@@ -129,14 +129,14 @@ def test_killing_one_peer_does_not_change_the_random_faults_of_the_others() -> N
     assert run(lambda: main(False)) == run(lambda: main(True))
 
 
-def test_random_faults_that_ended_cause_no_more_faults() -> None:
+def test_ending_random_faults_before_the_first_fault_repairs_and_records_nothing() -> None:
     cluster = Cluster(3, seed=3)
     played = RandomFaults(cluster._world, 1, cause)
     assert played.end() == [] and faults(cluster) == []
 
 
 @pytest.mark.parametrize(("seed", "verb"), [(1, "freeze"), (22, "isolate")])
-def test_a_wait_ends_at_the_random_fault_that_fulfils_it(seed: int, verb: str) -> None:
+def test_wait_for_convergence_ends_at_the_random_fault_that_takes_out_the_lagging_peer(seed: int, verb: str) -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Counter, seed=1)
         leader = await cluster.when().leader_elected()

@@ -1,4 +1,7 @@
-"""The world: one clock, one heap; seeds, wires and what they do to messages."""
+"""Tests the core of the simulation: the event queue, the seeded random streams, and the links.
+
+The expected orders are written by hand. The counts of lost and duplicated messages follow from their probabilities.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ def test_events_run_in_order_of_time_and_then_of_scheduling() -> None:
     assert world.now == 2.0 and world.next_time() == 3.0
 
 
-def test_the_clock_moves_before_the_action_runs_and_actions_may_plan_more() -> None:
+def test_event_sees_its_own_time_on_the_clock_and_can_schedule_further_events() -> None:
     world, seen = World(), []
 
     def tick() -> None:
@@ -60,7 +63,7 @@ def test_an_error_in_an_event_does_not_leave_the_world_busy() -> None:
     assert not world.busy and world.now == 1.0
 
 
-def test_alarms_come_behind_all_events_of_their_time_and_take_no_serial() -> None:
+def test_alarm_fires_after_the_events_of_the_same_time_and_uses_no_serial_number() -> None:
     world, seen = World(), []
     world.set_alarm(1.0, lambda: seen.append("alarm"))
     serial = world.serial
@@ -76,14 +79,14 @@ def test_named_streams_are_repeatable_and_independent(seed: int, name: str, coun
     assert [one.stream(name).random() for _ in range(count)] == [other.stream(name).random() for _ in range(count)]
 
 
-def test_streams_are_the_same_in_every_process_and_python() -> None:
+def test_seeded_random_streams_give_fixed_values_that_depend_on_seed_and_name() -> None:
     assert Seeds(7).stream("latency").random() == 0.6697436417553324
     assert Seeds(7).of_peer("a", 1).random() == 0.6085881969183912
     assert Seeds(7).stream("a").random() != Seeds(7).stream("b").random() != Seeds(8).stream("b").random()
 
 
 def _sent(world: World, count: int) -> list[tuple[float, Any]]:
-    """Send so many numbered messages at once from a to b; what arrives, and when."""
+    """Sends ``count`` numbered messages from a to b simultaneously, and returns (time, number) for each arrival."""
     arrived: list[tuple[float, Any]] = []
     link = world.link("a", "b")
     world.update_link(link)
@@ -99,13 +102,13 @@ def _sent(world: World, count: int) -> list[tuple[float, Any]]:
     return arrived
 
 
-def test_a_plain_link_keeps_order_and_latency() -> None:
+def test_link_without_faults_delivers_in_order_and_within_its_latency_range() -> None:
     arrived = _sent(World(latency=(0.1, 0.2)), 500)
     assert [n for _, n in arrived] == list(range(500))
     assert all(0.1 <= time <= 0.2 for time, _ in arrived)
 
 
-def test_loss_duplication_and_reordering_are_fractions_of_the_messages() -> None:
+def test_link_loses_duplicates_and_reorders_messages_according_to_its_probabilities() -> None:
     world = World(latency=(0.1, 0.2))
     world.link("a", "b").loss = 0.3
     assert 600 < len(_sent(world, 1000)) < 800
@@ -119,7 +122,7 @@ def test_loss_duplication_and_reordering_are_fractions_of_the_messages() -> None
 
 
 @pytest.mark.parametrize(("name", "count"), [("loss", 0), ("duplicate", 20), ("reorder", 10)])
-def test_a_probability_of_1_affects_every_message(name: str, count: int) -> None:
+def test_link_with_a_fault_probability_of_1_delivers_the_expected_number_of_messages(name: str, count: int) -> None:
     world = World()
     setattr(world.link("a", "b"), name, 1.0)
     assert len(_sent(world, 10)) == count
@@ -132,7 +135,7 @@ def test_a_cut_link_carries_nothing_in_that_direction_only() -> None:
     assert world.link("b", "a").cut is None
 
 
-def test_a_parcel_shows_what_a_message_says() -> None:
+def test_parcel_exposes_the_kind_term_and_a_copy_of_the_payload_of_its_message() -> None:
     heartbeat = Parcel("a", "b", Append(3, 5, 2, (), 4, 9))
     assert (heartbeat.kind, heartbeat.term, heartbeat.src, heartbeat.dst) == ("heartbeat", 3, "a", "b")
     assert heartbeat.payload["prev_index"] == 5 and heartbeat.payload["round"] == 9

@@ -1,4 +1,7 @@
-"""Raft on logs alone, in the plainest way and with no code of groupkit: the answers that ``Situation`` must give."""
+"""A brute-force model of Raft that works on logs alone. It provides the expected answers for ``Situation``.
+
+The model is deliberately simple, and uses no code from groupkit. A log is a tuple of terms.
+"""
 
 from itertools import combinations_with_replacement, product
 
@@ -12,12 +15,12 @@ def winners(logs, present):
 
 
 def match(one, two):
-    """Whether the entries of each term come behind the same earlier ones."""
+    """Returns whether, for each term in both logs, the same entries precede the first entry of that term."""
     return all(one[: one.index(term)] == two[: two.index(term)] for term in {*one} & {*two})
 
 
 def small_sets(peers, terms, longest):
-    """All sets of logs that match each other and skip no term. Only the order of terms matters."""
+    """Yields all sets of logs that match each other and skip no term, because only the order of terms matters."""
     logs = [log for n in range(longest + 1) for log in combinations_with_replacement(range(1, terms + 1), n)]
 
     def grown(chosen, fitting):
@@ -31,7 +34,7 @@ def small_sets(peers, terms, longest):
 
 
 def copies(logs, leader, followers):
-    """The logs after one follower has taken one entry."""
+    """Yields the possible logs after one follower has copied one entry from the leader."""
     own = logs[leader]
     for p in followers:
         size = next((size for size in range(1, len(own) + 1) if logs[p][:size] != own[:size]), None)
@@ -40,7 +43,7 @@ def copies(logs, leader, followers):
 
 
 def fates(logs, gone=(), leader=None, terms=None, appends=1):
-    """The fate of each entry. Elections and copies of one entry have no limit, but new entries have one."""
+    """Returns the fate of each entry. Elections and copies are unlimited, but ``appends`` limits the new entries."""
     present = [p for p in range(len(logs)) if p not in gone]
     highest = max(terms or [max(log, default=0) for log in logs])
     queue, leading = [(logs, None, 0)], set()
@@ -74,7 +77,7 @@ def fates(logs, gone=(), leader=None, terms=None, appends=1):
 
 
 def ends_of_term(logs, leader, term, present, most):
-    """The logs after a term in which the leader appends at most so many entries."""
+    """Yields the possible logs after a term in which the leader appends at most ``most`` entries."""
     for new in range(most + 1):
         own = logs[leader] + (term,) * new
         parts = [own[:size] for size in range(1, len(own) + 1)]
@@ -83,7 +86,7 @@ def ends_of_term(logs, leader, term, present, most):
 
 
 def commits(terms, longest):
-    """All logs that can arise, each with the highest index that a leader can have committed by the end of each term."""
+    """Maps all reachable logs to the highest index that a leader can have committed by the end of each term."""
     states = {(((),) * len(terms), ())}
     for term in range(1, max(terms) + 1):
         present, after = [p for p, last in enumerate(terms) if term <= last], set()

@@ -1,4 +1,8 @@
-"""The answers of ``Situation``, against published ones, brute force, live runs, and searches of the real handlers."""
+"""Tests the answers of ``Situation``: whether given logs can arise, and whether an entry can be overwritten.
+
+The expected answers come from Figures 7 and 8 of the Raft paper, from the brute-force model in ``plain_search.py``,
+from live runs, and from searches of ``textbook.Raft``.
+"""
 
 from functools import cache
 from itertools import combinations_with_replacement
@@ -34,7 +38,7 @@ def logs_of(nodes):
 
 
 def stepped(answer):
-    """The nodes after the story, as a user's stepper has them."""
+    """Plays the story of an answer in a ``Stepping``, and returns the resulting nodes."""
     play = Stepping(answer, seconds=100)
     play.redo(len(answer.steps))
     assert play.steps == answer.steps and not play.violation
@@ -44,7 +48,7 @@ def stepped(answer):
 # -- published answers
 
 
-def test_5_3_figure_7_can_arise_and_a_c_and_d_can_win():
+def test_5_3_logs_of_figure_7_can_arise_and_only_a_c_and_d_can_win_the_next_election():
     answer = Situation(FIGURE_7, term=8, leader="top").past()
     assert answer and answer.story[-1].startswith("term 8: top is elected")
     assert answer.story[1] == "term 2: f is elected (votes: top, a, b, f) and appends 2 2 2"  # as its caption says
@@ -54,7 +58,7 @@ def test_5_3_figure_7_can_arise_and_a_c_and_d_can_win():
 
 
 @pytest.mark.further
-def test_5_4_2_figure_8():
+def test_5_4_2_entry_of_term_2_can_be_overwritten_in_figure_8c_but_not_in_figure_8e():
     answer = FIGURE_8C.overwrite(index=2, term=2)
     assert answer.story == ["term 5: e is elected (votes: b, c, e) and copies its log to a, b, c"]
     assert logs_of(stepped(answer)) == answer.logs[-1] == {**dict.fromkeys("abce", (1, 3)), "d": (1,)}
@@ -80,12 +84,12 @@ def test_5_4_2_figure_8():
         (["1", ""], {"committed": 1}, "no majority has the entry"),
     ],
 )
-def test_a_no_names_its_rule(logs, options, why):
+def test_past_explains_which_rule_makes_a_situation_impossible(logs, options, why):
     answer = Situation(logs, **options).past()
     assert not answer and why in answer.why and answer.assumptions
 
 
-def test_what_the_next_election_does_not_show():
+def test_past_and_overwrite_consider_terms_and_elections_that_the_logs_do_not_show():
     assert Situation(["1 1", "1 1", "2"]).past().why.endswith("here by term 3.")
     assert len(Situation("1 2 8 / 1 4 7 / 1 2 8 / 5 / (empty)").overwrite(1, 1).story) == 2
     logs = ["1 2", "1 2", "1 2", "1", "1"]
@@ -94,14 +98,14 @@ def test_what_the_next_election_does_not_show():
     assert Situation(logs, term={"a": 4, "b": 4, "c": 4, "e": 3}, leader="e").overwrite(2)
 
 
-def test_the_future_of_logs_that_cannot_arise_says_so():
+def test_overwrite_and_entries_point_out_that_the_given_logs_cannot_arise():
     given = Situation("1 / 2 / 3")
     assert "cannot arrive" in given.overwrite(1, 2).assumptions[0]
     with pytest.warns(ExploreWarning, match="Raft cannot arrive at them"):
         given.entries()
 
 
-def test_a_search_that_gave_up_is_neither_true_nor_false():
+def test_situation_answer_that_gave_up_raises_when_it_is_used_as_a_bool():
     for answer in (FIGURE_8C.past(seconds=1e-12), Situation(FIGURE_7).overwrite(1, seconds=1e-12)):
         assert answer.verdict == "gave up"
         with pytest.raises(ValueError, match=r"neither yes nor no.*seconds="):
@@ -109,7 +113,7 @@ def test_a_search_that_gave_up_is_neither_true_nor_false():
 
 
 @pytest.mark.slow
-def test_random_questions_can_arise_and_are_worth_asking():
+def test_random_situations_are_distinct_can_arise_and_contain_an_open_entry():
     questions = [Situation.random(seed, peers) for seed in range(6) for peers in (3, 5)]
     assert len(set(questions)) == 12 and Situation.random(0) == questions[1]
     for given in questions:
@@ -153,7 +157,7 @@ SIZES = pytest.mark.parametrize(
 
 
 @SIZES
-def test_the_past_agrees_with_brute_force(terms, leader, longest, count):
+def test_situation_past_agrees_with_a_brute_force_search(terms, leader, longest, count):
     possible, random, verdicts = reachable(terms, leader, longest + 1), Random(0), []
     logs = [log for n in range(longest + 1) for log in combinations_with_replacement(range(1, max(terms) + 1), n)]
     while len(verdicts) < count:
@@ -171,7 +175,7 @@ def test_the_past_agrees_with_brute_force(terms, leader, longest, count):
 
 
 @SIZES
-def test_the_fates_agree_with_brute_force(terms, leader, longest, count):
+def test_fates_of_entries_and_overwrite_agree_with_a_brute_force_search(terms, leader, longest, count):
     everybody, last = range(len(terms)), max(terms)
     for logs in Random(0).choices(sorted(reachable(terms, leader, longest)), k=count // 5):
         states = {logs}
@@ -201,7 +205,7 @@ def test_the_fates_agree_with_brute_force(terms, leader, longest, count):
     "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(seeds(4, first=1), marks=pytest.mark.long)]
 )
 @virtual
-async def test_all_logs_of_live_runs_can_arise(seeds):
+async def test_situation_past_accepts_all_logs_that_occur_in_live_runs(seeds):
     seen = {}
     for seed in seeds:
         random = Random(seed)
@@ -222,7 +226,7 @@ async def test_all_logs_of_live_runs_can_arise(seeds):
 
 
 def reached(protocol, **limits):
-    """Logs, terms and leaders of each state of a complete search."""
+    """Returns the logs, terms and leaders of every state in a complete search."""
     seen = set()
 
     def note(nodes):
@@ -242,7 +246,7 @@ def reached(protocol, **limits):
         pytest.param(Situation(["1", "", ""]), {"timers": 2, "requests": {"b": 0}}, 20, marks=pytest.mark.long),
     ],
 )
-def test_what_explore_reaches_can_arise_and_what_it_overwrites_is_not_safe(start, limits, sample):
+def test_states_reached_by_explore_can_arise_and_agree_with_the_predicted_fates(start, limits, sample):
     situations = set()
     for logs, terms, leaders in reached(start, **limits):
         for leader in leaders or [None]:

@@ -1,4 +1,7 @@
-"""Fates, commits, votes and traps of generated situations, against ``plain_search.py``."""
+"""Tests the fates of entries, commit indexes, votes and traps in hand-written and generated situations.
+
+The expected answers for generated situations come from the brute-force model in ``plain_search.py``.
+"""
 
 from collections import Counter
 from hashlib import sha256
@@ -18,49 +21,49 @@ NAMES = "abcdef"
 
 
 def fates(logs, gone=(), leader=None, terms=None):
-    """The fates alone, since ``entries()`` also asks for the past, which takes far longer."""
+    """Returns only the fates. ``entries()`` also checks whether the logs can arise, which takes far longer."""
     named, peers = dict(zip(NAMES, logs)), [NAMES[p] for p in range(len(logs)) if p not in gone]
     terms = dict(zip(NAMES, terms or [6] * len(logs)))
     return _fates(named, later_leaders(named, terms, None if leader is None else NAMES[leader], peers, 100))
 
 
 def branching_logs(random, peers):
-    """Logs that match each other. Most end at a leaf of one tree, as those do in which a copy gains a vote."""
+    """Returns logs that match each other. Most are leaves of one tree, where copying entries can change a vote."""
     logs = [()]
     for term in range(1, 6):
         logs.append((*random.choice([log for log in logs if len(log) < 3]), term))
     return tuple(random.choices(logs, [1, 1, 1, 4, 6, 6], k=peers))
 
 
-def typed(text):
+def parse_logs(text):
     return tuple(tuple(map(int, log.split())) for log in text.split("/"))
 
 
 @pytest.mark.parametrize(
     "text, entry, terms",
     [
-        ("1 2 4 / 1 2 4 / 1 2 4 / 1 5 / 3", (1, 1), 3),  # d raises a log, so that the next leader can cut it lower
-        ("1 2 4 / 1 2 4 / 1 5 / 3", (1, 1), 4),  # with four peers, that leader has to append an entry before
+        ("1 2 4 / 1 2 4 / 1 2 4 / 1 5 / 3", (1, 1), 3),  # d overwrites a log, which the next leader then lowers
+        ("1 2 4 / 1 2 4 / 1 5 / 3", (1, 1), 4),  # with four peers, that leader must first append an entry
     ],
 )
-def test_5_4_1_a_copy_that_raises_a_log_can_lose_an_entry(text, entry, terms):
+def test_5_4_1_overwrite_finds_a_story_that_needs_several_successive_leaders(text, entry, terms):
     answer = Situation(text, term=6).overwrite(*entry)
     assert len(answer.story) == terms and all(log[:1] != (1,) for log in answer.logs[-1].values())
-    assert fates(typed(text)) == plain_search.fates(typed(text))
+    assert fates(parse_logs(text)) == plain_search.fates(parse_logs(text))
 
 
-def test_5_4_1_a_log_that_could_not_win_can_clear_the_way_for_a_worse_one():
-    logs = typed("3 3 / 1 1 1 / 1 2 4 / 1 5 5 / 1 5 5")
+def test_5_4_1_entry_is_open_if_its_log_can_win_only_after_other_leaders_overwrite_logs():
+    logs = parse_logs("3 3 / 1 1 1 / 1 2 4 / 1 5 5 / 1 5 5")
     assert fates(logs) == plain_search.fates(logs, appends=0) and fates(logs)[3, 1] == "open"
 
 
-def test_a_lost_entry_has_no_way_back():
+def test_entry_is_open_rather_than_lost_if_its_peer_can_win_a_later_election():
     table = Situation("1 2 / 3 / 1 2 / 1 2 / 1 1").entries()
     assert table.query("index == 2 and term == 1")["fate"].item() == "open"
 
 
 @pytest.mark.parametrize("peers, count, appends", [(2, 10, 1), (3, 20, 1), (4, 25, 1), (5, 60, 0), (6, 15, 0)])
-def test_a_sample_of_fates(peers, count, appends):
+def test_fates_of_entries_in_random_logs_agree_with_a_brute_force_search(peers, count, appends):
     random = Random(peers)
     for _ in range(count):
         logs = branching_logs(random, peers)
@@ -69,14 +72,14 @@ def test_a_sample_of_fates(peers, count, appends):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("peers, terms, longest, appends", [(3, 4, 2, 2), (4, 4, 2, 1), (5, 4, 2, 0)])
-def test_the_fates_of_all_small_sets(peers, terms, longest, appends):
+def test_fates_of_entries_in_all_small_sets_of_logs_agree_with_a_brute_force_search(peers, terms, longest, appends):
     for logs in plain_search.small_sets(peers, terms, longest):
         assert fates(logs) == plain_search.fates(logs, appends=appends), logs
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count, played", [(30, 3), pytest.param(400, 200, marks=pytest.mark.long)])
-def test_fates_and_stories_with_peers_that_are_gone_and_with_earlier_leaders(count, played):
+def test_fates_and_stories_agree_with_brute_force_given_gone_peers_and_a_stale_leader(count, played):
     random, changed = Random(0), 0
     for number in range(count):
         size = random.choice((3, 4, 5, 5))
@@ -98,13 +101,13 @@ def test_fates_and_stories_with_peers_that_are_gone_and_with_earlier_leaders(cou
 
 
 @pytest.mark.parametrize("term_of_c, fate", [(7, "open"), (8, "lost")])
-def test_5_1_a_leader_that_cannot_win_again_overwrites_only_peers_of_its_term(term_of_c, fate):
-    logs, terms = typed("2 / 3 4 / 1 5 / 1 5"), [7, 8, term_of_c, 8]
+def test_5_1_stale_leader_in_a_situation_can_overwrite_only_peers_that_are_not_in_a_later_term(term_of_c, fate):
+    logs, terms = parse_logs("2 / 3 4 / 1 5 / 1 5"), [7, 8, term_of_c, 8]
     assert fates(logs, [3], 0, terms) == plain_search.fates(logs, [3], 0, terms)
     assert fates(logs, [3], 0, terms)[1, 3] == fate
 
 
-def test_5_4_2_figure_8_without_the_peer_that_could_overwrite():
+def test_5_4_2_entry_in_figure_8_is_safe_if_the_rival_peer_is_gone_but_not_if_it_is_only_down():
     logs = ["1 2 4", "1 2", "1 2", "1", "1 3"]
     assert list(Situation(logs, down="e").entries()["fate"]) == ["safe", "open", "open", "open"]
     assert list(Situation(logs, gone="e").entries()["fate"]) == ["safe", "safe", "lost", "open"]
@@ -114,7 +117,7 @@ def test_5_4_2_figure_8_without_the_peer_that_could_overwrite():
 # -- commits
 
 
-def test_5_4_2_a_safe_entry_that_no_leader_can_have_committed():
+def test_5_4_2_past_rejects_a_commit_index_that_the_peer_cannot_have_learned_from_any_leader():
     logs = "1 3 / 1 4 / 1 4 / 2 / -"
     answer = Situation(logs, committed={"a": 1}).past()
     assert Situation(logs).past() and not answer and "commit index 1 at a" in answer.why and "5.4.2" in answer.why
@@ -133,7 +136,7 @@ def test_5_4_2_a_safe_entry_that_no_leader_can_have_committed():
         pytest.param((3, 3, 3, 3), 600, marks=pytest.mark.long),
     ],
 )
-def test_5_4_2_commit_indexes_agree_with_brute_force(terms, count):
+def test_5_4_2_past_with_a_given_commit_index_agrees_with_a_brute_force_search(terms, count):
     possible, random, verdicts = plain_search.commits(terms, 2), Random(0), Counter()
     for logs in random.choices([logs for logs in sorted(possible) if all(logs)], k=count):
         given = {p: random.randint(1, len(logs[p])) for p in random.sample(range(len(logs)), 1)}
@@ -148,7 +151,7 @@ def test_5_4_2_commit_indexes_agree_with_brute_force(terms, count):
     assert len(verdicts) == 2
 
 
-# -- what cannot arise gets an answer
+# -- situations that cannot arise
 
 
 @pytest.mark.parametrize(
@@ -165,7 +168,7 @@ def test_5_4_2_commit_indexes_agree_with_brute_force(terms, count):
         (["1", "1 1"], {"committed": 3}, "its log ends at index 2"),
     ],
 )
-def test_a_state_that_breaks_a_rule_gets_a_no_and_starts_nothing(logs, options, why):
+def test_impossible_situation_gets_a_no_from_past_and_an_error_from_other_calls(logs, options, why):
     given = Situation(logs, **options)
     answer = given.past()
     assert not answer and why in answer.why and "(5." in answer.why
@@ -175,11 +178,11 @@ def test_a_state_that_breaks_a_rule_gets_a_no_and_starts_nothing(logs, options, 
             ask()
 
 
-# -- a later beginning
+# -- logs that start after index 1
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_logs_from_a_later_index_are_logs_behind_a_common_beginning(seed):
+def test_situation_with_first_behaves_like_the_same_logs_after_a_common_prefix(seed):
     logs = [[term + seed % 2 for term in log] for log in Situation.random(seed, 3).logs.values()]
     later, whole = Situation(logs, first=3, committed=2), Situation([[1, 1, *log] for log in logs], committed=2)
     assert later.elections().equals(whole.elections())
@@ -192,7 +195,7 @@ def test_logs_from_a_later_index_are_logs_behind_a_common_beginning(seed):
     assert [tuple(term for term, _ in node.log) for node in play.nodes] == list(whole.logs.values())
 
 
-def test_a_no_names_the_real_index():
+def test_explanation_from_past_counts_indexes_from_the_first_argument():
     assert "at index 11 of a" in Situation(["3 2", "3", "3"], first=10).past().why
     assert "with no entry at index 10" in Situation(["2", "3", "4"], first=10).past().why
 
@@ -201,7 +204,7 @@ def test_a_no_names_the_real_index():
 
 
 @virtual
-async def test_5_4_1_a_peer_that_must_have_refused_the_leader_has_not_voted():
+async def test_5_4_1_peer_in_a_situation_has_not_voted_for_the_leader_if_it_must_have_refused():
     given = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a")
     nodes = Stepping(given).nodes
     assert nodes["a"].votes == set("abcd") and [node.vote for node in nodes] == [*"aaaa", None]
@@ -210,7 +213,7 @@ async def test_5_4_1_a_peer_that_must_have_refused_the_leader_has_not_voted():
     assert replay(cluster.timeline)["e"].node.vote is None
 
 
-def test_5_1_a_candidate_of_an_earlier_term_fails_at_first():
+def test_5_1_elections_table_shows_that_a_candidate_in_an_older_term_fails_its_first_try():
     table = Situation(["1", "1", "1"], term={"a": 1, "b": 3, "c": 3}).elections()
     assert list(table["can win"]) == [True] * 3 and list(table["at first try"]) == [False, True, True]
     assert "at first try" not in Situation(["1", "1", "1"], term=3).elections()
@@ -219,7 +222,7 @@ def test_5_1_a_candidate_of_an_earlier_term_fails_at_first():
 # -- random questions
 
 
-def test_each_seed_keeps_its_question():
+def test_situation_random_keeps_returning_the_same_logs_for_each_seed():
     questions = [Situation.random(seed, peers).logs for seed in range(25) for peers in (3, 4, 5, 7)]
     assert sha256(repr(questions).encode()).hexdigest()[:12] == "0fe5a46184ba"
 
@@ -240,7 +243,7 @@ def traps(given):
 
 
 @pytest.mark.parametrize("peers", [3, 4, 5])
-def test_a_question_has_the_trap_that_was_asked_for(peers):
+def test_situation_random_contains_the_requested_trap(peers):
     for trap in ("longest", "shorter", "majority"):
         assert all(trap in traps(Situation.random(seed, peers, trap=trap)) for seed in range(3))
     found = [traps(Situation.random(seed, peers, trap=True)) for seed in range(8)]

@@ -1,4 +1,8 @@
-"""Situations printed in many layouts: each is read back exactly, or gets a message with the call that is meant."""
+"""Tests how ``Situation`` parses logs in many text layouts, especially ambiguous ones.
+
+The tests format known logs as text. The parser must either return exactly those logs, or give a warning or an error
+that suggests the intended call.
+"""
 
 import re
 from itertools import count, groupby, repeat
@@ -38,8 +42,8 @@ ENTRIES = {  # the cells of a log that begins at the index first
 }
 
 
-def printed(random):
-    """A text, the logs and the first index that it shows, and whether its layout has only one reading."""
+def random_layout(random):
+    """Returns a text, the logs and the first index that it shows, and whether its layout is unambiguous."""
     logs = []
     while not all(logs) or max(map(len, logs), default=0) < 3:
         logs = list(random_logs(random, "abcde"[: random.randint(3, 5)]).values())
@@ -62,8 +66,8 @@ def printed(random):
     )
 
 
-def outcome(text):
-    """The situation if it was read in silence, else the situations of the calls in the message."""
+def parse_or_suggestions(text):
+    """Returns the parsed situation, or the list of situations that a warning or an error suggests."""
     try:
         return Situation(text)
     except (ValueError, ReadingWarning) as message:
@@ -72,11 +76,11 @@ def outcome(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [400, pytest.param(8000, marks=pytest.mark.long)])
-def test_each_layout_is_read_back_exactly_or_gets_the_call_for_it(number):
+def test_situation_parses_each_layout_exactly_or_suggests_the_intended_call(number):
     random = Random(0)
     for _ in range(number):
-        text, logs, first, is_clear = printed(random)
-        read = outcome(text)
+        text, logs, first, is_clear = random_layout(random)
+        read = parse_or_suggestions(text)
         assert isinstance(read, Situation) or not is_clear, text
         found = [(list(one.logs.values()), one.first) for one in (read if isinstance(read, list) else [read])]
         assert (logs, first) in found, text
@@ -99,7 +103,7 @@ def test_each_layout_is_read_back_exactly_or_gets_the_call_for_it(number):
         ("S1: 1\nS2: 1\nLeader: 2", "{'S1': '1', 'S2': '1', 'Leader': '2'}", "{'S1': '1', 'S2': '1'}"),
     ],
 )
-def test_where_the_plain_reading_can_be_meant_it_stays_and_warns(text, plain, other):
+def test_ambiguous_situation_text_is_read_literally_with_a_warning_that_shows_both_readings(text, plain, other):
     with pytest.warns(ReadingWarning, match="The first of these interpretations was used") as caught:
         given = Situation(text)
     assert str(caught[0].message).splitlines()[1:-1] == [f"  Situation({plain})", f"  Situation({other})"]
@@ -114,7 +118,7 @@ def test_where_the_plain_reading_can_be_meant_it_stays_and_warns(text, plain, ot
         ("cmd: x y\na: 1 1\nb: 1", ["['1 1', '1']"]),
     ],
 )
-def test_where_it_cannot_be_meant_it_is_an_error(text, calls):
+def test_situation_text_with_an_implausible_literal_reading_raises_and_suggests_calls(text, calls):
     with pytest.raises(ValueError, match="Use the call that you intended") as error:
         Situation(text)
     assert str(error.value).split("\n  ")[1:] == [f"Situation({call})" for call in calls]
@@ -138,13 +142,13 @@ def test_where_it_cannot_be_meant_it_is_an_error(text, calls):
         "top: 1 1 1 1 1\na: 1 1 1 1\nb: 1",
     ],
 )
-def test_a_text_with_one_sensible_reading_is_read_in_silence(text):
+def test_unambiguous_situation_text_is_parsed_without_a_warning(text):
     assert len(Situation(text).logs) == 3
 
 
 @pytest.mark.parametrize("names", ["a b c d e", "A B C D E", "S1 S2 S3 S4 S5", "n08 n09 n10 n11 n12"])
 @pytest.mark.parametrize("between", [", ", ",", "/", " and ", " & ", " ", "-", "–", "..", " to "])
-def test_one_row_for_peers_with_the_same_log_gets_the_call_with_all_peers(names, between):
+def test_situation_row_that_names_several_peers_gets_a_suggestion_with_one_log_per_peer(names, between):
     random = Random(0)
     for _ in range(5):
         logs = dict(zip(names.split(), sorted(random.choices(["1 1 2", "1 1", "1"], k=5))))
@@ -154,21 +158,21 @@ def test_one_row_for_peers_with_the_same_log_gets_the_call_with_all_peers(names,
             if between in ("-", "–", "..", " to "):
                 del peers[1:-1]
             text += f"{between.join(peers)}: {log}\n"
-        assert outcome(text)[1:] == [Situation(logs)], text
+        assert parse_or_suggestions(text)[1:] == [Situation(logs)], text
 
 
 @pytest.mark.parametrize("form", LINES)
 @pytest.mark.parametrize("remark", ["leader", "down", "term 3"])
-def test_a_remark_beside_a_name_gets_the_arguments_for_it(form, remark):
+def test_situation_refuses_a_remark_next_to_a_peer_name_and_suggests_keyword_arguments(form, remark):
     with pytest.raises(ValueError, match="contains more than a name and a log: pass the rest as term="):
         Situation(f"{LINES[form](f'S1 ({remark})', ['1', '2'])}\n{LINES[form]('S2', ['1'])}")
 
 
-def test_first_makes_a_row_of_indexes_clear():
+def test_first_argument_makes_situation_read_a_matching_top_row_as_indexes():
     assert Situation("10 11\n3 3\n3", first=10) == Situation(["3 3", "3"], first=10) != Situation(["3 3", "3"])
 
 
-def test_the_text_of_a_situation_gives_it_back():
+def test_situation_can_be_recreated_from_its_str_and_its_repr():
     random = Random(0)
     for _ in range(60):
         logs = {
@@ -184,7 +188,7 @@ def test_the_text_of_a_situation_gives_it_back():
         assert repr(Situation(str(given))) == repr(given) and eval(repr(given)) == given, str(given)
 
 
-def test_an_argument_counts_more_than_a_comment_and_other_words_are_not_lost_in_silence():
+def test_situation_arguments_override_comments_and_an_ignored_comment_causes_a_warning():
     text = str(Situation(["1 2", "1", "1"], leader="a", down="c"))
     assert repr(Situation(text, down="a", term=3)) == "Situation(['1 2', '1', '1'], term=3, down=['a'])"
     with pytest.warns(ReadingWarning, match="the comment 'the leader' was ignored"):
@@ -210,22 +214,22 @@ def test_an_argument_counts_more_than_a_comment_and_other_words_are_not_lost_in_
     ],
     ids=count(),
 )
-def test_endless_and_huge_input_is_refused_and_not_quoted(logs, options):
+def test_situation_refuses_endless_or_huge_input_with_a_short_message(logs, options):
     with pytest.raises(ValueError, match=r"^.{,400}$"):
         Situation(logs, **options)
 
 
-def test_a_row_of_indexes_below_the_logs_is_no_peer_in_silence():
+def test_row_of_indexes_below_the_logs_is_not_silently_parsed_as_a_peer():
     random = Random(0)
     for first in (1, 10, 98) * 5:
         logs = list(random_logs(random, "abc").values())
         if all(logs) and (longest := max(map(len, logs))) >= 3:
             text = "\n".join(" ".join(map(str, row)) for row in [*logs, range(first, first + longest)])
-            assert (logs, first) in [(list(one.logs.values()), one.first) for one in outcome(text)], text
+            assert (logs, first) in [(list(one.logs.values()), one.first) for one in parse_or_suggestions(text)], text
 
 
-def offered(text):
-    """The logs of each call that the warning or the error for ``text`` names."""
+def suggested_logs(text):
+    """Returns the logs of each call that the warning or the error for ``text`` suggests."""
     with pytest.raises((ReadingWarning, ValueError)) as caught:
         Situation(text)
     calls = re.findall(r"Situation\(.*\)", str(caught.value))
@@ -233,21 +237,21 @@ def offered(text):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_dash_that_may_be_a_separator_and_several_logs_on_a_line_get_the_call_that_is_meant(seed):
+def test_situation_suggests_the_intended_call_for_dash_separators_and_several_logs_on_a_line(seed):
     random = Random(seed)
     logs = [tuple(sorted(random.choices([1, 3, 5], k=random.randint(2, 5)))) for _ in range(3)]
     words = [list(map(str, log)) for log in logs]
     for dash in "-–—":
         for start in (f"S{{}} {dash} ", f"S{{}}: {dash} ", f"{dash} ", f"{{}} {dash} "):
-            assert logs in offered("\n".join(start.format(n) + " ".join(log) for n, log in enumerate(words, 1)))
-        assert logs in offered([f" {dash} ".join(log) for log in words])
+            assert logs in suggested_logs("\n".join(start.format(n) + " ".join(log) for n, log in enumerate(words, 1)))
+        assert logs in suggested_logs([f" {dash} ".join(log) for log in words])
     for form, between in (("[{}]", " "), ("({})", ", "), ("{}", ", "), ("{}", " | ")):
-        assert offered(between.join(form.format(" ".join(log)) for log in words)) == [logs]
+        assert suggested_logs(between.join(form.format(" ".join(log)) for log in words)) == [logs]
     with pytest.raises(ValueError, match=r"'S2:?', which looks like the name of another peer"):
         Situation(" ".join(f"S{n}{':' * (seed % 2)} {' '.join(words[0])}" for n in (1, 2, 3)))
 
 
-def test_a_dash_in_one_of_several_logs_is_a_gap():
+def test_situation_parses_a_dash_as_a_gap_if_only_some_logs_have_one():
     assert Situation("S1 - 1 1\nS2 1 - 1\nS3 1 1").logs == {"S1": (0, 1, 1), "S2": (1, 0, 1), "S3": (1, 1)}
 
 
@@ -255,6 +259,6 @@ def test_a_dash_in_one_of_several_logs_is_a_gap():
     "argument", [{"leader": 2}, {"down": [2]}, {"gone": 2}, {"term": {2: 1}}, {"committed": {2: 1}}]
 )
 @pytest.mark.parametrize("stem", ["", "S"])
-def test_a_number_in_place_of_a_name_gets_that_name(stem, argument):
+def test_situation_suggests_the_peer_name_if_a_number_is_passed_instead(stem, argument):
     with pytest.raises(ValueError, match=f"must be a string, such as '{stem}2', not int"):
         Situation({f"{stem}{n}": [1] for n in (1, 2, 3)}, **argument)

@@ -1,4 +1,8 @@
-"""A storm: random faults from one seed while clients write and read; then calm, and the books are checked."""
+"""A chaos test for the built-in Raft: injects random faults while clients write and read, then checks the results.
+
+After the faults end, all peers must have applied the same commands. These must include each acknowledged command
+exactly once, and no command that was reported as lost.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ from groupkit import (
 
 
 class Ledger(StateMachine):
-    """Keeps every line it was given, in order."""
+    """Records every command, in order."""
 
     def __init__(self) -> None:
         self.lines: list[Any] = []
@@ -36,13 +40,13 @@ class Ledger(StateMachine):
 
 
 class BadDisk(MemoryLog):
-    """Fails at a random write, before or after it is done, and sometimes at the next calls too; then it works again."""
+    """A disk that fails for a few calls at random times. A failing call may or may not take effect."""
 
     def __init__(self, seed: int, name: str) -> None:
         super().__init__()
         self.dice = Random(f"disk {name} of {seed}")
-        self.good = self.dice.randint(1, 150)  # so many calls work
-        self.bad = 0  # and then so many fail
+        self.good = self.dice.randint(1, 150)  # The number of calls that succeed before the next failure.
+        self.bad = 0  # The number of calls that will still fail after that.
 
     def _call(self, method: Any, *arguments: Any) -> Any:
         self.good -= 1
@@ -69,7 +73,7 @@ class BadDisk(MemoryLog):
 
 @dataclass
 class Outcome:
-    """What the storm of one seed is made of; drawn from the seed, and printed when something is wrong."""
+    """The parameters and results of one storm. They are printed if a check fails."""
 
     seed: int
     peers: int
@@ -79,7 +83,7 @@ class Outcome:
     acknowledged: list[str] = field(default_factory=list)
     lost: list[str] = field(default_factory=list)
     rules: list[Any] = field(default_factory=list)
-    errors: list[str] = field(default_factory=list)  # what was raised inside events
+    errors: list[str] = field(default_factory=list)  # Exceptions that were raised inside events.
 
     def __str__(self) -> str:
         return (
@@ -95,9 +99,10 @@ def forecast(seed: int, seconds: float = 30.0) -> Outcome:
 
 
 async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Outcome:
-    """Rage for so many virtual seconds, then heal; raises ``AssertionError`` with the line that replays it.
+    """Injects faults for this many virtual seconds, then repairs them and checks the results.
 
-    ``without`` names a safety rule that is switched off, to see that its absence is noticed.
+    A failed check raises ``AssertionError`` with a line that replays the storm. ``without`` is the name of a safety
+    rule to switch off, to verify that the checks notice its absence.
     """
     outcome = forecast(seed, seconds)
     dice = Random(f"faults {seed}")
@@ -115,7 +120,7 @@ async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Outco
     clients = [asyncio.create_task(_client(cluster, outcome, n, over)) for n in range(3)]
     while cluster.clock.now < seconds:
         await cluster.clock.sleep(dice.expovariate(2.0))
-        _strike(cluster, outcome, dice)
+        _inject_fault(cluster, outcome, dice)
     for rule in outcome.rules:
         rule.remove()
     for disk in disks.values():
@@ -132,7 +137,7 @@ async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Outco
     cluster.heal()
     over.set()
     try:
-        await _calm(cluster, outcome, clients)
+        await _check_after_recovery(cluster, outcome, clients)
     finally:
         for client in clients:
             client.cancel()
@@ -141,7 +146,7 @@ async def storm(seed: int, seconds: float = 30.0, *, without: str = "") -> Outco
     return outcome
 
 
-async def _calm(cluster: Cluster, outcome: Outcome, clients: list[asyncio.Task[None]]) -> None:
+async def _check_after_recovery(cluster: Cluster, outcome: Outcome, clients: list[asyncio.Task[None]]) -> None:
     assert cluster.violations == [], f"{cluster.violations[0]}\n{outcome}"
     try:
         await cluster.when().converged(timeout=30)
@@ -196,7 +201,7 @@ async def _client(cluster: Cluster, outcome: Outcome, number: int, over: asyncio
         await cluster.clock.sleep(dice.uniform(0.02, 0.3))
 
 
-def _strike(cluster: Cluster, outcome: Outcome, dice: Random) -> None:
+def _inject_fault(cluster: Cluster, outcome: Outcome, dice: Random) -> None:
     names = [peer.id for peer in cluster]
     one, other = dice.sample(names, 2)
     if outcome.rules and dice.random() < 0.3:

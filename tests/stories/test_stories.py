@@ -1,4 +1,7 @@
-"""What happens to a group, as stories: given, when, then."""
+"""End-to-end scenarios for the built-in Raft, such as failover, partitions, freezes and restarts.
+
+Most scenarios use a ``Counter``, whose expected value is the sum of the increments that were committed.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ from tests.helpers import INC, led, others, virtual
 from tests.stories.storm import Ledger
 
 
-async def same_everywhere(cluster: Cluster, value: float) -> None:
+async def assert_converges_to(cluster: Cluster, value: float) -> None:
     await cluster.when().converged(timeout=30)
     for peer in cluster:
         if peer.alive:
@@ -28,7 +31,7 @@ async def same_everywhere(cluster: Cluster, value: float) -> None:
 
 
 @virtual
-async def test_elect_commit_kill_re_elect() -> None:
+async def test_failover_keeps_committed_commands_and_the_old_leader_rejoins_as_a_follower() -> None:
     # given five peers that agree on a leader and a command
     cluster, leader = await led(5)
     await cluster[leader].group.execute(INC(3))
@@ -40,9 +43,9 @@ async def test_elect_commit_kill_re_elect() -> None:
     assert new != leader and cluster[new].group.term() > 1
     assert await cluster[new].group.query(Counter.Value()) == 3
     await cluster[new].group.execute(INC(4))
-    # and the old one, back with its disk, follows and ends equal
+    # and the old leader restarts from its disk, follows the new one and catches up
     cluster.restart(leader)
-    await same_everywhere(cluster, 7)
+    await assert_converges_to(cluster, 7)
     assert cluster[leader].group.leader() == new
 
 
@@ -63,7 +66,7 @@ async def test_the_minority_side_of_a_partition_commits_nothing() -> None:
     cluster.heal()
     with pytest.raises(CommandLost):
         await lost
-    await same_everywhere(cluster, 1)
+    await assert_converges_to(cluster, 1)
 
 
 @virtual
@@ -78,7 +81,7 @@ async def test_an_isolated_leader_steps_down_within_an_election_timeout() -> Non
 
 
 @virtual
-async def test_an_isolated_follower_comes_back_without_disturbing_anybody() -> None:
+async def test_isolated_follower_rejoins_without_changing_the_leader_or_the_term() -> None:
     cluster, leader = await led(3)
     away = others(cluster, leader)[0]
     cluster.isolate(away)
@@ -95,12 +98,12 @@ async def test_a_leader_that_receives_nothing_steps_down_although_it_can_send() 
     cluster, leader = await led(3)
     for name in others(cluster, leader):
         cluster.cut(name, leader, one_way=True)
-    # then it gives up, and the others, who can talk, elect again
+    # then it steps down, and the others elect a new leader
     new = await cluster.when().leader_changed(timeout=20)
     assert new != leader
     await cluster[new].group.execute(INC(2))
     cluster.heal()
-    await same_everywhere(cluster, 2)
+    await assert_converges_to(cluster, 2)
 
 
 @virtual
@@ -111,11 +114,11 @@ async def test_a_leader_that_cannot_send_is_replaced() -> None:
     new = await cluster.when().leader_changed(timeout=20)
     assert await cluster[new].group.execute(INC()) >= 1
     cluster.heal()
-    await same_everywhere(cluster, 1)
+    await assert_converges_to(cluster, 1)
 
 
 @virtual
-async def test_a_cut_link_between_two_followers_changes_nothing() -> None:
+async def test_cut_link_between_two_followers_affects_neither_the_leader_nor_commits() -> None:
     cluster, leader = await led(3)
     cluster.cut(*others(cluster, leader))
     await cluster.clock.advance(60)
@@ -124,7 +127,7 @@ async def test_a_cut_link_between_two_followers_changes_nothing() -> None:
 
 
 @virtual
-async def test_a_frozen_leader_that_is_thawed_finds_itself_replaced() -> None:
+async def test_thawed_leader_follows_its_successor_and_returns_no_stale_read() -> None:
     cluster, leader = await led(5)
     cluster.freeze(leader)
     new = await cluster.when().leader_changed(timeout=20)
@@ -132,13 +135,13 @@ async def test_a_frozen_leader_that_is_thawed_finds_itself_replaced() -> None:
     assert cluster[leader].group.role() == "leader", "it stands still, and does not know"
     cluster.thaw(leader)
     stale = cluster[leader].group.query(Counter.Value())
-    await same_everywhere(cluster, 5)
+    await assert_converges_to(cluster, 5)
     assert cluster[leader].group.leader() == new
     assert await stale == 5
 
 
 @virtual
-async def test_a_short_freeze_changes_no_leader() -> None:
+async def test_leader_stays_in_office_after_a_freeze_shorter_than_the_election_timeout() -> None:
     cluster, leader = await led(3)
     cluster.freeze(leader)
     await cluster.clock.advance(0.5)
@@ -148,7 +151,7 @@ async def test_a_short_freeze_changes_no_leader() -> None:
 
 
 @virtual
-async def test_a_restarted_peer_begins_at_committed_0_and_advances_again() -> None:
+async def test_restarted_peer_keeps_its_log_and_relearns_its_commit_index_from_0() -> None:
     cluster, leader = await led(3)
     victim = others(cluster, leader)[0]
     await cluster[leader].group.execute_many([INC()] * 5)
@@ -160,11 +163,11 @@ async def test_a_restarted_peer_begins_at_committed_0_and_advances_again() -> No
         "the log is on its disk, the rest is learnt again"
     )
     assert await group.when().committed().reaches(5) == 5
-    await same_everywhere(cluster, 5)
+    await assert_converges_to(cluster, 5)
 
 
 @virtual
-async def test_all_peers_go_down_and_come_back_with_everything_acknowledged() -> None:
+async def test_acknowledged_commands_survive_a_crash_of_all_peers() -> None:
     cluster, leader = await led(5)
     await cluster[leader].group.execute_many([INC()] * 20)
     for peer in cluster:
@@ -174,11 +177,11 @@ async def test_all_peers_go_down_and_come_back_with_everything_acknowledged() ->
     for peer in cluster:
         cluster.restart(peer)
     await cluster["a"].group.when().committed().reaches(20, timeout=20)
-    await same_everywhere(cluster, 20)
+    await assert_converges_to(cluster, 20)
 
 
 @virtual
-async def test_two_of_five_may_be_down_and_three_may_not() -> None:
+async def test_group_of_five_commits_with_two_peers_down_but_not_with_three() -> None:
     cluster, leader = await led(5)
     down = others(cluster, leader)[:3]
     for name in down[:2]:
@@ -193,11 +196,11 @@ async def test_two_of_five_may_be_down_and_three_may_not() -> None:
 
 
 @virtual
-async def test_observers_follow_and_never_matter() -> None:
+async def test_observers_replicate_the_log_but_neither_count_for_a_quorum_nor_start_elections() -> None:
     cluster, leader = await led(5, config=ConsensusConfig(voters=("a", "b", "c")))
     assert {peer.id: peer.group.role() for peer in cluster if peer.id in "de"} == {"d": "observer", "e": "observer"}
     await cluster["d"].group.execute(INC(2))
-    await same_everywhere(cluster, 2)
+    await assert_converges_to(cluster, 2)
     for name in others(cluster, leader, "d", "e"):
         cluster.kill(name)
     with pytest.raises(OutcomeUnknown):
@@ -209,15 +212,15 @@ async def test_observers_follow_and_never_matter() -> None:
 
 
 @virtual
-async def test_a_single_voter_with_observers_works_alone() -> None:
+async def test_single_voter_leads_and_replicates_commands_to_its_observers() -> None:
     cluster, leader = await led(3, config=ConsensusConfig(voters=("b",)))
     assert leader == "b"
     assert await cluster["a"].group.execute(INC(2)) == 1
-    await same_everywhere(cluster, 2)
+    await assert_converges_to(cluster, 2)
 
 
 @virtual
-async def test_reluctant_peers_let_others_lead() -> None:
+async def test_reluctant_peers_are_elected_only_after_the_normal_peer_is_killed() -> None:
     class Shy(Counter):
         signature = "Counter"
         leadership = reluctant(4)
@@ -236,7 +239,7 @@ async def test_reluctant_peers_let_others_lead() -> None:
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_lossy_doubling_and_disordered_wires_lose_and_double_nothing(seed: int) -> None:
+def test_commands_are_applied_once_and_in_order_despite_loss_duplication_and_reordering(seed: int) -> None:
     @virtual
     async def go() -> None:
         cluster, _leader = await led(5, machine=Ledger, seed=seed)
@@ -264,25 +267,25 @@ def test_lossy_doubling_and_disordered_wires_lose_and_double_nothing(seed: int) 
 
 
 @virtual
-async def test_who_was_away_for_long_with_entries_of_its_own_catches_up() -> None:
-    # given a former leader with an entry that nobody else has, away until its bonds have fallen
+async def test_long_isolated_leader_loses_its_uncommitted_entry_and_catches_up_after_healing() -> None:
+    # given a former leader with an entry that nobody else has, isolated until its bonds have closed
     cluster, leader = await led(5)
     await cluster[leader].group.execute(INC())
     cluster.isolate(leader)
     lost = cluster[leader].group.execute(INC(1000))
     new = cluster[await cluster.when().leader_changed()].group
     await cluster.clock.advance(10)
-    # when the others have gone on for hundreds of entries
+    # when the others have committed hundreds of entries
     await new.execute_many([INC()] * 700)
     cluster.heal()
     # then it learns all of them, and its own is lost
     with pytest.raises(CommandLost):
         await lost
-    await same_everywhere(cluster, 701)
+    await assert_converges_to(cluster, 701)
 
 
 @virtual
-async def test_a_peer_with_a_fast_clock_asks_for_votes_and_the_leader_stays() -> None:
+async def test_follower_with_a_fast_clock_keeps_starting_elections_but_does_not_depose_the_leader() -> None:
     cluster, leader = await led(3)
     fast = others(cluster, leader)[0]
     cluster.drift(fast, 20.0)
@@ -297,7 +300,7 @@ async def test_a_peer_with_a_fast_clock_asks_for_votes_and_the_leader_stays() ->
 
 
 @virtual
-async def test_leadership_is_handed_around_without_losing_anything() -> None:
+async def test_commands_are_applied_once_or_reported_as_lost_during_rapid_leader_changes() -> None:
     cluster, _ = await led(5, machine=Ledger)
     waits = []
     for n, peer in enumerate([*cluster] * 3):
@@ -318,7 +321,7 @@ async def test_leadership_is_handed_around_without_losing_anything() -> None:
 
 
 @virtual
-async def test_a_command_sent_again_after_all_logs_were_pruned_and_read_from_disk_is_applied_once() -> None:
+async def test_retried_command_is_applied_once_after_log_compaction_and_a_restart() -> None:
     # given: a follower's command is committed and kept only in snapshots, and the follower never learns of it
     cluster, leader = await led(3, config=ConsensusConfig(snapshot_every=1))
     client, other = others(cluster, leader)
@@ -331,13 +334,13 @@ async def test_a_command_sent_again_after_all_logs_were_pruned_and_read_from_dis
         cluster.kill(name)
         cluster.restart(name)
     deaf.remove()
-    # then it has an effect once
+    # then it is applied once
     assert await index == 1
-    await same_everywhere(cluster, 1)
+    await assert_converges_to(cluster, 1)
 
 
 @virtual
-async def test_a_command_sent_again_to_a_leader_that_got_it_by_a_snapshot_is_applied_once() -> None:
+async def test_retried_command_is_applied_once_if_the_new_leader_received_it_in_a_snapshot() -> None:
     # given: a follower's command is committed, the follower never learns of it, and one peer was away meanwhile
     cluster, leader = await led(5, config=ConsensusConfig(snapshot_every=1))
     client, away, *_ = others(cluster, leader)
@@ -351,6 +354,6 @@ async def test_a_command_sent_again_to_a_leader_that_got_it_by_a_snapshot_is_app
     cluster.kill(leader)
     cluster.timeout_now(away)
     deaf.remove()
-    # then it has an effect once
+    # then it is applied once
     assert await index == 1
-    await same_everywhere(cluster, 1)
+    await assert_converges_to(cluster, 1)

@@ -1,4 +1,7 @@
-"""Timers aligned and spread: how many stand, and who wins, with and without pre-vote."""
+"""Tests elections with aligned or spread timers, and the effect of single delayed or lost messages.
+
+Aligned timers must cause a split vote, and spread timers must produce one candidate, with or without pre-vote.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +13,11 @@ from groupkit import Cluster, Counter, Rules
 from tests.helpers import INC, led, others, virtual
 
 
-async def orphans(count: int, pre_vote: bool, verb: str, **options: Any) -> tuple[Cluster, Any]:
-    """A leader is killed, the timers of those who are left are set: the elections that follow, until one leads."""
+async def elections_after_failover(count: int, pre_vote: bool, verb: str, **options: Any) -> tuple[Cluster, Any]:
+    """Kills the leader and calls ``verb`` to set the timers. Returns the cluster and the elections that follow."""
     cluster, leader = await led(count, rules=Rules(pre_vote=pre_vote), **options)
     await cluster.clock.advance(1.3)
-    while cluster.in_flight():  # a heartbeat that is on its way would set the timer of who hears it again
+    while cluster.in_flight():  # A heartbeat in flight would reset the timer of its receiver.
         await cluster.clock.advance(0.002)
     changed = cluster.when().leader_changed()
     cluster.kill(leader)
@@ -33,14 +36,14 @@ async def orphans(count: int, pre_vote: bool, verb: str, **options: Any) -> tupl
 def test_aligned_timers_split_the_vote_with_and_without_pre_vote(count: int, pre_vote: bool, seed: int) -> None:
     @virtual
     async def test() -> None:
-        # given a group whose leader was killed, and timers that run out at one instant
-        cluster, held = await orphans(count, pre_vote, "align_timers", seed=seed)
+        # given a group whose leader was killed, and timers that expire simultaneously
+        cluster, held = await elections_after_failover(count, pre_vote, "align_timers", seed=seed)
         first = held[held.term == held.term.min()]
         stood = first[~first.pre]
-        # then all stand at once, each votes for itself, and nobody wins that term
+        # then all become candidates, each votes for itself, and nobody wins that term
         assert sorted(stood.peer) == sorted(p.id for p in cluster if p.alive)
         assert set(stood.votes_for) == {1} and "won" not in set(stood.outcome)
-        # pre-vote helps nobody here: all are asked before any has stood, so all hear yes
+        # pre-vote does not help: all pre-votes arrive before anyone starts a new term, so all are granted
         asked = first[first.pre]
         assert len(asked) == (count - 1 if pre_vote else 0) and set(asked.outcome) <= {"won"}
         # and the next term, whose timers are drawn again, has a leader
@@ -52,10 +55,12 @@ def test_aligned_timers_split_the_vote_with_and_without_pre_vote(count: int, pre
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("pre_vote", [False, True])
 @pytest.mark.parametrize("count", [4, 5])
-def test_spread_timers_have_one_candidate(count: int, pre_vote: bool, seed: int) -> None:
+def test_spread_timers_elect_the_first_peer_to_time_out_without_a_split_vote(
+    count: int, pre_vote: bool, seed: int
+) -> None:
     @virtual
     async def test() -> None:
-        cluster, held = await orphans(count, pre_vote, "spread_timers", seed=seed)
+        cluster, held = await elections_after_failover(count, pre_vote, "spread_timers", seed=seed)
         assert len(set(held.term)) == 1 and list(held[~held.pre].outcome) == ["won"]
         assert len(held) == (2 if pre_vote else 1)
         first = next(row[4][0][0] for row in cluster.recorder.rows if row[1] == "fault" and row[3] == "spread_timers")
@@ -65,7 +70,7 @@ def test_spread_timers_have_one_candidate(count: int, pre_vote: bool, seed: int)
 
 
 @virtual
-async def test_a_late_vote_request_of_an_old_term_changes_nothing() -> None:
+async def test_vote_request_that_arrives_after_the_election_changes_neither_leader_nor_term() -> None:
     # given a candidate whose request to one peer is held back on the wire
     cluster, leader = await led(5)
     cluster.timeout_now(others(cluster, leader)[0])
@@ -76,7 +81,7 @@ async def test_a_late_vote_request_of_an_old_term_changes_nothing() -> None:
     await cluster[new].group.execute(INC(3))
     # when it arrives long after that election, in the term that has a leader
     await cluster.clock.advance(6)
-    # then it is refused, and nobody stands
+    # then it gets one reply, and the leader and the term stay the same
     assert cluster.leader() == new and cluster[new].group.term() == vote.term
     reported = [
         row for row in cluster.recorder.rows if row[1] == "vote" and row[2] == vote.dst and row[0] >= vote.arrival + 5
@@ -85,7 +90,7 @@ async def test_a_late_vote_request_of_an_old_term_changes_nothing() -> None:
 
 
 @virtual
-async def test_one_lost_acknowledgement_delays_nothing_where_a_majority_answers() -> None:
+async def test_lost_append_replies_do_not_delay_a_commit_if_a_majority_still_replies() -> None:
     cluster, leader = await led(5)
     cluster.clock.pause()
     done = cluster[leader].group.execute(INC(2))

@@ -1,4 +1,4 @@
-"""What the tests of this room share: joining in one line, and looking at logs and machines from outside."""
+"""Helpers that let peers join a group, and that inspect their logs and state machines."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 from groupkit import Cluster, ConsensusConfig, Consistency, Group, GroupKey, KeyValue, Network, PeerId, StateMachine
 
 KEY = GroupKey.from_secret("a secret for tests")
-PATIENCE = 60.0  # virtual seconds in which a healthy group has long settled
+PATIENCE = 60.0  # A timeout in virtual seconds, far longer than a healthy group needs.
 
 
 def join(
@@ -20,7 +20,7 @@ def join(
     config: ConsensusConfig | None = None,
     storage: Any = None,
 ) -> Group:
-    """``name`` joins the group of ``key``; with a ``KeyValue`` by default."""
+    """Lets the peer ``name`` join the group of ``key``. The default state machine is a ``KeyValue``."""
     builder = network.peer(name).groups().with_key(key).with_state_machine(machine or KeyValue())
     if config is not None:
         builder = builder.with_consensus_config(config)
@@ -30,23 +30,23 @@ def join(
 
 
 async def joined(network: Network, names: Iterable[str], **options: Any) -> list[Group]:
-    """All of them joined, bonded and online."""
+    """Lets these peers join, and waits until all of them are online and bonded with each other."""
     groups = [join(network, name, **options) for name in names]
     for group in groups:
         await group.when().online(timeout=PATIENCE)
         while len(group.bonds()) < len(groups) - 1:
             await group.bonds().changed(timeout=PATIENCE)
-    await network.clock.advance(1)  # the leader has heard of all of them
+    await network.clock.advance(1)  # Give the leader time to hear from all of them.
     return groups
 
 
 def co_members(group: Group) -> list[PeerId]:
-    """Who it is bonded with, in the order that ``bonds()`` gives."""
+    """Returns the peers that this one is bonded with, in the order of ``bonds()``."""
     return [bond.peer_id() for bond in group.bonds()]
 
 
 def leader_of(groups: list[Group]) -> Group:
-    """The handle of the one that leads."""
+    """Returns the handle of the only leader."""
     (leader,) = [group for group in groups if group.is_leader()]
     return leader
 
@@ -56,12 +56,12 @@ def groups_of(cluster: Cluster) -> list[Group]:
 
 
 def rows(group: Group, kind: str, peer: str | None = None) -> list[tuple[Any, ...]]:
-    """What the recorder kept of one kind, of one peer or of all."""
+    """Returns the recorded rows of one kind, for one peer or for all peers."""
     return [row for row in group.timeline.recorder.rows if row[1] == kind and peer in (None, row[2])]
 
 
 def log_of(group: Group) -> list[tuple[int, str, Any]]:
-    """(term, whose term, command) of every entry, as recorded; for groups without snapshots."""
+    """Returns (term, leader of that term, command) for each recorded entry. The group must not use snapshots."""
     entries: list[Any] = []
     for row in rows(group, "log", group.peer_id()):
         del entries[row[3] - 1 :]
@@ -70,12 +70,12 @@ def log_of(group: Group) -> list[tuple[int, str, Any]]:
 
 
 async def items(group: Group) -> Any:
-    """The content of its own machine, a ``KeyValue``."""
+    """Returns the contents of this peer's own ``KeyValue`` machine."""
     return (await group.query(KeyValue.Items(), Consistency.WEAK)).result
 
 
 def replayed(log: list[tuple[int, str, Any]]) -> dict[Any, Any]:
-    """What a ``KeyValue`` holds after these entries, a no-op of a new leader being none."""
+    """Returns the contents of a ``KeyValue`` after the ``Put`` commands in this log. No-op entries are skipped."""
     held: dict[Any, Any] = {}
     for _, _, command in log:
         if isinstance(command, KeyValue.Put):
@@ -84,7 +84,7 @@ def replayed(log: list[tuple[int, str, Any]]) -> dict[Any, Any]:
 
 
 async def settled(groups: list[Group]) -> None:
-    """Wait until all follow one leader and have committed the same, and nothing moves any more."""
+    """Waits until all peers agree on the leader, the term, the commit index and the log position."""
     network = groups[0].network
     for _ in range(20):
         await network.clock.advance(5)
@@ -94,7 +94,7 @@ async def settled(groups: list[Group]) -> None:
 
 
 async def assert_equal(groups: list[Group]) -> None:
-    """Equal logs, equal committed, equal machines, and each machine is what its log says."""
+    """Asserts that all peers have the same, fully committed log, and that each machine matches that log."""
     await settled(groups)
     logs = [log_of(group) for group in groups]
     assert all(log == logs[0] for log in logs)
@@ -105,12 +105,12 @@ async def assert_equal(groups: list[Group]) -> None:
 
 
 async def put(group: Group, *keys: Any) -> list[Any]:
-    """Each key is put at this peer and acknowledged."""
+    """Writes each key through this peer, waits for the acknowledgement, and returns the keys."""
     for key in keys:
         await group.execute(KeyValue.Put(key, str(group.peer_id())), timeout=PATIENCE)
     return list(keys)
 
 
 def key_of(text: str) -> str:
-    """The key in the text of a ``Put``, as ``timeline.commands()`` shows it."""
+    """Extracts the key from the text of a ``Put``, as ``timeline.commands()`` shows it."""
     return text.split("key='")[1].split("'")[0]

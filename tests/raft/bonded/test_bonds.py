@@ -1,4 +1,7 @@
-"""Bonds: who is bonded with whom, ids, watching them, teardown and coming back."""
+"""Tests how bonds form, close and form again, and how ``bonds()`` reports them.
+
+The expected times follow from the configuration. By default, a bond closes after 10 missed heartbeats of 0.5 s.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ from tests.raft.bonded.helpers import KEY, PATIENCE, co_members, join, joined, r
 
 
 @virtual
-async def test_given_four_peers_in_three_overlapping_groups_then_each_bonds_with_its_co_members_in_id_order() -> None:
+async def test_peers_in_overlapping_groups_bond_only_with_members_of_the_same_group() -> None:
     network = Network(seed=2)
     members = {"one": "dba", "two": "bcd", "three": "ad"}
     groups = {
@@ -36,7 +39,7 @@ async def test_given_four_peers_in_three_overlapping_groups_then_each_bonds_with
 
 
 @virtual
-async def test_given_equal_key_and_machine_then_ids_are_equal_and_anything_else_gives_another_id() -> None:
+async def test_group_id_is_the_same_only_if_key_machine_signature_config_and_rules_match() -> None:
     class Tally(StateMachine):
         signature = "Counter"
 
@@ -66,7 +69,7 @@ async def test_given_equal_key_and_machine_then_ids_are_equal_and_anything_else_
         ({"machine": NoOp()}, "their machines differ, KeyValue and NoOp"),
     ],
 )
-def test_given_a_stranger_then_there_is_no_bond_and_an_event_on_both_sides_says_why(
+def test_peers_with_different_settings_do_not_bond_and_both_record_the_reason(
     different: dict[str, object], reason: str
 ) -> None:
     @virtual
@@ -89,7 +92,7 @@ def test_given_a_stranger_then_there_is_no_bond_and_an_event_on_both_sides_says_
 
 
 @virtual
-async def test_given_any_connected_start_then_a_mesh_forms() -> None:
+async def test_chain_of_bonds_becomes_a_full_mesh_when_the_cut_links_are_healed() -> None:
     network = Network(seed=4)
     for name in "abcde":
         network.peer(name)
@@ -108,7 +111,7 @@ async def test_given_any_connected_start_then_a_mesh_forms() -> None:
 
 
 @virtual
-async def test_given_a_mesh_then_each_bond_has_one_id_on_both_sides_and_no_two_bonds_share_one() -> None:
+async def test_each_bond_has_a_unique_id_that_is_the_same_on_both_sides() -> None:
     groups = await joined(Network(seed=1), "abcd")
     by_pair: dict[frozenset[str], set[int]] = {}
     for group in groups:
@@ -120,12 +123,12 @@ async def test_given_a_mesh_then_each_bond_has_one_id_on_both_sides_and_no_two_b
 
 
 @virtual
-async def test_given_a_view_of_bonds_then_it_is_live_and_iteration_walks_over_a_snapshot() -> None:
+async def test_bonds_view_is_live_but_its_iterator_is_not_affected_by_later_changes() -> None:
     network = Network(seed=1)
     alice, bob = join(network, "alice"), join(network, "bob")
     bonds = alice.bonds()
     assert len(bonds) == 0 and list(bonds) == [] and bonds.get("bob") is None and "bob" not in bonds
-    changed = bonds.changed()  # subscribed now
+    changed = bonds.changed()  # The wait starts here, before the bond forms.
     await network.clock.advance(1)
     assert await changed is bonds
     assert len(bonds) == 1 and "bob" in bonds and bob in (bob,) and bonds.get("bob") == next(iter(bonds))
@@ -138,7 +141,7 @@ async def test_given_a_view_of_bonds_then_it_is_live_and_iteration_walks_over_a_
 
 
 @virtual
-async def test_given_a_cut_when_heartbeats_are_missed_then_both_sides_close_and_a_heal_makes_a_new_bond() -> None:
+async def test_cut_bond_closes_on_both_sides_after_missed_heartbeats_and_healing_creates_a_new_one() -> None:
     network = Network(seed=1)
     groups = await joined(network, "ab")
     old = groups[0].bonds().get("b")
@@ -168,7 +171,7 @@ async def test_given_a_cut_when_heartbeats_are_missed_then_both_sides_close_and_
 
 
 @virtual
-async def test_given_a_short_cut_when_it_is_healed_in_time_then_the_bond_lives_on() -> None:
+async def test_bond_survives_a_cut_that_is_healed_before_too_many_heartbeats_are_missed() -> None:
     network = Network(seed=1)
     groups = await joined(network, "ab")
     old = groups[0].bonds().get("b")
@@ -181,7 +184,7 @@ async def test_given_a_short_cut_when_it_is_healed_in_time_then_the_bond_lives_o
 
 
 @virtual
-async def test_given_one_deaf_direction_when_heartbeats_are_missed_then_both_sides_close() -> None:
+async def test_one_way_cut_closes_the_bond_on_both_sides() -> None:
     network = Network(seed=1)
     groups = await joined(network, "ab")
     network.cut("a", "b", one_way=True)
@@ -193,7 +196,7 @@ async def test_given_one_deaf_direction_when_heartbeats_are_missed_then_both_sid
 
 
 @virtual
-async def test_given_a_killed_peer_when_it_comes_back_before_anybody_missed_it_then_there_is_a_new_bond() -> None:
+async def test_peer_that_restarts_before_its_bonds_time_out_gets_new_bonds() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     old = {group.peer_id(): group.bonds().get("b") for group in groups if group.peer_id() != "b"}
@@ -209,7 +212,7 @@ async def test_given_a_killed_peer_when_it_comes_back_before_anybody_missed_it_t
 
 
 @virtual
-async def test_given_a_peer_that_stays_down_when_its_heartbeats_are_missed_then_its_bonds_close() -> None:
+async def test_bonds_to_a_killed_peer_close_after_its_heartbeats_are_missed() -> None:
     network = Network(seed=1)
     groups = await joined(network, "abc")
     network.kill("c")
@@ -218,7 +221,7 @@ async def test_given_a_peer_that_stays_down_when_its_heartbeats_are_missed_then_
 
 
 @virtual
-async def test_given_max_missed_heartbeats_and_interval_then_they_say_how_long_a_bond_is_missed() -> None:
+async def test_bond_timeout_follows_from_max_missed_heartbeats_and_heartbeat_interval() -> None:
     network = Network(seed=1)
     config = ConsensusConfig(heartbeat_interval=0.2, max_missed_heartbeats=3)
     groups = await joined(network, "ab", config=config)
@@ -229,8 +232,8 @@ async def test_given_max_missed_heartbeats_and_interval_then_they_say_how_long_a
 
 
 @virtual
-async def test_given_heartbeats_without_jitter_when_a_link_is_cut_then_the_bond_closes_all_the_same() -> None:
-    for interval in (0.1, 0.3, 0.313, 0.7):  # seconds; as floats, sums of them do not always come out even
+async def test_cut_bond_closes_on_time_when_heartbeats_have_no_jitter() -> None:
+    for interval in (0.1, 0.3, 0.313, 0.7):  # Sums of these floats have rounding errors.
         network = Network(seed=1)
         config = ConsensusConfig(heartbeat_interval=interval, heartbeat_jitter=0.0, max_missed_heartbeats=7)
         groups = await joined(network, "ab", config=config)
@@ -242,7 +245,7 @@ async def test_given_heartbeats_without_jitter_when_a_link_is_cut_then_the_bond_
 
 
 @virtual
-async def test_given_a_lossy_link_then_bonds_and_group_hold() -> None:
+async def test_bonds_stay_up_and_commands_commit_with_30_percent_packet_loss() -> None:
     network = Network(seed=8)
     for x, y in (("a", "b"), ("b", "a"), ("a", "c"), ("c", "a"), ("b", "c"), ("c", "b")):
         network.link(network.peer(x), network.peer(y)).loss = 0.3
@@ -253,7 +256,7 @@ async def test_given_a_lossy_link_then_bonds_and_group_hold() -> None:
 
 
 @virtual
-async def test_given_a_handshake_then_the_key_never_travels_and_nonces_are_fresh() -> None:
+async def test_bond_handshake_uses_fresh_nonces_and_never_sends_the_key() -> None:
     secret = "travels never"
     network = Network(seed=1)
     seen: list[object] = []
@@ -269,13 +272,13 @@ async def test_given_a_handshake_then_the_key_never_travels_and_nonces_are_fresh
     proofs = [payload["proof"] for kind, payload in seen if kind in ("welcome", "proof")]  # type: ignore[misc]
     assert len(set(hellos)) == len(hellos) >= 2 and all(len(nonce) == 16 for nonce in hellos)
     assert len(set(proofs)) == 4 and all(len(proof) == 32 for proof in proofs)
-    raw = GroupKey.from_secret(secret)._secret  # what must not be seen
+    raw = GroupKey.from_secret(secret)._secret  # These bytes must not appear in any message.
     assert all(raw not in repr(payload).encode() and repr(raw) not in repr(payload) for _, payload in seen)  # type: ignore[misc]
     assert secret not in repr(seen)
 
 
 @virtual
-async def test_given_a_cluster_then_its_peers_are_bonded_from_the_beginning() -> None:
+async def test_peers_of_a_new_cluster_are_bonded_from_the_start() -> None:
     async with Cluster(4, quorum="bonded", seed=1) as cluster:
         for peer in cluster:
             assert co_members(peer.group) == [other.id for other in cluster if other.id != peer.id]

@@ -1,4 +1,7 @@
-"""Under bonded quorum, a follower judges a new leader by its whole log, and not by the part in one message."""
+"""Tests that under bonded quorum a follower does not contest a healthy new leader.
+
+The follower must judge the leader by its whole log, rather than by the part that one message contains.
+"""
 
 from random import Random
 
@@ -11,7 +14,7 @@ from tests.seeds import seeds
 
 @pytest.mark.parametrize("seed", seeds(4))
 @virtual
-async def test_a_leader_is_not_contested_if_its_first_message_to_a_follower_confirms_a_read(seed):
+async def test_bonded_follower_accepts_a_new_leader_whose_first_message_is_a_read_confirmation(seed):
     draw = Random(seed)
     cluster = Cluster(5, machine=Counter, quorum="bonded", latency=0.05, seed=seed)
     old_leader = await cluster.when().leader_elected()

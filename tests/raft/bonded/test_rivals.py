@@ -1,4 +1,7 @@
-"""Bonded quorum when a group falls apart and meets again: one history wins everywhere, and what it cost is reported."""
+"""Tests split brain under bonded quorum: after a partition heals, one history wins and lost writes are reported.
+
+The tests keep their own list of acknowledged writes, and compare it with the machines and with ``timeline.commands()``.
+"""
 
 from __future__ import annotations
 
@@ -25,14 +28,14 @@ from tests.raft.bonded.helpers import (
 
 
 async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[str]:
-    """What was acknowledged and is gone is listed as reverted, nothing else is. Returns those keys."""
+    """Asserts that exactly the acknowledged keys that are now missing are reported as reverted, and returns them."""
     held = await items(groups[0])
     frame = groups[0].timeline.commands()
     outcome = {key_of(row.command): row.outcome for row in frame.itertuples()}
     lost = [key for key in acknowledged if key not in held]
     assert [key for key in acknowledged if outcome[key] == "reverted"] == lost
     assert all(outcome[key] == "committed" for key in acknowledged if key in held)
-    last = {row[3]: row[4] for row in rows(groups[0], "command")}  # a history that lost may win later on
+    last = {row[3]: row[4] for row in rows(groups[0], "command")}  # A reverted command can be restored later.
     reported = {ident for ident, verdict in last.items() if verdict == "reverted"}
     assert reported == {row.ident for row in frame.itertuples() if row.outcome == "reverted"}
     return lost
@@ -41,7 +44,7 @@ async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[
 @pytest.mark.further
 @pytest.mark.sampled(15)
 @pytest.mark.parametrize("seed", range(100))
-def test_given_a_split_three_to_two_with_writes_on_both_sides_when_healed_then_one_history_wins(seed: int) -> None:
+def test_one_history_wins_after_both_sides_of_a_bonded_partition_accepted_writes(seed: int) -> None:
     @virtual
     async def check() -> None:
         draw = random.Random(seed)
@@ -72,7 +75,7 @@ def test_given_a_split_three_to_two_with_writes_on_both_sides_when_healed_then_o
 
 
 @virtual
-async def test_given_three_that_never_met_when_they_meet_then_one_leads_and_the_losers_revert() -> None:
+async def test_longest_log_wins_and_the_others_revert_when_three_isolated_bonded_leaders_meet() -> None:
     network = Network(seed=9)
     for name in "abc":
         network.peer(name)
@@ -94,7 +97,7 @@ async def test_given_three_that_never_met_when_they_meet_then_one_leads_and_the_
 
 
 @virtual
-async def test_given_one_of_five_that_leads_itself_when_it_comes_back_then_no_machine_contradicts_the_log() -> None:
+async def test_isolated_bonded_leader_without_writes_adopts_the_majority_history_when_it_returns() -> None:
     network = Network(seed=12)
     groups = await joined(network, "abcde")
     await put(groups[0], "before")
@@ -112,7 +115,7 @@ async def test_given_one_of_five_that_leads_itself_when_it_comes_back_then_no_ma
 
 
 @virtual
-async def test_given_a_bridge_that_alone_sees_both_sides_then_one_history_remains_on_both() -> None:
+async def test_only_peer_that_reaches_both_sides_of_a_bonded_partition_becomes_the_leader() -> None:
     for seed in range(5):
         cluster = Cluster(["a", "b", "bridge", "c", "d"], machine=KeyValue, quorum="bonded", seed=seed)
         groups = groups_of(cluster)
@@ -131,7 +134,7 @@ async def test_given_a_bridge_that_alone_sees_both_sides_then_one_history_remain
 
 
 @virtual
-async def test_given_two_leaders_that_only_a_bridge_sees_when_it_appears_then_a_new_election_decides() -> None:
+async def test_two_bonded_groups_merge_into_one_history_when_a_peer_joins_that_reaches_both() -> None:
     network = Network(seed=14)
     for name in ("a", "b", "bridge", "c", "d"):
         network.peer(name)
@@ -151,7 +154,7 @@ async def test_given_two_leaders_that_only_a_bridge_sees_when_it_appears_then_a_
 
 
 @virtual
-async def test_given_a_loser_that_is_killed_before_the_heal_then_its_lost_command_is_listed_after_its_restart() -> None:
+async def test_lost_command_is_reported_as_reverted_if_its_peer_was_down_when_the_partition_healed() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=4)
     groups = groups_of(cluster)
     await cluster.when().leader_elected()
@@ -171,7 +174,7 @@ async def test_given_a_loser_that_is_killed_before_the_heal_then_its_lost_comman
 
 
 @virtual
-async def test_given_a_killed_loser_that_gets_the_other_history_as_a_snapshot_then_its_lost_command_is_listed() -> None:
+async def test_lost_command_is_reported_as_reverted_if_the_winning_history_arrives_as_a_snapshot() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=4, config=ConsensusConfig(snapshot_every=2))
     groups = groups_of(cluster)
     await cluster.when().leader_elected()
@@ -190,7 +193,7 @@ async def test_given_a_killed_loser_that_gets_the_other_history_as_a_snapshot_th
 
 
 @virtual
-async def test_given_a_history_that_loses_and_wins_again_then_its_commands_are_listed_as_committed() -> None:
+async def test_reverted_commands_are_reported_as_committed_if_their_history_wins_later() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=5)
     groups = groups_of(cluster)
     await cluster.when().leader_elected()
@@ -218,7 +221,7 @@ async def test_given_a_history_that_loses_and_wins_again_then_its_commands_are_l
 
 
 @virtual
-async def test_given_entries_that_only_one_peer_holds_when_it_comes_back_then_they_are_removed_at_once() -> None:
+async def test_command_of_an_isolated_leader_is_resolved_after_healing_without_further_writes() -> None:
     for quorum in Quorum:
         cluster = Cluster(3, machine=KeyValue, quorum=quorum, seed=3)
         leader = await cluster.when().leader_elected()
@@ -239,7 +242,7 @@ async def test_given_entries_that_only_one_peer_holds_when_it_comes_back_then_th
 
 
 @pytest.mark.slow
-def test_given_storms_of_faults_when_all_is_healed_then_all_peers_end_equal() -> None:
+def test_all_bonded_peers_converge_after_random_faults_are_healed() -> None:
     for seed in range(12):
         for every in (None, 3):
             virtual(storm)(seed, every)

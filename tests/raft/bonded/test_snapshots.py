@@ -1,4 +1,7 @@
-"""Snapshots: the log behind them is pruned, and who needs pruned entries gets the snapshot (Raft 7)."""
+"""Tests log compaction and the transfer of snapshots in running groups (Raft paper, section 7).
+
+The tests write known keys to a ``KeyValue``, and expect to find them on every peer.
+"""
 
 from __future__ import annotations
 
@@ -18,25 +21,25 @@ Disks = Callable[[str], Any]
 
 @pytest.fixture(params=["memory", "sqlite"])
 def disks(request: pytest.FixtureRequest, tmp_path: Path) -> Disks:
-    """Makes a peer's disk."""
+    """Returns a function that creates the disk of a peer."""
     return (
         (lambda name: MemoryLog()) if request.param == "memory" else (lambda name: SqliteLog(tmp_path / f"{name}.db"))
     )
 
 
-def bases(cluster: Cluster) -> list[int]:
-    """Up to which index each peer has pruned its log."""
+def snapshot_indexes(cluster: Cluster) -> list[int]:
+    """Returns the index up to which each peer has compacted its log."""
     return [cluster.view()["peers"][peer.id]["base"] for peer in cluster]
 
 
 async def fill(group: Group, keys: Iterable[int]) -> None:
-    """Put them a few at a time: one write to each disk for those together."""
+    """Writes the keys in batches of four, which reduces the number of disk writes."""
     commands = [KeyValue.Put(key, key) for key in keys]
     for place in range(0, len(commands), 4):
         await group.execute_many(commands[place : place + 4], timeout=PATIENCE)
 
 
-async def equal(cluster: Cluster, keys: int) -> None:
+async def assert_all_have_keys(cluster: Cluster, keys: int) -> None:
     groups = groups_of(cluster)
     await settled(groups)
     for group in groups:
@@ -45,29 +48,29 @@ async def equal(cluster: Cluster, keys: int) -> None:
 
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_given_snapshot_every_when_commands_are_applied_then_logs_are_pruned(quorum: str, disks: Disks) -> None:
+def test_logs_are_compacted_when_snapshot_every_is_set(quorum: str, disks: Disks) -> None:
     @virtual
     async def check() -> None:
         async with Cluster(3, machine=KeyValue, seed=1, quorum=quorum, config=EVERY, storage=disks) as cluster:
             await fill(cluster["a"].group, range(35))
-            await equal(cluster, 35)
-            assert all(25 <= base <= 35 for base in bases(cluster))
+            await assert_all_have_keys(cluster, 35)
+            assert all(25 <= base <= 35 for base in snapshot_indexes(cluster))
 
     check()
 
 
 @virtual
-async def test_given_no_snapshot_every_then_nothing_is_pruned() -> None:
+async def test_logs_are_not_compacted_without_snapshot_every() -> None:
     cluster = Cluster(3, machine=KeyValue, seed=1)
     await fill(cluster["a"].group, range(35))
-    assert bases(cluster) == [0, 0, 0]
+    assert snapshot_indexes(cluster) == [0, 0, 0]
 
 
 @pytest.mark.sampled(4)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("wipe", [False, True])
-def test_given_a_peer_that_needs_pruned_entries_then_it_gets_the_snapshot(
+def test_restarted_peer_that_needs_compacted_entries_gets_a_snapshot_and_reverts_nothing(
     quorum: str, wipe: bool, disks: Disks
 ) -> None:
     @virtual
@@ -78,14 +81,14 @@ def test_given_a_peer_that_needs_pruned_entries_then_it_gets_the_snapshot(
             cluster.kill("c")
             await cluster.clock.advance(10)
             await fill(cluster["a"].group, range(5, 40))
-            assert min(bases(cluster)[:2]) > 5
+            assert min(snapshot_indexes(cluster)[:2]) > 5
             reverted = cluster["c"].group.when().committed().reverted()
             cluster.restart("c", wipe=wipe)
             await cluster["c"].group.when().online(timeout=PATIENCE)
-            await equal(cluster, 40)
+            await assert_all_have_keys(cluster, 40)
             frame = cluster.timeline.messages()
             assert len(frame[(frame.kind == "snapshot") & (frame.dst == "c")]) >= 1
-            assert bases(cluster)[2] >= 10
+            assert snapshot_indexes(cluster)[2] >= 10
             assert not reverted.done(), "it was behind, not on another history"
             assert not [row for row in rows(cluster["a"].group, "command") if row[4] == "reverted"]
 
@@ -95,12 +98,12 @@ def test_given_a_peer_that_needs_pruned_entries_then_it_gets_the_snapshot(
 @pytest.mark.sampled(2)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_given_snapshots_when_all_are_killed_and_restarted_then_nothing_is_lost(quorum: str, disks: Disks) -> None:
+def test_no_data_is_lost_when_all_peers_restart_from_their_snapshots(quorum: str, disks: Disks) -> None:
     @virtual
     async def check() -> None:
         async with Cluster(3, machine=KeyValue, seed=3, quorum=quorum, config=EVERY, storage=disks) as cluster:
             await fill(cluster["a"].group, range(20))
-            await equal(cluster, 20)
+            await assert_all_have_keys(cluster, 20)
             for peer in cluster:
                 cluster.kill(peer)
             for peer in cluster:
@@ -108,13 +111,13 @@ def test_given_snapshots_when_all_are_killed_and_restarted_then_nothing_is_lost(
                 assert peer.group.committed() >= 10, "what the snapshot holds is committed"
             await cluster.when().leader_elected(timeout=PATIENCE)
             await fill(cluster["b"].group, range(20, 50))
-            await equal(cluster, 50)
+            await assert_all_have_keys(cluster, 50)
 
     check()
 
 
 @virtual
-async def test_given_a_restarted_leader_with_pruned_log_then_it_sends_its_snapshot_from_disk() -> None:
+async def test_restarted_leader_sends_the_snapshot_from_its_disk_to_a_wiped_peer() -> None:
     cluster = Cluster(3, machine=KeyValue, seed=4, config=EVERY)
     await cluster.when().leader_elected()
     cluster.kill("c")
@@ -126,11 +129,11 @@ async def test_given_a_restarted_leader_with_pruned_log_then_it_sends_its_snapsh
     cluster.restart("c", wipe=True)
     await cluster["c"].group.when().online(timeout=PATIENCE)
     cluster.restart("b")
-    await equal(cluster, 40)
+    await assert_all_have_keys(cluster, 40)
 
 
 @pytest.mark.parametrize("every", [1, 2, 5])
-def test_given_a_bonded_split_with_pruned_histories_when_healed_then_the_losers_take_the_other_one(every: int) -> None:
+def test_losing_side_of_a_bonded_partition_adopts_the_other_history_despite_log_compaction(every: int) -> None:
     @virtual
     async def check() -> None:
         for seed in range(6):
@@ -164,7 +167,7 @@ def test_given_a_bonded_split_with_pruned_histories_when_healed_then_the_losers_
 
 
 @virtual
-async def test_given_a_newcomer_to_a_pruned_group_then_it_gets_a_snapshot_and_then_the_rest() -> None:
+async def test_peer_that_joins_after_log_compaction_catches_up_from_a_snapshot() -> None:
     network = Network(seed=6)
     groups = [join(network, name, config=EVERY) for name in "ab"]
     await groups[0].when().online()
@@ -176,7 +179,7 @@ async def test_given_a_newcomer_to_a_pruned_group_then_it_gets_a_snapshot_and_th
 
 
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_given_a_late_copy_of_an_old_snapshot_when_it_arrives_then_it_changes_nothing(quorum: str) -> None:
+def test_delayed_duplicate_of_an_old_snapshot_reverts_nothing(quorum: str) -> None:
     @virtual
     async def check() -> None:
         cluster = Cluster(3, machine=KeyValue, seed=1, quorum=quorum, config=ConsensusConfig(snapshot_every=5))
@@ -192,7 +195,7 @@ def test_given_a_late_copy_of_an_old_snapshot_when_it_arrives_then_it_changes_no
         await follower.group.when().committed().reaches(5)
         reverted = follower.group.when().committed().reverted()
         await fill(other, range(5, 17))
-        await equal(cluster, 17)
+        await assert_all_have_keys(cluster, 17)
         frame = cluster.timeline.messages()
         assert len(frame[frame.kind == "snapshot"]) == 2, "the snapshot and its copy"
         assert not reverted.done()

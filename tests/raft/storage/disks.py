@@ -1,4 +1,4 @@
-"""What tests of disks share: a snapshot to write, and everything on a disk as text."""
+"""Helpers for the tests of disks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ def snapshot(index: int, term: int) -> Snapshot:
 
 
 def content(disk: SqliteLog | MemoryLog) -> str:
-    """Everything on it, as text."""
+    """Returns the contents of a disk as text, for comparisons."""
     term, vote, base, entries, kept = disk.read()
     said = None if kept is None else (kept.index, repr(kept.index_term), kept.data, kept.latest, kept.past)
     return repr((term, vote, base, list(entries), said))

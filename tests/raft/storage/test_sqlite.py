@@ -1,4 +1,7 @@
-"""SqliteLog: a real file that outlives its process, even one that is killed in the middle of a run."""
+"""Tests that a ``SqliteLog`` keeps a peer's data across restarts, even if its process is killed during a run.
+
+The expected contents are the writes that were acknowledged earlier.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from tests.repository.tree import ROOT
 
 
 @virtual
-async def live(folder: Path, seed: int, keys: list[str], held: dict[str, str]) -> None:
-    """A group on files: what is there at first is ``held``, then the keys are put."""
+async def run_group(folder: Path, seed: int, keys: list[str], held: dict[str, str]) -> None:
+    """Starts a group from the files in ``folder``, asserts that it contains ``held``, and then writes ``keys``."""
     network = Network(seed=seed)
     groups = [join(network, name, storage=SqliteLog(folder / f"{name}.db")) for name in "abc"]
     for group in groups:
@@ -29,15 +32,15 @@ async def live(folder: Path, seed: int, keys: list[str], held: dict[str, str]) -
     await network.close()
 
 
-def test_given_a_group_on_files_when_a_later_program_opens_them_then_everything_is_there(tmp_path: Path) -> None:
-    live(tmp_path, 1, ["x", "y"], {})
-    live(tmp_path, 2, ["z"], {"x": "b", "y": "b"})
-    live(tmp_path, 3, ["u", "v", "w"], {"x": "b", "y": "b", "z": "b"})
-    live(tmp_path, 3, [], dict.fromkeys("xyzuvw", "b"))
+def test_new_network_that_opens_the_same_sqlite_files_has_all_earlier_writes(tmp_path: Path) -> None:
+    run_group(tmp_path, 1, ["x", "y"], {})
+    run_group(tmp_path, 2, ["z"], {"x": "b", "y": "b"})
+    run_group(tmp_path, 3, ["u", "v", "w"], {"x": "b", "y": "b", "z": "b"})
+    run_group(tmp_path, 3, [], dict.fromkeys("xyzuvw", "b"))
 
 
 @virtual
-async def test_given_a_kill_and_a_restart_then_the_file_was_the_disk_and_a_wipe_empties_it(tmp_path: Path) -> None:
+async def test_sqlite_log_survives_a_restart_and_is_emptied_by_a_wipe(tmp_path: Path) -> None:
     network = Network(seed=1)
     disk = SqliteLog(tmp_path / "a.db")
     group = join(network, "a", storage=disk)
@@ -53,7 +56,7 @@ async def test_given_a_kill_and_a_restart_then_the_file_was_the_disk_and_a_wipe_
     assert group.log_position() == 0
     assert await items(group) == {}
     await network.close()
-    assert reopened(tmp_path / "a.db") == (0, 0)
+    assert read_value_and_last_index(tmp_path / "a.db") == (0, 0)
 
 
 PROGRAM = """
@@ -74,9 +77,7 @@ groupkit.run(main)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_given_a_process_killed_in_the_middle_of_a_run_then_nothing_it_acknowledged_is_lost(
-    quorum: str, tmp_path: Path
-) -> None:
+def test_sqlite_log_loses_no_acknowledged_write_when_the_process_is_killed(quorum: str, tmp_path: Path) -> None:
     acknowledged = 0
     for lines in (11, 4, 17):
         command = [sys.executable, "-c", PROGRAM, str(tmp_path), "7", quorum]
@@ -89,23 +90,23 @@ def test_given_a_process_killed_in_the_middle_of_a_run_then_nothing_it_acknowled
         assert reported == list(range(reported[0], reported[0] + len(reported))) and reported[0] > acknowledged
         acknowledged = reported[-1]
     terms = sorted(last_term(tmp_path / f"{name}.db") for name in "abc")
-    values, lasts = zip(*[reopened(tmp_path / f"{name}.db") for name in "abc"])
-    # Under bonded quorum who lags does not count. After a kill between two writes all followers may lag, and
-    # the next leader, alone and so quick that no virtual time passes, leaves them none to catch up: they have
-    # nothing of its term.
+    values, lasts = zip(*[read_value_and_last_index(tmp_path / f"{name}.db") for name in "abc"])
+    # Under bonded quorum, a follower that is behind does not count. If the process is killed between two writes,
+    # all followers can be behind. The next leader then commits alone, without any virtual time passing, so the
+    # followers never catch up and have no entry of its term.
     alone = quorum == "bonded" and terms[1] < terms[2]
     held = sum(last >= acknowledged for last in lasts)
     assert held >= (1 if alone else 2), "a majority of those who count holds the last one"
     assert max(values) >= acknowledged - 6, "all but the no-ops of leaders counted"
-    caught_up(tmp_path, quorum)
-    values, lasts = zip(*[reopened(tmp_path / f"{name}.db") for name in "abc"])
+    run_until_caught_up(tmp_path, quorum)
+    values, lasts = zip(*[read_value_and_last_index(tmp_path / f"{name}.db") for name in "abc"])
     assert min(lasts) > acknowledged, "given time, all hold it"
     assert len(set(values)) == 1 and values[0] >= acknowledged - 6
 
 
 @virtual
-async def caught_up(folder: Path, quorum: str) -> None:
-    """The same group once more, until all its peers have the same."""
+async def run_until_caught_up(folder: Path, quorum: str) -> None:
+    """Starts the same group again, and runs it until all peers have committed a new command."""
     config = ConsensusConfig(snapshot_every=7)
     disks = {"storage": lambda name: SqliteLog(folder / f"{name}.db"), "config": config, "quorum": quorum}
     async with Cluster(3, machine=Counter, seed=7, **disks) as cluster:  # type: ignore[arg-type]
@@ -115,15 +116,15 @@ async def caught_up(folder: Path, quorum: str) -> None:
 
 
 def last_term(path: Path) -> int:
-    """The term of the last entry on this disk."""
+    """Returns the term of the last entry on this disk."""
     disk = SqliteLog(path)
     _, _, _, entries, kept = disk.read()
     disk.close()
     return int(entries[-1][0] if entries or kept is None else kept.index_term)
 
 
-def reopened(path: Path) -> tuple[int, int]:
-    """(what the counter on this disk stands at, the index of its last entry)."""
+def read_value_and_last_index(path: Path) -> tuple[int, int]:
+    """Returns the value of the counter on this disk, and the index of its last entry."""
     disk = SqliteLog(path)
     _, _, base, entries, kept = disk.read()
     disk.close()
@@ -132,7 +133,7 @@ def reopened(path: Path) -> tuple[int, int]:
 
 
 @virtual
-async def test_given_the_file_of_another_peer_or_group_then_joining_is_refused_and_it_is_untouched(
+async def test_joining_with_the_sqlite_file_of_another_peer_or_group_fails_and_leaves_it_unchanged(
     tmp_path: Path,
 ) -> None:
     network = Network(seed=1)
@@ -159,7 +160,7 @@ async def test_given_the_file_of_another_peer_or_group_then_joining_is_refused_a
 
 
 @virtual
-async def test_given_one_disk_for_two_peers_then_the_second_is_refused(tmp_path: Path) -> None:
+async def test_second_peer_cannot_join_with_a_disk_that_is_already_in_use(tmp_path: Path) -> None:
     network = Network(seed=1)
     for disk in (MemoryLog(), SqliteLog(tmp_path / "one.db")):
         join(network, f"first of {type(disk).__name__}", storage=disk)
@@ -168,7 +169,7 @@ async def test_given_one_disk_for_two_peers_then_the_second_is_refused(tmp_path:
     await network.close()
 
 
-def test_given_a_cluster_that_was_refused_for_a_disk_then_the_others_are_free_again(tmp_path: Path) -> None:
+def test_cluster_that_fails_to_open_one_sqlite_file_releases_the_other_files(tmp_path: Path) -> None:
     def file(name: str) -> SqliteLog:
         return SqliteLog(tmp_path / f"{name}.db")
 
@@ -186,6 +187,6 @@ def test_given_a_cluster_that_was_refused_for_a_disk_then_the_others_are_free_ag
 
 
 @pytest.mark.parametrize("wrong", [3, None, b"x.db", True])
-def test_given_a_value_that_is_not_a_path_then_the_error_shows_it(wrong: object) -> None:
+def test_sqlite_log_refuses_an_argument_that_is_not_a_path_and_shows_the_value(wrong: object) -> None:
     with pytest.raises(TypeError, match=f"SqliteLog takes the path of a file, not {wrong!r}"):
         SqliteLog(wrong)  # type: ignore[arg-type]

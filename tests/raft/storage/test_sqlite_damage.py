@@ -1,4 +1,7 @@
-"""A file that is no sound disk of this peer is refused with its path and what is wrong, and left as it is."""
+"""Tests that ``SqliteLog`` refuses a damaged file, reports its path and the reason, and does not modify it.
+
+The tests write a valid file, and then corrupt its bytes or its tables.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ from tests.repository.tree import ROOT
 
 @pytest.fixture
 def written(tmp_path: Path) -> Path:
-    """The disk of a peer that has lived a little: terms, a vote, entries of all sorts, a snapshot."""
+    """Returns the path of a valid disk with several terms, entries of different kinds, and a snapshot."""
     path = tmp_path / "peer.db"
     disk = SqliteLog(path)
     for n in range(1, 40):
@@ -76,7 +79,7 @@ def one_command_changed(whole: bytes) -> bytes:
         (one_command_changed, "does not match its checksum"),
     ],
 )
-def test_given_a_damaged_file_then_it_is_refused_with_path_and_reason_and_left_untouched(
+def test_corrupted_sqlite_file_is_refused_with_its_path_and_reason_and_left_unchanged(
     damage: Callable[[bytes], bytes], reason: str, written: Path
 ) -> None:
     harmed = damage(written.read_bytes())
@@ -110,9 +113,7 @@ TAMPERING = {
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("what", TAMPERING)
-def test_given_a_sound_sqlite_file_with_wrong_content_then_it_is_refused_and_left_untouched(
-    what: str, written: Path
-) -> None:
+def test_sqlite_file_with_tampered_tables_is_refused_and_left_unchanged(what: str, written: Path) -> None:
     db = sqlite3.connect(written)
     db.execute(TAMPERING[what])
     db.commit()
@@ -123,7 +124,7 @@ def test_given_a_sound_sqlite_file_with_wrong_content_then_it_is_refused_and_lef
 
 
 @pytest.mark.slow
-def test_given_any_flipped_bit_then_it_is_refused_or_what_is_read_is_what_was_written(written: Path) -> None:
+def test_sqlite_file_with_a_flipped_bit_is_either_refused_or_read_correctly(written: Path) -> None:
     disk = SqliteLog(written)
     expected = content(disk)
     disk.close()
@@ -144,18 +145,18 @@ def test_given_any_flipped_bit_then_it_is_refused_or_what_is_read_is_what_was_wr
     assert refused > 20
 
 
-def test_given_a_folder_or_a_missing_one_then_the_path_is_named(tmp_path: Path) -> None:
+def test_sqlite_log_error_shows_the_path_if_it_is_a_folder_or_its_folder_is_missing(tmp_path: Path) -> None:
     assert_refused(tmp_path, "not a file")
     with pytest.raises(FileNotFoundError, match="nowhere"):
         SqliteLog(tmp_path / "nowhere" / "a.db")
 
 
 @pytest.mark.further
-def test_given_a_file_in_use_then_it_is_refused_here_and_in_other_processes(written: Path) -> None:
+def test_sqlite_file_in_use_cannot_be_opened_by_the_same_or_another_process(written: Path) -> None:
     holder = SqliteLog(written)
     assert_refused(written, "Close that peer's cluster or SqliteLog first")
     other = f"from groupkit import SqliteLog; SqliteLog({str(written)!r})"
-    for _ in range(2):  # the attempt here must not have let go of the lock
+    for _ in range(2):  # A failed attempt in this process must not release the lock.
         run = subprocess.run([sys.executable, "-c", other], capture_output=True, text=True, cwd=ROOT, timeout=600)
         assert run.returncode == 1 and "DamagedLog" in run.stderr and str(written) in run.stderr
         assert_refused(written, "Close that peer's cluster or SqliteLog first")

@@ -1,4 +1,4 @@
-"""SqliteLog against MemoryLog: the file holds what memory would."""
+"""Tests ``SqliteLog`` with generated sequences of writes. The expected contents come from a ``MemoryLog``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A disk opens with any data in it. One that would call a function is refused before it does."""
+"""Tests which pickled objects ``SqliteLog`` accepts at each setting of ``trusted``.
+
+Accepted values are compared with the originals. A file that could run code must be refused before that code runs.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +64,7 @@ def zero() -> int:
 
 
 class Calls:
-    """Its pickle is a call."""
+    """An object that calls a function when it is unpickled."""
 
     def __init__(self, function: Any, *arguments: Any) -> None:
         self.call = function, arguments
@@ -107,22 +110,22 @@ def read(path: Path, trusted: bool | None = False) -> tuple[Any, Any]:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_commands_of_plain_data_are_read(command: Any, tmp_path: Path) -> None:
+def test_untrusted_sqlite_log_reads_commands_that_are_plain_data(command: Any, tmp_path: Path) -> None:
     assert read(written(tmp_path, checked(command)))[0] == command
 
 
 @pytest.mark.parametrize("state", STATES)
-def test_usual_states_are_read(state: Any, tmp_path: Path) -> None:
+def test_untrusted_sqlite_log_reads_snapshots_of_common_types(state: Any, tmp_path: Path) -> None:
     assert repr(read(written(tmp_path, data=to_bytes(state)))[1]) == repr(state)
 
 
-def test_random_generators_are_read(tmp_path: Path) -> None:
+def test_untrusted_sqlite_log_restores_the_state_of_random_generators(tmp_path: Path) -> None:
     state: list[Any] = [random.Random(1), np.random.default_rng(1), np.random.RandomState(1)]
     assert [one.random() for one in read(written(tmp_path, data=to_bytes(state)))[1]] == [one.random() for one in state]
 
 
 @pytest.mark.parametrize("place", ["command", "packed", "data", "latest", "index_term"])
-def test_a_pickled_function_call_is_refused_in_any_field(place: str, tmp_path: Path) -> None:
+def test_sqlite_log_refuses_a_pickled_function_call_in_any_field_without_running_it(place: str, tmp_path: Path) -> None:
     class Stamped(Calls):
         def __int__(self) -> int:
             return 1
@@ -156,18 +159,18 @@ def test_a_pickled_function_call_is_refused_in_any_field(place: str, tmp_path: P
         np.load,
     ],
 )
-def test_pickles_that_are_not_plain_data_are_refused(value: Any) -> None:
+def test_check_pickle_refuses_pickles_that_are_not_plain_data(value: Any) -> None:
     with pytest.raises(NotData):
         check_pickle(to_bytes(value))
 
 
-def test_a_file_causes_no_import() -> None:
+def test_check_pickle_does_not_import_a_module_that_the_pickle_refers_to() -> None:
     with pytest.raises(NotData, match="if this is your module, import it first"):
         check_pickle(b"cthis\ns\n.")
     assert "this" not in sys.modules
 
 
-def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
+def test_sqlite_log_with_trusted_true_reads_an_object_that_trusted_false_refuses(tmp_path: Path) -> None:
     path = written(tmp_path, data=to_bytes(partial(max, 3)))
     with pytest.raises(DamagedLog, match=r"the snapshot in it contains a call of functools.partial"):
         SqliteLog(path, trusted=False)
@@ -175,7 +178,7 @@ def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="Python has deprecated pickles of itertools")
-def test_iterators_are_read(tmp_path: Path) -> None:
+def test_untrusted_sqlite_log_reads_snapshots_that_contain_iterators(tmp_path: Path) -> None:
     state = itertools.cycle("ab"), iter([7]), collections.defaultdict[str, int](itertools.count(3).__next__)
     turns, rest, numbers = read(written(tmp_path, data=to_bytes(state)))[1]
     assert (next(turns), next(rest), numbers["new"]) == ("a", 7, 3)
@@ -193,7 +196,9 @@ OF_LIBRARIES = [
 
 
 @pytest.mark.parametrize("state", OF_LIBRARIES)
-def test_by_default_objects_of_imported_packages_are_read(state: Any, tmp_path: Path) -> None:
+def test_sqlite_log_reads_objects_of_imported_packages_by_default_but_not_with_trusted_false(
+    state: Any, tmp_path: Path
+) -> None:
     path = written(tmp_path, Packed([state]), data=to_bytes([state, STATES]))
     assert repr(read(path, None)) == repr(([state], [state, STATES]))
     with pytest.raises(DamagedLog, match="trusted=True"):
@@ -216,6 +221,6 @@ RUNNING = [os.system, os.popen, os.remove, eval, exec, open, __import__, subproc
     ],
     ids=lambda data: "",
 )
-def test_by_default_what_runs_code_is_refused(data: bytes, tmp_path: Path) -> None:
+def test_sqlite_log_refuses_pickles_that_could_run_code_by_default(data: bytes, tmp_path: Path) -> None:
     with pytest.raises(DamagedLog, match="could run code"):
         SqliteLog(written(tmp_path, data=data))

@@ -1,4 +1,4 @@
-"""Disks: whatever was written is there again, entry by entry."""
+"""Tests that a ``MemoryLog`` returns what was written to it. The generated test uses a plain list as its model."""
 
 from __future__ import annotations
 
@@ -46,26 +46,26 @@ def test_a_disk_holds_what_a_list_would_hold(steps: list[tuple[str, int, int]]) 
         assert disk.read() == (term, vote, base, model, kept)
 
 
-def test_what_was_read_is_a_copy() -> None:
+def test_memory_log_read_returns_a_copy_of_its_entries() -> None:
     disk = MemoryLog()
     disk.write(1, "a", [(1, [(1, "x", None)])], None)
     disk.read()[3].append("scribble")  # type: ignore[attr-defined]
     assert disk.read()[3] == [(1, "x", None)]
 
 
-def test_a_snapshot_of_another_history_leaves_no_entry_of_the_former_one() -> None:
+def test_memory_log_discards_all_entries_when_it_stores_a_conflicting_snapshot() -> None:
     disk, other = MemoryLog(), Snapshot(2, 2, 2, b"data", {}, 0)
     disk.write(1, None, [(1, [(1, "x", None), (1, "y", None), (1, "z", None)])], None)
     disk.write(2, None, [], other)
     assert disk.read() == (2, None, 2, [], other)
 
 
-def test_each_start_gets_a_higher_number_than_all_earlier_starts() -> None:
+def test_memory_log_begin_returns_a_higher_number_at_each_start() -> None:
     disk = MemoryLog()
     assert [disk.begin(least) for least in (0, 0, 5, 2)] == [1, 2, 6, 7]
 
 
-def test_a_wiped_disk_holds_neither_term_nor_vote() -> None:
+def test_wiped_memory_log_has_no_term_vote_or_entries() -> None:
     disk = MemoryLog()
     disk.write(3, "a", [(1, [(3, "x", None)])], None)
     disk.wipe()
