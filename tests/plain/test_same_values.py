@@ -302,7 +302,7 @@ def test_generated_cell_recreates_values_of_many_types_exactly():
         assert described(round_trip_through_cell(value)) == described(value)
 
 
-def test_a_cell_names_what_it_lacks():
+def test_cell_lists_values_it_cannot_recreate():
     @dataclass(frozen=True)
     class Salted:
         salt: InitVar[int]
@@ -312,7 +312,10 @@ def test_a_cell_names_what_it_lacks():
     endless.append(endless)
     for value, text in [
         (made_here(1), "# define here: MadeHere"),
-        (Job(Salted(1)), "cannot be written as Python: test_a_cell_names_what_it_lacks.<locals>.Salted()"),
+        (
+            Job(Salted(1)),
+            "cannot be written as Python: test_cell_lists_values_it_cannot_recreate.<locals>.Salted()",
+        ),
         (endless, "cannot be written as Python: [1, [...]]"),
     ]:
         assert text in Code(["Cluster"], [value], [written(value)]).cell

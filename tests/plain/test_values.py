@@ -48,7 +48,7 @@ PLAIN = st.recursive(
 
 @pytest.mark.slow
 @given(PLAIN)
-def test_plain_data_comes_back_the_same(value: Any) -> None:
+def test_plain_data_survives_a_round_trip_through_json(value: Any) -> None:
     through = decode(json.loads(json.dumps(encode(value), allow_nan=False)))
     assert type(through) is type(value)
     assert stable_repr(through) == stable_repr(value)
@@ -56,7 +56,7 @@ def test_plain_data_comes_back_the_same(value: Any) -> None:
 
 @pytest.mark.slow
 @given(st.none() | st.booleans() | st.integers() | st.text() | st.binary() | st.floats())
-def test_simple_values_show_as_their_repr(value: Any) -> None:
+def test_stable_repr_equals_repr_for_scalar_values(value: Any) -> None:
     assert stable_repr(value) == repr(value)
 
 

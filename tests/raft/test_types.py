@@ -22,7 +22,7 @@ COUNTS = st.integers(0, LARGEST)
 
 @pytest.mark.parametrize("kind", [Index, Term])
 @given(a=COUNTS, b=COUNTS)
-def test_counts_behave_as_plain_ints(kind: Any, a: int, b: int) -> None:
+def test_index_and_term_behave_like_plain_ints(kind: Any, a: int, b: int) -> None:
     one, other = kind(a), kind(b)
     assert (one == other, one < other, hash(one), int(one)) == (a == b, a < b, hash(a), a)
     assert one.distance(other) == abs(a - b) == other.distance(one)
@@ -68,7 +68,7 @@ def test_cursor_is_immutable_hashable_and_converts_to_its_index() -> None:
 
 
 @given(st.integers(0, 50), st.integers(0, 50))
-def test_ranges_include_both_ends(a: int, b: int) -> None:
+def test_index_range_includes_both_ends_and_cannot_be_empty(a: int, b: int) -> None:
     if b < a:
         with pytest.raises(ValueError, match="is empty"):
             IndexRange(a, b)

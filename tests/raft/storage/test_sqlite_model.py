@@ -26,7 +26,7 @@ steps: st.SearchStrategy[Steps] = st.lists(
 @pytest.mark.further
 @settings(max_examples=40)
 @given(steps)
-def test_given_any_writes_then_the_file_holds_what_memory_would(
+def test_sqlite_log_has_the_same_contents_as_a_memory_log_after_any_sequence_of_writes(
     tmp_path_factory: pytest.TempPathFactory, given: Steps
 ) -> None:
     path = tmp_path_factory.mktemp("disk") / "peer.db"

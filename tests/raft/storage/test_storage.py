@@ -21,7 +21,9 @@ STEPS = st.lists(
 
 
 @given(STEPS)
-def test_a_disk_holds_what_a_list_would_hold(steps: list[tuple[str, int, int]]) -> None:
+def test_memory_log_matches_a_list_after_any_sequence_of_writes_snapshots_and_wipes(
+    steps: list[tuple[str, int, int]],
+) -> None:
     disk, model, base, term, kept = MemoryLog(), [], 0, 0, None  # type: ignore[var-annotated]
     for what, place, count in steps:
         if what == "wipe":
