@@ -127,15 +127,20 @@ def test_initial_option_sets_the_starting_value_of_the_model(calls: list[str], c
     assert (check(table(*calls))[0], check(table(*calls), "--initial", "5")[0]) == (1, 0)
 
 
-def test_check_command_applies_its_step_budget_and_file_size_limit_and_shows_progress(
+INCREMENTS = table(*["inc 1>ok"] * 20, "value>20")
+
+
+def test_check_command_shows_progress_and_gives_no_verdict_if_the_budget_is_too_small(
     check: Check, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    text = table(*["inc 1>ok"] * 20, "value>20")
     monkeypatch.setattr(command, "QUIET_SECONDS", 0)
-    status, printed = check(text, "--budget", "3")
+    status, printed = check(INCREMENTS, "--budget", "3")
     assert status == 3 and "Give a larger --budget" in printed and "Searching: " in printed
-    assert check(text, "--budget", "none")[0] == 0
-    status, printed = check(text, "--max-bytes", "100")
+    assert check(INCREMENTS, "--budget", "none")[0] == 0
+
+
+def test_check_command_rejects_a_file_larger_than_max_bytes(check: Check) -> None:
+    status, printed = check(INCREMENTS, "--max-bytes", "100")
     assert status == 2 and "has more than 100 bytes" in printed
 
 

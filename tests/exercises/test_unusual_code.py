@@ -48,30 +48,42 @@ def test_assertions_in_tasks_and_on_storm_or_explore_results_decide_the_grade(st
     assert exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine).score == number
 
 
-def test_task_error_propagates_and_unreached_scenario_is_a_doubt_but_a_request_timeout_passes():
+def grade_with_task(task):
+    """Grades a run that waits for ``task(run)`` in an asyncio task, and never retrieves its result.
+
+    The solution responds to a request with None, except that it ignores requests with a false value.
+    """
+
     class Mine(Node):
         def on_client_request(self, request, value):
             if value:
                 self.answer(request, None)
 
-    def checked(task):
-        async def steps(run):
-            run.start()
-            await asyncio.wait([asyncio.create_task(task(run))])
+    async def steps(run):
+        run.start()
+        await asyncio.wait([asyncio.create_task(task(run))])
 
-        parts = [exercises.Section("one", "the notes", [steps])]
-        return exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine)
+    parts = [exercises.Section("one", "the notes", [steps])]
+    return exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine)
 
+
+def test_type_error_in_a_background_task_of_a_run_propagates_from_check():
     async def compares(run):
         assert await run.cluster["a"].request(1) > 0
 
+    with pytest.raises(TypeError, match="NoneType"):
+        grade_with_task(compares)
+
+
+def test_scenario_that_a_background_task_never_reaches_sets_the_doubt_of_the_grade():
+    assert "never reached: a leader" in grade_with_task(lambda run: run.reach("a leader", lambda nodes: False)).doubt
+
+
+def test_request_timeout_in_a_background_task_does_not_fail_the_part():
     async def only_asks(run):
         await run.cluster["a"].request(0, timeout=1)
 
-    with pytest.raises(TypeError, match="NoneType"):
-        checked(compares)
-    assert "never reached: a leader" in checked(lambda run: run.reach("a leader", lambda nodes: False)).doubt
-    assert checked(only_asks)
+    assert grade_with_task(only_asks)
 
 
 @pytest.mark.slow

@@ -80,24 +80,25 @@ def test_error_while_loading_a_submitted_notebook_reports_the_cell_and_line(tmp_
     assert (result.status, result.grade["score"]) == (2, None)
 
 
-def test_grader_accepts_renamed_classes_and_explains_an_ambiguous_choice_or_a_wrong_base_class(tmp_path, load):
-    path = tmp_path / "mine.py"
-    start = "from groupkit import Node, exercises\n"
-    request = "    def on_client_request(self, request, value): self.answer(request, 'commit')\n"
-    decision = "    decision = None\n"
-    path.write_text(f"{start}class Boss(Node):\n{decision}{request}class Clerk(Node):\n{decision}", encoding="utf-8")
-    assert "votes" in judge(exercises.two_phase_commit, load(path.read_bytes(), path.name), path.name).printed
-    path.write_text(
-        f"{start}class A(Node):\n{decision}{request}class B(Node): pass\nclass C(Node): pass\n", encoding="utf-8"
-    )
-    assert "mine.py defines A, B, C. Specify what to grade, as in mine.py:Name,Name" in (
-        judge(exercises.two_phase_commit, load(path.read_bytes(), path.name), path.name).printed
-    )
-    path.write_text(f"{start}class Mine(Node):\n    def grants_vote(self, *values): return True\n", encoding="utf-8")
-    assert (
-        "Inherit from exercises.vote.Start"
-        in judge(exercises.vote, load(path.read_bytes(), path.name), path.name).printed
-    )
+IMPORTS = "from groupkit import Node, exercises\n"
+DECISION = "    decision = None\n"
+REQUEST = "    def on_client_request(self, request, value): self.answer(request, 'commit')\n"
+
+
+def test_grader_accepts_a_coordinator_and_a_worker_with_other_class_names(load):
+    source = f"{IMPORTS}class Boss(Node):\n{DECISION}{REQUEST}class Clerk(Node):\n{DECISION}"
+    assert "votes" in judge(exercises.two_phase_commit, load(source, "mine.py"), "mine.py").printed
+
+
+def test_grader_asks_for_class_names_if_several_classes_could_be_the_worker(load):
+    source = f"{IMPORTS}class A(Node):\n{DECISION}{REQUEST}class B(Node): pass\nclass C(Node): pass\n"
+    printed = judge(exercises.two_phase_commit, load(source, "mine.py"), "mine.py").printed
+    assert "mine.py defines A, B, C. Specify what to grade, as in mine.py:Name,Name" in printed
+
+
+def test_grader_names_the_required_base_class_if_the_solution_has_another_one(load):
+    source = f"{IMPORTS}class Mine(Node):\n    def grants_vote(self, *values): return True\n"
+    assert "Inherit from exercises.vote.Start" in judge(exercises.vote, load(source, "mine.py"), "mine.py").printed
 
 
 @pytest.mark.parametrize("magic", ["%%time", "%pip install groupkit", "files = !ls"])
