@@ -86,14 +86,22 @@ def test_crash_scenario_elects_no_leader_with_fixed_latency_and_equal_timeouts()
 
 
 @pytest.mark.slow
-def test_election_scenarios_show_the_effects_of_loss_asymmetry_drift_and_differing_terms():
+def test_downtime_after_a_crash_grows_with_packet_loss_but_little_with_asymmetry_or_drift():
     base = {"low": 0.150, "high": 0.300}
     runs = quiet(papers.crash, [base, base | {"loss": 0.5}, base | {"asymmetry": 0.9}, base | {"drift": 0.3}], 30)
     medians = runs.groupby(["loss", "asymmetry", "drift"], dropna=False, sort=False)["downtime"].median().tolist()
     assert runs["error"].isna().all()
     assert medians[1] > 2 * medians[0] and medians[2] < 1.3 * medians[0] and medians[3] < 1.3 * medians[0]
+
+
+@pytest.mark.slow
+def test_election_takes_longer_if_the_peers_start_in_different_terms():
     spread = quiet(papers.first_terms, {"spread": [0, 100]}, 30).groupby("spread")["downtime"].mean()
     assert spread[100] > spread[0] > 0.150
+
+
+@pytest.mark.slow
+def test_peer_with_a_fast_clock_deposes_the_leader_only_without_pre_vote():
     fast = quiet(papers.drifting, {"rate": [1.0, 3.0], "pre_vote": [False, True]}, 4)
     deposed = fast.groupby(["rate", "pre_vote"])["deposed"].mean()
     assert deposed.tolist() == [0, 0, 1, 0]

@@ -70,14 +70,20 @@ def test_config_refuses_durations_that_overflow_a_float() -> None:
         ConsensusConfig(election_timeout=1.7e308, election_timeout_jitter=1.7e308)
 
 
-def test_config_refuses_invalid_voters_and_invalid_quorum_settings() -> None:
+def test_config_sorts_its_voters_and_requires_distinct_non_empty_names() -> None:
     assert ConsensusConfig(voters=["b", "a"]).voters == ("a", "b")  # type: ignore[arg-type]
     for bad, text in [("ab", "not the string 'ab'"), (("a", "a"), "'a' more than once"), ((), "is empty"),
                       (("",), "empty name"), (3, "not 3")]:  # fmt: skip
         with pytest.raises((ValueError, TypeError), match=text):
             ConsensusConfig(voters=bad)  # type: ignore[arg-type]
+
+
+def test_config_refuses_voters_together_with_bonded_quorum() -> None:
     with pytest.raises(ValueError, match="omit one of the two"):
         ConsensusConfig(voters=("a",), quorum="bonded")
+
+
+def test_config_refuses_an_unknown_quorum_and_lists_the_valid_ones() -> None:
     with pytest.raises(ValueError, match="Quorum is one of 'members', 'bonded', not 'all'"):
         ConsensusConfig(quorum="all")
 
