@@ -81,7 +81,7 @@ def test_the_whole_run_ends_at_now_and_a_close_up_lasts_until_it_is_ended_or_a_f
     wait_shown(nb, 300, 303)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader")
     chart.press("+")
-    nb.wait_text(".gk-close-up", "Past: 151")
+    nb.wait_text(".gk-close-up", "Past: 152")
     chart.press("End")
     wait_window(nb, 0, 600)
     wait_attribute(nb, ".gk", "data-state", "paused")

@@ -120,11 +120,11 @@ def isolate_from_a_cell_and_compare_with_the_first(lecture):
 
 def kill_in_slow_motion_and_select_the_numbers(lecture):
     lecture.dashboard.locator("[data-do=slow-motion]").click()
-    lecture.run("cluster.clock.resume(); cluster.kill(cluster.leader())")
+    lecture.run("killed_at = cluster.clock.now; cluster.kill(cluster.leader()); cluster.clock.resume()")
     lecture.shows(lecture.plot, "^The leader . was killed: (an )?outage")
     lecture.dashboard.locator("[data-do=slow-motion]").click()
     lecture.run("cluster.clock.pause()")
-    lecture.talk(70)
+    lecture.talk("killed_at + 70 - cluster.clock.now")  # The rest of the run must not depend on the computer's speed.
     lecture.both_show_failover("1 min ago The leader . was killed")
 
     period = lecture.shows(lecture.plot, "killed")

@@ -39,6 +39,7 @@ class Incident:
     rank: Rank = Rank.UNNAMED
     change_count: int = 0
     fault_count: int = 0
+    begins_with_fault: bool = False
     causes: tuple[float, ...] = ()  # When the earlier faults and outages began that end in this incident.
     is_minor: bool = True  # It consists only of requests.
     has_outage: bool = False  # An outage began in it.
@@ -56,6 +57,7 @@ class Incident:
             "end": round(self.end, 6),
             "title": self.title + more_faults,
             "causes": [round(time, 6) for time in causes],
+            "begins_with_fault": self.begins_with_fault,
             "is_busy": self.change_count > MAX_CALM_CHANGES,
             "is_minor": self.is_minor,
             "delays_requests": self.delays_requests,
@@ -64,13 +66,15 @@ class Incident:
 
     def extended_by(self, change: Change) -> Incident:
         """Returns the incident with one more change, which must not begin before its other changes."""
+        is_fault = change.rank == Rank.FAULT
         has_new_cause = change.since < self.start and change.since not in self.causes
         return Incident(
             start=self.start,
             end=max(self.end, change.end),
             title=change.text if change.rank > self.rank else self.title,
             rank=max(self.rank, change.rank),
-            fault_count=self.fault_count + (change.rank == Rank.FAULT),
+            fault_count=self.fault_count + is_fault,
+            begins_with_fault=self.begins_with_fault or (is_fault and change.start == self.start),
             change_count=self.change_count + 1,
             causes=(*self.causes, change.since) if has_new_cause else self.causes,
             is_minor=self.is_minor and change.rank == Rank.REQUEST,

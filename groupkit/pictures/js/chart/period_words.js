@@ -74,7 +74,7 @@ function effectText(incident, worst, waits, { high }) {
 }
 
 /** @type {(incident: Incident, outages: Band[], finding: Finding, period: Period) => Headline} */
-function outageHeadline({ start, title }, outages, finding, { high }) {
+function outageHeadline({ start, title, begins_with_fault: beginsWithFault }, outages, finding, { high }) {
   const last = outages[outages.length - 1];
   const length = durationText(lengthOf(last));
   const hasEnded = !last.open && last.end <= high;
@@ -96,8 +96,8 @@ function outageHeadline({ start, title }, outages, finding, { high }) {
   let state = "an outage began";
   if (hasEnded) state = `outage of ${length}`;
   else if (isOngoing && lengthOf(last) > ROUNDS_TO_ZERO) state = `outage for ${length} so far`;
-  // The incident's title is shorter than the cause, but it stands for the cause only if both began together.
-  const causes = last.start === start ? [last.why, title] : [last.why];
+  // The incident's title is shorter than the cause, but it can replace the cause only if that fault began the outage.
+  const causes = beginsWithFault && last.start === start ? [last.why, title] : [last.why];
   return headline([...causes.map((cause) => `${cause}: ${state}`), state], state, last.start);
 }
 

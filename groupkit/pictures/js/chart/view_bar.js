@@ -42,8 +42,8 @@ export class ViewBar extends CanvasPanel {
     this.buttons = VIEWS.map(([view, text, title]) =>
       h("button", { type: "button", "data-view": view, title, onclick: () => chart.chooseView(view) }, text),
     );
-    const group = h("div", { class: "gk-views", role: "group", "aria-label": "Time range" }, ...this.buttons);
-    this.element = h("div", { class: "gk-view-bar", hidden: true }, group, this.box);
+    this.group = h("div", { class: "gk-views", role: "group", "aria-label": "Time range" }, ...this.buttons);
+    this.element = h("div", { class: "gk-view-bar", hidden: true });
 
     this.canvas.addEventListener("click", (/** @type {PointerEvent} */ event) => {
       if (this.time) chart.pickTime(this.#target(this.time, event).time);
@@ -83,6 +83,10 @@ export class ViewBar extends CanvasPanel {
   update() {
     const { isLong, view, state, pick } = this.framing;
     this.element.hidden = !isLong || Boolean(this.store.meta.explanation);
+    if (this.element.hidden) return;
+
+    // A short run, and the player of a recording, need none of these elements.
+    if (!this.element.hasChildNodes()) this.element.append(this.group, this.box);
     this.box.hidden = !this.hasStrip;
     for (const button of this.buttons) {
       const isCurrent = button.dataset.view === view && state !== "window";

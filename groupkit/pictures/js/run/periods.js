@@ -14,6 +14,7 @@ import { clamp } from "../base/drawing.js";
  * @property {number} end
  * @property {string} title
  * @property {number[]} causes
+ * @property {boolean} begins_with_fault
  * @property {boolean} is_busy
  * @property {boolean} is_minor
  * @property {boolean} delays_requests
