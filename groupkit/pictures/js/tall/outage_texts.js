@@ -22,7 +22,7 @@ export const lengthText = (outage) => `${outage.began_earlier ? "≥ " : ""}${du
  * @type {(view: TallView, outage: Band) => string[][]}
  */
 export function outageTexts(view, outage) {
-  const extent = isWhole(view, outage) ? "" : outage.open ? " so far" : " in all";
+  const extent = isWhole(view, outage) ? "" : outage.open && view.isHeld ? " so far" : " in all";
   const title = `outage ${lengthText(outage)}${extent}`;
   return [...detailsOf(view, outage).map((detail) => [title, detail]), [title]];
 }
