@@ -181,6 +181,18 @@ async def test_a_fork_has_an_incident_from_its_start_to_the_end_of_the_outage_th
 
 
 @virtual
+async def test_starting_and_stopping_a_client_are_both_incidents():
+    cluster = await settled_cluster()
+    client = cluster.client(every=1)
+    await cluster.clock.advance(10)
+    client.stop()
+    await cluster.clock.advance(1)
+
+    titles = [(incident.start, incident.title) for incident in incidents(cluster.timeline)]
+    assert titles == [(20, "a client started"), (30, "a client stopped")]
+
+
+@virtual
 async def test_the_count_of_the_users_faults_includes_scheduled_ones_but_not_random_ones():
     cluster = await settled_cluster()
     cluster.random_faults(1)
