@@ -30,7 +30,9 @@ async def main():
 with mock.patch("time.time", return_value=5.0), mock.patch("random.random", lambda: 0.5):
     import groupkit
     assert groupkit.run(main) == [0, 0.5]
-assert groupkit.run(main) == groupkit.run(main) == [100, mock.ANY]
+seconds, number = groupkit.run(main)
+assert seconds == 100 and number != 0.5
+assert groupkit.run(main) == [seconds, number]
 """
 
 

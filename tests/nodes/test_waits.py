@@ -361,9 +361,11 @@ async def test_leader_and_its_waits_work_for_nodes_with_role_term_and_leader_att
     assert cluster.leader() == leader == cluster[leader].node.leader
     changed = cluster.when().leader_changed()
     cluster.kill(leader)
-    assert await changed != leader
+    successor = await changed
+    survivors = {"a", "b", "c"} - {leader}
+    assert successor in survivors
     await cluster.when().converged()
-    assert {node.leader for node in (peer.node for peer in cluster) if hasattr(node, "leader")}
+    assert {cluster[name].node.leader for name in survivors} == {successor}
 
 
 @pytest.mark.parametrize("call", ["leader", "leader_elected", "leader_changed", "converged"])

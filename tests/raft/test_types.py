@@ -95,7 +95,8 @@ def test_peer_ids_act_as_strings_and_group_ids_can_be_shortened() -> None:
 
 def test_group_key_compares_by_its_secret_and_hides_it_in_its_repr() -> None:
     key = GroupKey.from_secret("swordfish")
-    assert repr(key) == str(key) == "GroupKey(…)" and "swordfish" not in str(vars(type(key)))
+    assert repr(key) == str(key) == "GroupKey(…)"
+    assert b"swordfish" not in pickle.dumps(key)  # A pickle contains all attributes of the key.
     assert key == GroupKey.from_secret("swordfish") != GroupKey.from_secret("other")
     assert GroupKey.random() != GroupKey.random()
     assert len({key, GroupKey.from_secret("swordfish")}) == 1

@@ -242,7 +242,7 @@ def test_cluster_is_kept_alive_by_a_pending_wait_or_one_of_its_groups() -> None:
     @virtual
     async def go() -> None:
         leader = await Cluster(3).when().leader_elected()
-        assert leader in "abc"
+        assert leader in ("a", "b", "c")
         group = Cluster(3, machine=Counter)["b"].group
         gc.collect()
         assert await group.execute(INC()) == 1

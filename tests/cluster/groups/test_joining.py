@@ -120,8 +120,10 @@ async def test_peers_notice_immediately_that_a_follower_has_left_and_continue() 
     assert network.clock.now - then < 0.1, "a good-bye, not missed heartbeats"
     await put(leader, "on")
     assert [len(group.bonds()) for group in rest] == [1, 1]
-    with pytest.raises(GroupTerminated):
-        leaver.when()
+    conditions = leaver.when()
+    with pytest.raises(GroupTerminated, match="left"):
+        await conditions.leader_changed()
+    with pytest.raises(GroupTerminated, match="left"):
         await leaver.execute(KeyValue.Put("never", 1))
 
 

@@ -216,12 +216,13 @@ def test_timeout_of_a_wait_reports_its_condition_and_the_state_of_the_peer(name:
 @virtual
 async def test_timeout_does_not_affect_a_wait_that_has_already_resolved() -> None:
     cluster, leader = await led()
-    wait = cluster["a"].group.when().leader_changed(timeout=5)
+    follower = cluster[others(cluster, leader)[0]].group
+    resolved_later = follower.when().leader_changed(timeout=5)
     cluster.kill(leader)
-    watcher = cluster[others(cluster, leader)[0]].group.when().leader_elected(timeout=0.001)
+    resolved_immediately = follower.when().leader_elected(timeout=0.001)
     await cluster.clock.advance(10)
-    assert watcher.exception() is None
-    assert wait.done()
+    assert resolved_immediately.result() == leader
+    assert resolved_later.result() == cluster.leader() != leader
 
 
 @pytest.mark.parametrize("bad", [0, -1, float("nan"), float("inf"), "1", True])

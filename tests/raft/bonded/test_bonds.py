@@ -131,7 +131,8 @@ async def test_bonds_view_is_live_but_its_iterator_is_not_affected_by_later_chan
     changed = bonds.changed()  # The wait starts here, before the bond forms.
     await network.clock.advance(1)
     assert await changed is bonds
-    assert len(bonds) == 1 and "bob" in bonds and bob in (bob,) and bonds.get("bob") == next(iter(bonds))
+    assert len(bonds) == 1 and "bob" in bonds and bonds.get("bob") == next(iter(bonds))
+    assert network.peer("bob") in bonds and network.peer("alice") not in bonds
     walk = bonds.iter()
     network.kill("alice")
     assert [bond.peer_id() for bond in walk] == ["bob"] and len(bonds) == 0
