@@ -140,7 +140,7 @@ def _peer(peer: PeerState, spot: complex, radius: float, leads: bool) -> Iterato
     if peer.faults and not is_down:
         (x, y), size = _xy(spot + radius * (0.78 + 0.78j)), max(4.0, radius * 0.36)
         yield f'<circle class="fill-amber" cx="{x:.1f}" cy="{y:.1f}" r="{size:.1f}"/>'
-        yield svg.element(Label("‖" if "freeze" in peer.faults else "!", x, y, "on_term", size=1.4 * size, bold=True))
+        yield svg.element(Label("‖" if peer.is_frozen else "!", x, y, "on_term", size=1.4 * size, bold=True))
 
 
 def _name(name: str, peer: PeerState, spot: complex, radius: float, leads: bool) -> Label:

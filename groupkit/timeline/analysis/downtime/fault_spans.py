@@ -15,7 +15,7 @@ from groupkit.sim.verbs import Pair, both_ways
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, Faults
 from groupkit.timeline.schema import KIND, TIME
-from groupkit.timeline.verbs import CUTTING, KINDS, MOMENTARY
+from groupkit.timeline.verbs import CUTTING, KINDS, MOMENTARY, PAUSING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -118,7 +118,7 @@ class FaultSpans:
         """Whether a fault ended without a repair: it got a new size, or its peer was killed while frozen."""
         for new in self.touching(old.end, old.end):
             if new.number > old.number and new.start == old.end:
-                if (old.kind, new.kind, new.peer) == ("freeze", "kill", old.peer):
+                if old.kind in PAUSING and (new.kind, new.peer) == ("kill", old.peer):
                     return True
                 if new.kind == old.kind and (not new.peer or (new.peer, new.pairs) == (old.peer, old.pairs)):
                     return True

@@ -113,7 +113,7 @@ class Facts:
     def running(self) -> list[str]:
         """Returns the members that are neither down nor frozen."""
         up = {name: peer for name, peer in self.peers.items() if peer.role not in ("", "down")}
-        return [name for name, peer in up.items() if "freeze" not in peer.faults]
+        return [name for name, peer in up.items() if not peer.is_frozen]
 
     def claims_to_lead(self, name: str) -> bool:
         """Whether this peer believes that it leads, even if it is frozen or has no majority."""

@@ -110,4 +110,4 @@ def why_unreachable(facts: Facts, leader: str, target: str) -> str | None:
 def _why_not_running(facts: Facts, name: str) -> str | None:
     if name in facts.running():
         return None
-    return f"{named(name)} is {'frozen' if 'freeze' in facts.peers[name].faults else 'down'}"
+    return f"{named(name)} is {'frozen' if facts.peers[name].is_frozen else 'down'}"

@@ -245,7 +245,7 @@ class Write(Scene):
         peer = self.facts.peers[replication.leader]
         if peer.role == "down":
             fate = "is down"
-        elif "freeze" in peer.faults:
+        elif peer.is_frozen:
             fate = "is frozen"
         else:
             fate = f"no longer leads term {replication.term}"
