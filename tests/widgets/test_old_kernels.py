@@ -1,4 +1,8 @@
-"""Clicks while a cell awaits: a channel in JupyterLite, and a line about kernels that keep them back."""
+"""Tests the support for kernels that delay clicks while a cell is awaiting.
+
+Affected versions of ipykernel get a note, and JupyterLite uses a ``BroadcastChannel``. The tests replace ipykernel and
+Pyodide with stubs.
+"""
 
 import sys
 import types
@@ -10,12 +14,12 @@ from groupkit_widgets import Dashboard, old_kernels
 
 
 @pytest.mark.parametrize("version", [(6, 17, 1), (6, 31, 0), (7, 4, 0), (8, 0, 0)])
-def test_nothing_is_said_where_clicks_arrive(monkeypatch, version):
+def test_kernel_note_is_empty_for_ipykernel_versions_that_deliver_clicks_during_a_cell(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", types.SimpleNamespace(version_info=version))
     assert old_kernels.kernel_note() == ""
 
 
-def test_where_they_wait_the_dashboard_says_what_to_do(monkeypatch):
+def test_kernel_note_suggests_an_upgrade_if_ipykernel_delays_clicks(monkeypatch):
     monkeypatch.setitem(sys.modules, "ipykernel", types.SimpleNamespace(version_info=(7, 2, 0)))
     assert old_kernels.kernel_note() == (
         "ipykernel 7.2 delays clicks until the running cell has finished. Install ipykernel>=7.4, or schedule faults "
@@ -24,7 +28,7 @@ def test_where_they_wait_the_dashboard_says_what_to_do(monkeypatch):
 
 
 class BroadcastChannel:
-    """That of a browser, as Pyodide shows it."""
+    """A stub of the browser's ``BroadcastChannel``, as Pyodide exposes it."""
 
     opened = {}
 
@@ -40,7 +44,7 @@ class BroadcastChannel:
         self.onmessage(types.SimpleNamespace(data=types.SimpleNamespace(to_py=lambda: content)))
 
 
-def test_in_jupyterlite_pages_use_a_channel_of_the_browser(monkeypatch):
+def test_dashboard_in_jupyterlite_receives_clicks_through_a_broadcast_channel(monkeypatch):
     monkeypatch.setattr(old_kernels, "needs_channel", lambda: True)
     monkeypatch.setitem(sys.modules, "js", types.SimpleNamespace(BroadcastChannel=BroadcastChannel))
     monkeypatch.setitem(sys.modules, "pyodide", types.ModuleType("pyodide"))

@@ -1,4 +1,7 @@
-"""In a real kernel: live plots and saved pictures beside cells on a subshell, ``%%capture``, and warnings."""
+"""Tests live plots and static images with warnings, ``%%capture`` and cells that run on a subshell.
+
+The cells run in a real kernel, and the tests inspect the messages that it sends.
+"""
 
 import ipykernel
 import pytest
@@ -30,7 +33,7 @@ def front(kernel):
     return kernel
 
 
-def test_a_plot_shows_each_warning_once(front):
+def test_live_plot_shows_each_warning_of_its_draw_function_once(front):
     text = front.run("""
 def draw(ax):
     with warnings.catch_warnings():  # as pandas does; Python then forgets which warnings it has shown
@@ -49,14 +52,14 @@ warnings.warn("always")""")
     assert text.count("UserWarning: later") == 1
 
 
-def test_the_saved_picture_follows_a_captured_cell(front):
+def test_static_image_is_updated_after_a_cell_that_uses_the_capture_magic(front):
     front.run("dashboard = Dashboard(cluster); display(dashboard)")
     captured = front.finish(front.start("%%capture output\ncluster.kill('c')"))
     assert front.answers(captured, "update_display_data")
     assert front.run("dashboard.close(); print(output.outputs)") == "[]"
 
 
-def test_a_picture_that_was_captured_is_updated_after_it_is_shown(front):
+def test_captured_static_image_is_updated_after_it_is_shown(front):
     front.run("%%capture output\ndashboard = Dashboard(cluster); display(dashboard)")
     front.run("output.show()")
     assert front.answers(front.finish(front.start("cluster.kill('c')")), "update_display_data")
@@ -64,7 +67,7 @@ def test_a_picture_that_was_captured_is_updated_after_it_is_shown(front):
 
 
 @pytest.mark.skipif(ipykernel.version_info < (7,), reason="this kernel has no subshells")
-def test_a_cell_on_a_subshell_draws_nothing(front):
+def test_cell_on_a_subshell_does_not_draw_widgets_outside_the_main_thread(front):
     front.run("""
 threads = set()
 def note_thread(*_):

@@ -1,4 +1,7 @@
-"""A run that is played again in a notebook: what the widget carries, and what it leaves without a kernel."""
+"""Tests the data and the styles of the ``Replay`` widget, and the output that it leaves without a kernel.
+
+The expected values come from the timeline and from the standalone HTML page of the same run.
+"""
 
 import json
 import re
@@ -11,7 +14,7 @@ from groupkit.pictures.page import html_page
 from groupkit_widgets import Replay
 
 
-def a_run(peers=5, leaderships=2):
+def record_run(peers=5, leaderships=2):
     async def main():
         cluster = Cluster(peers, machine=Counter)
         leader = await cluster.when().leader_elected()
@@ -27,15 +30,15 @@ def a_run(peers=5, leaderships=2):
     return run(main, seed=4)
 
 
-def test_it_is_made_of_the_code_of_the_replay_page_and_carries_the_same_run():
-    timeline = a_run()
+def test_replay_widget_contains_the_player_and_the_same_data_as_the_html_page():
+    timeline = record_run()
     replay = Replay(timeline)
     assert "function startReplay(" in replay._esm and ".gk-replay" in replay._css
     assert json.loads(replay._run) == json.loads(html_page.data(timeline))
     assert replay.get_state()["_run"] == replay._run
 
 
-def test_its_styles_stay_inside_it():
+def test_replay_styles_apply_only_to_groupkit_widgets_and_their_output_area():
     heads = re.findall(r"([^{}]+)\{", str(Replay._css).partition("*/")[2])
     selectors = [part.strip() for head in heads if not head.strip().startswith("@") for part in head.split(",")]
     outside = [selector for selector in selectors if " .gk" not in f" {selector}"]
@@ -43,13 +46,13 @@ def test_its_styles_stay_inside_it():
     assert outside == [".cell-output-ipywidget-background:has(.gk):not(:has(.widget-container))"]
 
 
-def test_a_saved_run_plays_as_the_live_one_did(tmp_path):
-    timeline = a_run()
+def test_replay_of_a_loaded_timeline_has_the_same_data_as_that_of_the_original(tmp_path):
+    timeline = record_run()
     timeline.save(tmp_path / "run.jsonl")
     assert json.loads(Replay(Timeline.load(tmp_path / "run.jsonl"))._run) == json.loads(Replay(timeline)._run)
 
 
-def test_it_shows_the_run_as_it_was_when_it_was_made():
+def test_replay_does_not_change_when_the_cluster_keeps_running():
     async def main():
         async with Cluster(3) as cluster:
             await cluster.when().leader_elected()
@@ -62,8 +65,8 @@ def test_it_shows_the_run_as_it_was_when_it_was_made():
     run(main, seed=1)
 
 
-def test_it_leaves_a_still_picture_and_words():
-    timeline = a_run()
+def test_replay_output_includes_a_static_image_and_a_text_summary():
+    timeline = record_run()
     data, _ = Replay(timeline)._repr_mimebundle_()
     root = ElementTree.fromstring(data["image/svg+xml"])
     assert root.tag.endswith("svg") and "5 peers" in root[0].text
@@ -75,13 +78,13 @@ def test_it_leaves_a_still_picture_and_words():
     assert lines[-1] == "(a replay: it moves only in a running notebook)"
 
 
-def test_of_many_leaderships_the_text_names_some():
-    data, _ = Replay(a_run(3, leaderships=15))._repr_mimebundle_()
+def test_replay_text_summary_lists_only_12_of_15_leaderships():
+    data, _ = Replay(record_run(3, leaderships=15))._repr_mimebundle_()
     lines = data["text/plain"].splitlines()
     assert len(lines) == 15 and lines[-2] == "  … and 3 more"
 
 
 @pytest.mark.parametrize("wrong", ["run.jsonl", None, Counter()])
-def test_what_is_no_timeline_is_refused(wrong):
+def test_replay_raises_type_error_if_its_argument_is_not_a_timeline(wrong):
     with pytest.raises(TypeError, match=r"Replay takes a Timeline, such as cluster.timeline or Timeline.load\(path\)"):
         Replay(wrong)

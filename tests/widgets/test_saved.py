@@ -1,4 +1,7 @@
-"""The last picture of a widget, which a saved notebook keeps."""
+"""Tests the static image of a widget that is stored in a saved notebook.
+
+A stub of the Jupyter shell collects the outputs, which are compared with the actions of each test.
+"""
 
 import asyncio
 import base64
@@ -17,7 +20,7 @@ from groupkit_widgets.dashboard import saved_moment
 
 @pytest.fixture
 def shell(monkeypatch):
-    """A Jupyter kernel's shell that keeps what is displayed."""
+    """A stub of the Jupyter shell that collects the displayed outputs."""
     outputs = []
     publish = lambda data, metadata=None, **options: outputs.append((data, options))  # noqa: E731
     shell = SimpleNamespace(display_pub=SimpleNamespace(publish=publish), user_ns={}, outputs=outputs)
@@ -30,7 +33,7 @@ def end_cell(shell):
     shell.events.trigger("post_run_cell", None)
 
 
-def test_the_picture_follows_the_cluster_after_each_cell_until_the_widget_is_closed(shell):
+def test_static_image_is_updated_after_cells_that_change_the_cluster_until_the_widget_closes(shell):
     async def main():
         cluster = Cluster(3, machine=Counter, seed=2)
         dashboard = Dashboard(cluster)
@@ -76,7 +79,7 @@ def click(widget, **asked):
 
 
 @pytest.mark.further
-def test_an_earlier_dashboard_shows_the_moment_of_its_cell(shell):
+def test_static_image_of_an_earlier_dashboard_shows_the_state_at_the_end_of_its_own_cell(shell):
     async def main():
         async with Cluster(3) as cluster, Cluster(3) as other:
             first, logs = shown(shell, Dashboard(cluster)), shown(shell, Logs(cluster))
@@ -93,7 +96,7 @@ def test_an_earlier_dashboard_shows_the_moment_of_its_cell(shell):
     asyncio.run(main())
 
 
-def test_a_click_and_what_comes_of_it_are_saved_without_another_cell(shell, monkeypatch):
+def test_static_image_shows_a_click_and_its_consequences_without_another_cell(shell, monkeypatch):
     monkeypatch.setattr(saved_moment, "REDRAW", 0)
 
     async def main():
@@ -113,7 +116,7 @@ def test_a_click_and_what_comes_of_it_are_saved_without_another_cell(shell, monk
     asyncio.run(main())
 
 
-def test_a_replay_and_names_that_are_html(shell):
+def test_html_output_of_a_replay_contains_no_unescaped_peer_name(shell):
     async def main():
         async with Cluster(["<b>", "x"]) as cluster:
             await cluster.clock.advance(1)
@@ -123,7 +126,7 @@ def test_a_replay_and_names_that_are_html(shell):
     asyncio.run(main())
 
 
-def test_in_vs_code_the_picture_is_a_second_output_that_follows_the_cluster(shell, monkeypatch):
+def test_static_image_in_vs_code_is_updated_after_a_cell(shell, monkeypatch):
     shell.user_ns["__vsc_ipynb_file__"] = "a.ipynb"
     monkeypatch.setenv("VSCODE_PID", "1")
 
@@ -146,7 +149,7 @@ def test_a_closed_widget_is_displayed_as_text(shell):
     assert DisplayFormatter().format(plot) == ({"text/plain": repr(plot)}, {})
 
 
-def test_the_picture_follows_cells_on_the_thread_of_the_simulation_and_no_others(shell):
+def test_static_image_is_updated_only_after_cells_on_the_thread_of_the_simulation(shell):
     async def main():
         async with Cluster(3) as cluster:
             dashboard = Dashboard(cluster)
@@ -161,12 +164,12 @@ def test_the_picture_follows_cells_on_the_thread_of_the_simulation_and_no_others
         subshell.submit(asyncio.run, main()).result()
 
 
-def test_in_colab_the_widget_and_its_picture_are_one_output(shell, monkeypatch):
+def test_widget_in_colab_publishes_no_separate_output_for_its_static_image(shell, monkeypatch):
     monkeypatch.setitem(saved.sys.modules, "google.colab", SimpleNamespace())
 
     async def main():
         async with Cluster(3) as cluster:
-            with pytest.raises(NotImplementedError):  # then IPython takes the bundle
+            with pytest.raises(NotImplementedError):  # IPython then uses the MIME bundle.
                 Dashboard(cluster)._ipython_display_()
 
     monkeypatch.setattr("anywidget.widget.in_colab", lambda: False)

@@ -1,4 +1,4 @@
-"""What a widget says while its kernel has not answered."""
+"""Tests the text that a widget shows while it waits for its kernel, by running ``revive.js`` in Node.js."""
 
 import json
 import shutil
@@ -16,7 +16,7 @@ console.log(JSON.stringify([false, true].map((long) => kernels.map((kernel) => w
 
 
 @pytest.mark.skipif(shutil.which("node") is None, reason="it needs Node.js")
-def test_a_front_end_that_hides_its_kernel_does_not_call_it_dead():
+def test_waiting_text_does_not_call_the_kernel_unresponsive_if_the_front_end_hides_its_status():
     printed = subprocess.check_output(["node", "--input-type=module", "-e", SCRIPT, REVIVE.as_uri()], timeout=60)
     at_first, (busy, idle, missing, hidden) = json.loads(printed)
 

@@ -54,7 +54,7 @@ def repair():
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
-async def test_the_menus_agree_with_the_nodes_of_the_textbook_raft_under_random_faults(seed):
+async def test_peer_menus_agree_with_the_nodes_of_the_textbook_raft_under_random_faults(seed):
     cluster, generator = Cluster(5, node=textbook.Raft, seed=seed), random.Random(seed)
     page, leaders_seen = Page(cluster), 0
     for step in range(60):
@@ -80,7 +80,7 @@ async def test_the_menus_agree_with_the_nodes_of_the_textbook_raft_under_random_
 
 
 @virtual
-async def test_the_menus_of_the_built_in_raft_show_its_votes_and_a_follower_that_is_behind():
+async def test_peer_menu_of_the_built_in_raft_shows_its_vote_and_the_indexes_of_a_lagging_follower():
     cluster = Cluster(3, machine=Counter, seed=7)
     page = Page(cluster)
     assert page.look()["states"]["a"]["variables"] == texts(currentTerm=0, votedFor=None, commitIndex=0, lastApplied=0)
@@ -103,7 +103,7 @@ async def test_the_menus_of_the_built_in_raft_show_its_votes_and_a_follower_that
 
 
 @virtual
-async def test_the_marks_follow_a_log_repair_and_end_with_it():
+async def test_next_and_match_index_marks_follow_a_log_repair_and_disappear_when_it_ends():
     cluster = repair()
     page, marks = Page(cluster), []
     await cluster.clock.advance(0.0025)
@@ -115,7 +115,7 @@ async def test_the_marks_follow_a_log_repair_and_end_with_it():
 
 @pytest.mark.parametrize("options", [{"machine": Counter}, {"node": textbook.Raft}], ids=["built-in", "textbook"])
 @virtual
-async def test_the_past_shows_only_recorded_variables(options):
+async def test_peer_menu_shows_only_recorded_raft_variables_when_the_dashboard_is_rewound(options):
     cluster = Cluster(3, seed=7, **options)
     page = Page(cluster)
     page.look()
@@ -146,7 +146,7 @@ class KeepsOtherIndexes(textbook.Raft):
 
 
 @virtual
-async def test_last_applied_can_differ_from_the_commit_index():
+async def test_peer_menu_shows_last_applied_separately_from_the_commit_index():
     cluster = Cluster(1, node=AppliesNothing)
     await cluster.when().leader_elected()
     cluster["a"].request("x").cancel()
@@ -156,14 +156,14 @@ async def test_last_applied_can_differ_from_the_commit_index():
 
 
 @virtual
-async def test_indexes_that_a_subclass_stores_in_another_form_are_omitted():
+async def test_peer_menu_omits_next_and_match_indexes_that_a_subclass_stores_in_another_form():
     cluster = Cluster(Situation(["1", "1"], leader="a", node=KeepsOtherIndexes))
     await cluster.clock.advance(0.001)
     assert Page(cluster).look()["states"]["a"]["followers"] == [["b"]]
 
 
 @virtual
-async def test_a_protocol_other_than_raft_has_no_such_state():
+async def test_peer_menu_shows_no_raft_variables_for_another_protocol():
     class Other(Node):
         def __init__(self):
             self.role, self.term, self.vote, self.committed = "leader", 1, None, 0
@@ -197,6 +197,6 @@ async def test_the_menu_of_a_built_in_append_names_its_arguments():
     )
 
 
-def test_a_mark_within_a_folded_column_is_placed_in_proportion():
+def test_index_mark_within_a_folded_log_column_is_placed_proportionally():
     columns = [{"first": 1, "last": 10, "left": 20, "width": 50}, {"first": 11, "last": 11, "left": 70, "width": 30}]
     assert ask_node({"columns": columns, "indexes": [1, 6, 11, 12, 13]}, SCRIPT) == [20, 45, 70, 100, 100]

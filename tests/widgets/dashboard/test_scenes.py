@@ -1,4 +1,8 @@
-"""The scenes of a partition, a restart and a lost election. ``Audience`` compares each sentence with the cluster."""
+"""Tests the slow-motion scenes of a partition, a restart and a failed election.
+
+``Audience`` compares each sentence with the state of the cluster. The expected order of the sentences is written by
+hand.
+"""
 
 import asyncio
 import math
@@ -27,7 +31,7 @@ from tests.widgets.dashboard.scene_scenarios import (
     write_all,
 )
 
-# Each of these ends with the act that is watched. At first d leads, and has committed +1.
+# Each scenario ends with the action whose scene is tested. Initially, d is the leader and has committed +1.
 
 
 async def stuck_write(cluster, number=3):
@@ -67,7 +71,8 @@ async def no_majority(cluster):
     cluster.kill("d", "a", "b")
 
 
-STORIES = {  # the options, the act, and a part of each sentence from the first one on
+# Each value holds the cluster's options, the scenario, and a fragment of each expected sentence, separated by "|".
+STORIES = {
     "heal": (
         RAFT,
         heal,
@@ -107,7 +112,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", STORIES)
-def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
+def test_scenes_of_faults_and_repairs_show_the_expected_sentences_in_order(name):
     options, act, story = STORIES[name]
 
     async def main(_):
@@ -122,7 +127,7 @@ def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", seeds(3))
-def test_a_leader_that_steps_down_is_named_at_once(seed):
+def test_slow_motion_immediately_reports_that_an_isolated_leader_stepped_down(seed):
     async def main(_):
         audience = Audience(3, seed)
         cluster = await audience.begin()
@@ -136,7 +141,7 @@ def test_a_leader_that_steps_down_is_named_at_once(seed):
     in_wall_time(main)
 
 
-def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
+def test_repair_scene_ignores_messages_that_a_restarted_peer_drops_for_lack_of_a_bond():
     async def main(_):
         audience = Audience(3, seed=883)
         cluster = audience.cluster
@@ -159,7 +164,7 @@ def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
     in_wall_time(main)
 
 
-def test_only_a_counter_is_said_to_begin_at_0():
+def test_restart_scene_of_a_key_value_store_says_that_the_state_began_anew():
     async def main(_):
         audience = Audience(3, machine=KeyValue)
         cluster = await audience.begin()
@@ -175,7 +180,7 @@ def test_only_a_counter_is_said_to_begin_at_0():
 
 
 @pytest.mark.parametrize("towards_leader", [False, True])
-def test_no_repair_is_told_over_a_link_that_works_one_way(towards_leader):
+def test_restart_behind_a_one_way_cut_shows_a_notice_instead_of_a_repair_scene(towards_leader):
     async def act(cluster):
         await restart(cluster)
         cluster.kill("a")
@@ -191,7 +196,7 @@ def test_no_repair_is_told_over_a_link_that_works_one_way(towards_leader):
     in_wall_time(main)
 
 
-def test_a_stuck_write_does_not_hide_a_repair_after_the_election():
+def test_log_repair_after_an_election_is_narrated_although_a_write_is_stuck():
     async def act(cluster):
         cluster.cut("d", "a")
         await write_all(cluster, 2)
@@ -206,7 +211,7 @@ def test_a_stuck_write_does_not_hide_a_repair_after_the_election():
     in_wall_time(main)
 
 
-def test_a_victory_says_what_has_become_of_the_stuck_write():
+def test_sentence_after_an_election_victory_says_that_the_stuck_write_is_not_committed():
     async def main(_):
         sentences = await to_the_end(await audience_of(stuck_write))
         (place,) = (place for place, sentence in enumerate(sentences) if "has won the election" in sentence)
@@ -218,7 +223,7 @@ def test_a_victory_says_what_has_become_of_the_stuck_write():
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", seeds(2))
-def test_the_repair_of_a_crowd_follows_one_peer(seed):
+def test_repair_scene_of_five_peers_follows_one_of_them_as_an_example(seed):
     async def main(_):
         audience = Audience(11, seed, **RAFT)
         cluster = await audience.begin()
@@ -243,19 +248,19 @@ def test_the_repair_of_a_crowd_follows_one_peer(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sorted({*seeds(10), 47}))  # in 47, one peer is ahead after a snapshot
-def test_generated_faults_are_told_truly_to_their_end(seed):
-    luck = random.Random(seed)
-    size, options = luck.choice([3, 5, 5, 7]), [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN][seed % 5]
+@pytest.mark.parametrize("seed", sorted({*seeds(10), 47}))  # With seed 47, one peer is ahead after a snapshot.
+def test_slow_motion_narrates_a_generated_fault_and_its_recovery_correctly_to_the_end(seed):
+    rng = random.Random(seed)
+    size, options = rng.choice([3, 5, 5, 7]), [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN][seed % 5]
 
     async def main(_):
-        audience = Audience(size, seed, latency=luck.choice([(0.01, 0.015), 0.005, (0.002, 0.02)]), **options)
+        audience = Audience(size, seed, latency=rng.choice([(0.01, 0.015), 0.005, (0.002, 0.02)]), **options)
         cluster = await audience.begin()
-        await write_all(cluster, *range(luck.randrange(3)))
+        await write_all(cluster, *range(rng.randrange(3)))
         old = cluster.leader()
-        minority = [old, *luck.sample(followers(cluster), size // 2)][luck.random() < 0.25 :][: size // 2]
+        minority = [old, *rng.sample(followers(cluster), size // 2)][rng.random() < 0.25 :][: size // 2]
 
-        fault = luck.choice(["partition", "partition", "kill", "freeze"])
+        fault = rng.choice(["partition", "partition", "kill", "freeze"])
         if fault == "partition":
             cluster.partition(set(minority))
             slow_motion_of(cluster).end_series()
@@ -265,7 +270,7 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
                 getattr(cluster, fault)(name)
         await to_the_end(audience)
         await cluster.clock.advance(3)
-        await write_all(cluster, *range(1, luck.randrange(6)))
+        await write_all(cluster, *range(1, rng.randrange(6)))
 
         leader, differed = cluster.leader(), len({peer["log"] for peer in cluster.view()["peers"].values()}) > 1
         term = cluster.view()["peers"][leader]["term"]
@@ -282,26 +287,26 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(7))
-def test_any_clicks_at_any_moment_leave_the_run_as_it_is(seed):
+def test_slow_motion_does_not_change_the_digest_of_a_run_with_random_faults_and_requests(seed):
     unsafe = {**RAFT, "rules": Rules().without("log_matching")}
     options = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, {**RAFT, "quorum": "bonded"}, unsafe][seed % 7]
 
     async def digest(is_slow):
-        luck, audience = random.Random(seed), Audience(5, seed, pace=math.inf, **options)
+        rng, audience = random.Random(seed), Audience(5, seed, pace=math.inf, **options)
         cluster = await audience.begin(is_slow)
         for _ in range(60):
-            name, other = luck.sample("abcde", 2)
-            verb = luck.choice(["kill", "freeze", "partition", "cut", *["recover", "write", "read", "wait"] * 3])
+            name, other = rng.sample("abcde", 2)
+            verb = rng.choice(["kill", "freeze", "partition", "cut", *["recover", "write", "read", "wait"] * 3])
             if verb == "recover":
                 cluster.recover()
             elif verb == "write":
                 add(cluster, 1, cluster.leader() or name)
             elif verb == "read":
                 if options is not NODE:
-                    ignore_outcome(cluster[name].group.query(Counter.Value(), luck.choice(["weak", "strong"])))
+                    ignore_outcome(cluster[name].group.query(Counter.Value(), rng.choice(["weak", "strong"])))
             elif verb != "wait" and cluster[name].alive:
                 getattr(cluster, verb)(*{"partition": [{name, other}], "cut": [name, other]}.get(verb, [name]))
-            for seconds in [0.008] * luck.randrange(12) + luck.choice([[], [3]]):
+            for seconds in [0.008] * rng.randrange(12) + rng.choice([[], [3]]):
                 await cluster.clock.advance(seconds)
                 scene = is_slow and slow_motion_of(cluster).scene
                 if scene:
@@ -318,7 +323,7 @@ def test_any_clicks_at_any_moment_leave_the_run_as_it_is(seed):
 
 
 @pytest.mark.slow
-def test_random_faults_get_no_repairs_and_no_notices():
+def test_slow_motion_shows_only_election_scenes_during_random_faults():
     async def main(_):
         cluster, kinds = await Audience(seed=0).begin(), set()
         cluster.client(every=0.2)
@@ -334,7 +339,7 @@ def test_random_faults_get_no_repairs_and_no_notices():
 
 
 @pytest.mark.slow
-def test_a_repair_ends_beside_a_busy_client():
+def test_repair_scene_ends_although_a_client_keeps_writing():
     async def main(_):
         audience = Audience(seed=7)
         cluster = await audience.begin()
@@ -365,7 +370,7 @@ def test_repair_ends_with_the_number_of_entries_that_it_sent_if_a_write_arrives_
     in_wall_time(main)
 
 
-def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
+def test_page_shows_peer_names_commands_and_the_failed_write_of_a_repair_scene():
     async def main(_):
         audience = await audience_of(heal)
         cluster = audience.cluster

@@ -1,4 +1,8 @@
-"""The scenes of reads, of planned changes, and of writes that lose their leader. ``Audience`` checks each sentence."""
+"""Tests the slow-motion scenes of reads, leadership transfers, membership changes and writes that lose their leader.
+
+``Audience`` compares each sentence with the state of the cluster. The expected order of the sentences is written by
+hand.
+"""
 
 import asyncio
 import math
@@ -32,7 +36,7 @@ def read(cluster, at, consistency="strong"):
 
 
 async def depose(cluster):
-    """Cuts off d and e. The others commit +8."""
+    """Partitions the leader d and its follower e from the majority, which then commits +8."""
     cluster.partition({"d", "e"})
     await cluster.clock.advance(5)
     await write_all(cluster, 8)
@@ -165,7 +169,9 @@ async def longer_log_of_older_term(cluster):
     cluster.timeout_now("e")
 
 
-STORIES = {  # the options, the act, and a part of each sentence from the first one on. At first d leads, and has +1.
+# Each value holds the cluster's options, the scenario, and a fragment of each expected sentence, separated by "|".
+# Initially, d is the leader and has committed +1.
+STORIES = {
     "strong at the leader": (RAFT, reading("d"), "been replaced|still your leader|3 of 5|d answered 1. That was up"),
     "weak": (RAFT, reading("a", "weak"), "answered 1 immediately. That was up to date, but a could not know it"),
     "weak and stale": (TWO_LEADERS, reading("d", "weak", depose), "answered 1 immediately. That was stale"),
@@ -237,7 +243,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", STORIES)
-def test_a_call_has_its_steps_and_its_ending(name):
+def test_scenes_of_reads_writes_and_group_changes_show_the_expected_sentences_in_order(name):
     options, act, story = STORIES[name]
 
     async def main(_):
@@ -247,7 +253,7 @@ def test_a_call_has_its_steps_and_its_ending(name):
     in_wall_time(main)
 
 
-def test_the_late_answer_of_a_read_and_the_end_of_the_repair_are_both_read():
+def test_slow_motion_shows_both_the_end_of_a_repair_and_the_late_result_of_a_read():
     async def main(_):
         audience = await audience_of(heal_after_read, TWO_LEADERS)
         sentences = await to_the_end(audience)
@@ -257,7 +263,7 @@ def test_the_late_answer_of_a_read_and_the_end_of_the_repair_are_both_read():
     in_wall_time(main)
 
 
-def test_the_leader_counts_its_confirmations_and_the_answer_stands_at_the_peer():
+def test_strong_read_scene_labels_the_leader_with_confirmations_and_the_follower_with_the_result():
     async def main(_):
         cluster, labels = (await audience_of(reading("a"))).cluster, []
         for _ in range(600):
@@ -269,7 +275,7 @@ def test_the_leader_counts_its_confirmations_and_the_answer_stands_at_the_peer()
 
 
 @pytest.mark.parametrize(("key", "verdict"), [("x", "would have answered 2"), ("y", "did not change this answer")])
-def test_an_answer_is_stale_only_if_its_own_key_has_changed(key, verdict):
+def test_weak_read_is_described_as_stale_only_if_its_own_key_has_changed(key, verdict):
     async def main(_):
         cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
         behind = followers(cluster)[0]
@@ -282,7 +288,7 @@ def test_an_answer_is_stale_only_if_its_own_key_has_changed(key, verdict):
     in_wall_time(main)
 
 
-def test_a_read_names_its_key_and_shows_no_two_equal_answers():
+def test_stale_read_sentence_shows_the_key_or_says_that_the_full_result_differs():
     async def main(_):
         cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
         behind, leader = followers(cluster)[0], cluster[cluster.leader()].group
@@ -300,7 +306,7 @@ def test_a_read_names_its_key_and_shows_no_two_equal_answers():
     in_wall_time(main)
 
 
-def test_the_ending_of_a_change_goes_with_the_next_change():
+def test_final_sentence_of_a_membership_change_disappears_with_the_next_change():
     async def main(_):
         cluster = await Audience(5, pace=math.inf).begin()
         first, second, *_ = followers(cluster)
@@ -324,7 +330,7 @@ class Asked(StateMachine):
         Asked.queries.append(query)
 
 
-def test_slow_motion_asks_no_machine_of_a_user():
+def test_slow_motion_makes_no_extra_query_to_a_user_defined_state_machine():
     async def main(_):
         cluster = await Audience(3, pace=math.inf, machine=Asked).begin()
         behind = followers(cluster)[0]
@@ -337,7 +343,7 @@ def test_slow_motion_asks_no_machine_of_a_user():
     in_wall_time(main)
 
 
-def test_only_the_first_read_of_a_series_is_slowed_and_no_read_of_a_client(monkeypatch):
+def test_slow_motion_slows_only_the_first_read_of_a_cell_and_no_reads_of_a_background_client(monkeypatch):
     shell = SimpleNamespace(execution_count=1)
     monkeypatch.setattr(director, "jupyter_shell", lambda: shell)
 
@@ -360,7 +366,7 @@ def test_only_the_first_read_of_a_series_is_slowed_and_no_read_of_a_client(monke
     in_wall_time(main)
 
 
-def test_the_counter_goes_from_an_ending_when_it_has_changed():
+def test_final_sentence_of_a_repair_drops_the_counter_value_once_the_counter_changes():
     async def main(_):
         audience = await audience_of(restart)
         assert (await to_the_end(audience))[-1].endswith("The counter reached 8.")
@@ -372,7 +378,7 @@ def test_the_counter_goes_from_an_ending_when_it_has_changed():
 
 
 @pytest.mark.slow
-def test_a_split_vote_of_four_peers_needs_three_votes():
+def test_split_vote_scene_of_four_peers_says_that_nobody_got_three_votes():
     async def main(_):
         audience = Audience(4, seed=7)
         cluster = await audience.begin()
@@ -385,7 +391,7 @@ def test_a_split_vote_of_four_peers_needs_three_votes():
     in_wall_time(main)
 
 
-def test_only_a_victory_in_a_calm_group_refills_the_budget():
+def test_election_budget_is_refilled_only_by_a_victory_long_after_the_previous_one():
     budget = ElectionBudget()
     budget.note_victory(1, election_timeout=2)
     budget.exhaust()
@@ -396,7 +402,7 @@ def test_only_a_victory_in_a_calm_group_refills_the_budget():
 
 
 @pytest.mark.slow
-def test_two_long_commands_are_not_cut_before_they_differ():
+def test_repair_sentence_shortens_two_long_commands_so_that_their_difference_stays_visible():
     async def main(_):
         cluster = await Audience(seed=7, **{**TWO_LEADERS, "machine": KeyValue}).begin()
         cluster.partition({"d", "e"})
@@ -418,7 +424,7 @@ def test_two_long_commands_are_not_cut_before_they_differ():
     ("machine", "query"),
     [(KeyValue, "KeyValue.Get('z')"), (Counter, "Counter.Value()"), (Register, "Register.Read()")],
 )
-def test_a_clicked_read_has_its_line_and_its_answer_stands_at_the_peer_without_slow_motion(machine, query):
+def test_clicked_read_shows_its_result_and_adds_a_script_line_without_slow_motion(machine, query):
     async def main(_):
         audience = Audience(3, machine=machine)
         cluster = await audience.begin(slow=False)
@@ -446,7 +452,7 @@ def test_a_clicked_read_has_its_line_and_its_answer_stands_at_the_peer_without_s
     in_wall_time(main)
 
 
-def test_a_read_among_four_voters_needs_three_confirmations():
+def test_strong_read_scene_of_four_voters_says_that_three_confirmations_are_needed():
     async def main(_):
         cluster, labels = await Audience(4, seed=7).begin(), set()
         ignore_outcome(cluster[cluster.leader()].group.query(Counter.Value()))
@@ -459,7 +465,7 @@ def test_a_read_among_four_voters_needs_three_confirmations():
     in_wall_time(main)
 
 
-def test_a_failed_handover_says_that_the_leader_gave_up():
+def test_scene_of_a_failed_leadership_transfer_says_that_the_leader_gave_up():
     async def act(cluster):
         cluster.freeze("b")
         ignore_outcome(cluster["d"].group.transfer_leadership("b"))
@@ -471,7 +477,7 @@ def test_a_failed_handover_says_that_the_leader_gave_up():
     in_wall_time(main)
 
 
-def test_a_joint_change_is_over_only_after_its_second_entry():
+def test_joint_consensus_scene_reports_the_commit_only_after_the_second_entry():
     async def main(_):
         sentences, _ = await (await audience_of(changing("change_voters", remove=["a", "b"]))).watch(36)
         assert "A second one" in sentences[-2] and "The change is committed" in sentences[-1], sentences

@@ -1,4 +1,7 @@
-"""The still picture of a saved notebook."""
+"""Tests the static image of a dashboard that a saved notebook shows.
+
+The SVG is parsed as XML, and its elements are compared with the scenario that each test sets up.
+"""
 
 import re
 from xml.etree import ElementTree
@@ -14,13 +17,14 @@ ALL = ("controls", "topology", "timeline", "logs", "feed")
 
 
 def drawn(cluster, parts=ALL):
+    """Checks the size of the static image, and returns its root element and its SVG source."""
     svg = static_image.picture(cluster, parts)
     assert len(svg) < 200_000
     return ElementTree.fromstring(svg), svg
 
 
 @pytest.mark.parametrize("count", [1, 2, 5, 25, pytest.param(100, marks=pytest.mark.slow)])
-def test_it_is_well_formed_at_any_size_and_any_moment(count):
+def test_static_image_is_well_formed_before_an_election_and_after_faults_for_each_cluster_size(count):
     async def main():
         cluster = Cluster(count, machine=Counter)
         drawn(cluster)
@@ -36,7 +40,7 @@ def test_it_is_well_formed_at_any_size_and_any_moment(count):
     run(main, seed=1)
 
 
-def test_a_colour_code_in_a_shown_value_leaves_it_well_formed():
+def test_static_image_is_well_formed_if_a_shown_value_contains_control_characters():
     class Red(Node):
         shows = ("colour",)
         colour, role = "\x1b[31mred\x1b[0m\x00", "\x1b[1mbold"
@@ -49,7 +53,7 @@ def test_a_colour_code_in_a_shown_value_leaves_it_well_formed():
     assert "red" in "".join(ElementTree.fromstring(run(main)).itertext())
 
 
-def test_names_are_escaped():
+def test_static_image_escapes_peer_names():
     async def main():
         cluster = Cluster(["<b>&", "plain", 'quo"te'])
         await cluster.when().leader_elected()
@@ -59,7 +63,7 @@ def test_names_are_escaped():
     run(main, seed=1)
 
 
-def test_it_shows_who_leads_who_is_down_and_what_is_committed():
+def test_static_image_and_its_text_show_the_new_leader_and_the_peer_that_is_down():
     async def main():
         cluster = Cluster(5, machine=Counter)
         leader = await cluster.when().leader_elected()
@@ -80,7 +84,7 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
 
 
 @pytest.mark.slow
-def test_a_long_run_stays_small():
+def test_static_image_stays_below_200_kb_after_3000_writes():
     async def main():
         cluster = Cluster(3, machine=Counter)
         group = cluster[await cluster.when().leader_elected()].group
@@ -91,7 +95,7 @@ def test_a_long_run_stays_small():
     run(main, seed=1)
 
 
-def test_long_names_are_shortened_and_stay_inside():
+def test_static_image_shortens_long_peer_names_and_keeps_them_within_its_bounds():
     async def main():
         cluster = Cluster(["frankfurt-datacenter-1", "frankfurt-datacenter-2", "b", "x" * 40, "y" * 40])
         await cluster.when().leader_elected()
@@ -106,7 +110,7 @@ def test_long_names_are_shortened_and_stay_inside():
     run(main, seed=1)
 
 
-def test_two_leaders_at_once_get_two_rows():
+def test_static_image_draws_two_simultaneous_leaders_in_separate_rows():
     async def main():
         cluster = Cluster(5, quorum="bonded")
         await cluster.when().leader_elected()
@@ -119,7 +123,7 @@ def test_two_leaders_at_once_get_two_rows():
     run(main, seed=3)
 
 
-def test_rules_that_are_off_are_written_into_the_picture():
+def test_static_image_and_its_text_list_the_disabled_rules():
     async def main():
         cluster = Cluster(3, rules=Rules().without("one_vote_a_term", "log_up_to_date"))
         said = "rules off: one_vote_a_term, log_up_to_date"

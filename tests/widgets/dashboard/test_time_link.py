@@ -1,4 +1,7 @@
-"""Plots and dashboards in one browser tab, with their JavaScript in Node.js: the shared time, and *Watch*."""
+"""Tests the time that plots and dashboards in one browser tab share, and the *Watch* button.
+
+The widgets' JavaScript runs in Node.js. The expected times are those that each test selects.
+"""
 
 import asyncio
 from math import inf
@@ -13,7 +16,7 @@ from tests.widgets.dashboard.linked_failover import shell as shell
 from tests.widgets.dashboard.linked_tab import Tab
 
 
-def test_only_a_gesture_in_the_plot_starts_the_link_and_then_either_widget_moves_both():
+def test_rewinding_a_plot_links_its_time_to_the_dashboard_in_both_directions():
     async def main(_):
         cluster = await failover()
         plot = TimelinePlot(cluster)
@@ -37,7 +40,7 @@ def test_only_a_gesture_in_the_plot_starts_the_link_and_then_either_widget_moves
     in_wall_time(main)
 
 
-def test_two_plots_stay_independent_and_other_clusters_and_forks_are_left_alone():
+def test_time_link_does_not_move_other_plots_other_clusters_or_forks():
     async def main(_):
         cluster, other = await failover(), await failover()
         plots = {"one": TimelinePlot(cluster), "two": TimelinePlot(cluster)}
@@ -56,10 +59,10 @@ def test_two_plots_stay_independent_and_other_clusters_and_forks_are_left_alone(
     in_wall_time(main)
 
 
-def test_a_new_cell_ends_the_link_but_one_that_was_already_running_does_not(shell):
+def test_time_link_is_ended_by_a_new_cell_but_not_by_one_that_was_already_running(shell):
     async def main(_):
         _, plot, tab = await linked()
-        shell.execution_count += 1  # This cell blocks the kernel, so the page does not hear of it.
+        shell.execution_count += 1  # This cell blocks the kernel, so the page is not notified.
         tab.do("plot", rewind=7)
         tab.settle()
         assert tab.times() == [7, 7]
@@ -75,7 +78,7 @@ def test_a_new_cell_ends_the_link_but_one_that_was_already_running_does_not(shel
 
 
 @pytest.mark.parametrize(("moved", "hidden"), [("plot", "dashboard"), ("dashboard", "plot")])
-def test_a_widget_that_was_out_of_view_catches_up_with_the_chosen_time(moved, hidden):
+def test_linked_widget_that_was_out_of_view_catches_up_with_the_selected_time(moved, hidden):
     async def main(_):
         cluster, plot, tab = await linked()
         await cluster.clock.advance(5)
@@ -89,7 +92,7 @@ def test_a_widget_that_was_out_of_view_catches_up_with_the_chosen_time(moved, hi
     in_wall_time(main)
 
 
-def test_a_time_that_the_page_does_not_hold_appears_when_the_kernel_is_free(monkeypatch):
+def test_linked_dashboard_shows_an_old_time_once_the_kernel_has_sent_the_older_events(monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 5)
 
     async def main(_):
@@ -142,7 +145,7 @@ def test_a_fault_that_the_dashboard_missed_before_the_rewind_is_not_reported_as_
     ("ending", "times"),
     [("scene", [9, 9]), ("cell", [9, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
 )
-def test_a_replay_moves_the_handle_but_not_the_trait_and_each_ending_has_its_time(shell, ending, times):
+def test_watch_moves_the_plots_handle_but_not_its_trait_and_ends_at_the_expected_time(shell, ending, times):
     async def main(_):
         _, plot, tab = await linked()
         tab.do("plot", rewind=9)  # This is just after the outage, so no card opens.
@@ -176,7 +179,7 @@ def test_a_replay_moves_the_handle_but_not_the_trait_and_each_ending_has_its_tim
     in_wall_time(main)
 
 
-def test_watch_can_be_cancelled_has_nothing_to_say_or_is_not_offered():
+def test_watch_can_be_cancelled_reports_an_uneventful_time_and_is_hidden_after_a_drop_filter():
     async def main(_):
         cluster, _, tab = await linked()
         for time in (6.5, 9):
@@ -200,7 +203,7 @@ def test_watch_can_be_cancelled_has_nothing_to_say_or_is_not_offered():
     in_wall_time(main)
 
 
-def test_one_click_returns_to_exactly_the_window_of_the_constructor():
+def test_initial_window_button_restores_the_exact_window_passed_to_timeline_plot():
     async def main(_):
         cluster = await failover()
         plot, whole = TimelinePlot(cluster, window=(10 / 3, 12)), TimelinePlot(cluster)

@@ -1,4 +1,8 @@
-"""The chart of ``TimelinePlot``: the rows above the curve, in a given height. It is compared with the two plots."""
+"""Tests the layout of the chart of ``TimelinePlot``, which draws the peers' rows above the commit curve.
+
+The page's JavaScript computes the shapes. They are compared with the requested size, and with the separate leadership
+and commit plots of the same run.
+"""
 
 import random
 from functools import cache
@@ -19,7 +23,7 @@ from tests.widgets.dashboard.plot_shapes import (
     texts_of,
 )
 
-WIDTH, HEIGHT = 499, 350  # What a laptop leaves for the chart, beside the panel and below the heading.
+WIDTH, HEIGHT = 499, 350  # The space for the chart on a laptop, beside the panel and below the heading.
 
 
 def drawn(frame, start=0, end=None, width=WIDTH, overview=None, show="both", height=HEIGHT):
@@ -29,7 +33,7 @@ def drawn(frame, start=0, end=None, width=WIDTH, overview=None, show="both", hei
 
 @cache
 def failover():
-    """A crash of the leader at 6 s, and from 15 s to 26 s a split."""
+    """Returns the update for a run with a leader crash at 6 s and a partition from 15 s to 26 s."""
 
     async def main():
         cluster = Cluster(5, machine=Counter, seed=7)
@@ -48,7 +52,7 @@ def failover():
     return run(main)
 
 
-def row_words(shapes, top, bottom):
+def labels_between(shapes, top, bottom):
     return sorted((shape["x"], shape["text"]) for shape in shapes if top < shape.get("y", 0) < bottom)
 
 
@@ -70,14 +74,14 @@ def check_layout(chart, width):
         assert "text" not in shape or left_of(shape) < width
 
 
-def test_five_peers_fit_a_laptop_with_all_words_of_the_rows():
+def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_labels():
     page = drawn(failover(), 13, 28)
     chart = page.combined
     assert chart["height"] == HEIGHT
     check_layout(chart, WIDTH)
 
     in_rows = [shape for shape, names in zip(chart["shapes"], chart["named"]) if names]
-    assert row_words(in_rows, 0, HEIGHT) == row_words(page.leadership, 42, 42 + 5 * 32)
+    assert labels_between(in_rows, 0, HEIGHT) == labels_between(page.leadership, 42, 42 + 5 * 32)
     assert {"stepped", "down"} <= set(texts_of(in_rows))
     assert [names for shape, names in zip(chart["shapes"], chart["named"]) if shape.get("size") == 12] == [
         [name] for name in "abcde"
@@ -87,7 +91,7 @@ def test_five_peers_fit_a_laptop_with_all_words_of_the_rows():
     assert texts_of(chart["shapes"]).count("20 s") == 1
 
 
-def test_each_outage_is_one_band_across_the_rows_and_the_curve():
+def test_timeline_chart_draws_each_outage_as_one_band_across_the_rows_and_the_curve():
     page = drawn(failover())
     chart = page.combined
     assert chart["height"] == HEIGHT
@@ -98,7 +102,7 @@ def test_each_outage_is_one_band_across_the_rows_and_the_curve():
 
 @pytest.mark.further
 @pytest.mark.parametrize("show", ["both", "leadership", "commits"])
-def test_the_chart_has_the_given_height_and_grows_only_if_that_is_too_small(show):
+def test_timeline_chart_has_the_requested_height_and_grows_only_if_that_is_too_small(show):
     least = drawn(failover(), show=show, height=0).combined
     assert 150 < least["height"] <= HEIGHT
     for height in least["height"] - 1, least["height"], 500, 777:
@@ -110,7 +114,7 @@ def test_the_chart_has_the_given_height_and_grows_only_if_that_is_too_small(show
 
 
 @pytest.mark.further
-def test_nothing_moves_when_lanes_and_signs_leave_the_window():
+def test_timeline_chart_keeps_its_axis_in_place_when_lanes_and_symbols_leave_the_window():
     page = drawn(failover())
     before = page.combined
     page.take({**failover(), "tall": [28, 30, WIDTH, None, True, {"show": "both", "height": HEIGHT}]})
@@ -119,14 +123,14 @@ def test_nothing_moves_when_lanes_and_signs_leave_the_window():
 
 
 @pytest.mark.further
-def test_a_window_in_the_future_has_only_the_axis_and_the_names():
+def test_timeline_chart_of_a_future_window_shows_only_the_axes_and_the_peer_names():
     shapes = drawn(failover(), 60, 70).combined["shapes"]
     assert set(texts_of(shapes)) == {*"abcde", "Index", *(f"{time} s" for time in range(60, 71, 2))}
     assert not [shape for shape in shapes if shape["kind"] == "area"]
 
 
 @pytest.mark.further
-def test_nothing_is_drawn_in_the_part_of_a_window_that_has_not_come():
+def test_timeline_chart_ends_its_term_bars_at_the_present_if_the_window_extends_into_the_future():
     chart = drawn(failover(), 20, 40).combined
     now = GUTTER + (WIDTH - 3 - GUTTER) / 2
     bars = [shape for shape in chart["shapes"] if shape["colour"].startswith("term") and "points" in shape]
@@ -134,7 +138,7 @@ def test_nothing_is_drawn_in_the_part_of_a_window_that_has_not_come():
 
 
 @pytest.mark.further
-def test_a_protocol_without_commits_has_only_the_rows():
+def test_timeline_chart_omits_the_commit_curve_for_a_protocol_without_commits():
     async def main():
         cluster = Cluster(2, node=Restless)
         await cluster.clock.advance(0.35)
@@ -147,7 +151,7 @@ def test_a_protocol_without_commits_has_only_the_rows():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(6))
-def test_no_labels_touch_in_any_window_of_any_run(seed):
+def test_timeline_chart_labels_do_not_overlap_in_random_windows_of_generated_runs(seed):
     draw = random.Random(seed)
 
     async def main():
@@ -167,7 +171,7 @@ def test_no_labels_touch_in_any_window_of_any_run(seed):
 
 
 @pytest.mark.slow
-def test_a_crowded_run_has_a_summary_of_both_halves_and_a_curve_in_a_window():
+def test_timeline_chart_summarises_a_crowded_run_but_draws_the_curve_in_a_short_window():
     async def main():
         cluster = Cluster(5, machine=Counter)
         cluster.random_faults(1)

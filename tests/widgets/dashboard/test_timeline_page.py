@@ -1,4 +1,8 @@
-"""``TimelinePlot`` together with the JavaScript of its page: both end with the same view, and its words are true."""
+"""Tests ``TimelinePlot`` together with the JavaScript of its page.
+
+The page's window and time are compared with the widget's traits. Its headings are compared with the injected faults and
+with the timeline's DataFrames.
+"""
 
 import asyncio
 import math
@@ -12,13 +16,13 @@ from tests.seeds import seeds
 from tests.widgets.dashboard.plot_pages import busy_cluster, open_pages, settle
 
 
-def send_news(plot, cluster, pages):
+def send_update(plot, cluster, pages):
     plot._send_frame(plot._writer.delta(cluster))
     settle(pages)
 
 
 @pytest.mark.parametrize("seed", seeds(3))
-def test_pages_and_kernel_end_with_the_same_view_however_their_messages_cross(seed):
+def test_timeline_plot_and_its_pages_agree_on_window_and_time_however_their_messages_interleave(seed):
     async def main():
         draw, plot = random.Random(seed), TimelinePlot(await busy_cluster(10, size=3))
         pages = open_pages(plot, 2)
@@ -51,7 +55,7 @@ def test_pages_and_kernel_end_with_the_same_view_however_their_messages_cross(se
     asyncio.run(main())
 
 
-def test_a_drag_sends_one_time_until_it_is_answered_and_then_its_last():
+def test_dragging_the_time_handle_sends_the_first_time_and_then_the_last_once_acknowledged():
     async def main():
         plot, seen = TimelinePlot(await busy_cluster(10, size=3)), []
         plot.observe(lambda change: seen.append(change.new), "time")
@@ -66,7 +70,7 @@ def test_a_drag_sends_one_time_until_it_is_answered_and_then_its_last():
     asyncio.run(main())
 
 
-def test_an_older_value_of_the_kernel_does_not_undo_a_selection_for_a_moment():
+def test_late_window_update_from_the_kernel_does_not_undo_a_newer_selection_on_the_page():
     async def main():
         plot = TimelinePlot(await busy_cluster(10, size=3))
         (page,) = open_pages(plot)
@@ -79,7 +83,7 @@ def test_an_older_value_of_the_kernel_does_not_undo_a_selection_for_a_moment():
     asyncio.run(main())
 
 
-def test_a_time_that_is_still_to_come_is_shown_once_the_page_has_it_and_never_reported_back():
+def test_timeline_plot_keeps_a_future_time_and_shows_it_once_the_run_reaches_it():
     async def main():
         cluster = await busy_cluster(5, size=3)
         plot = TimelinePlot(cluster, time=8)
@@ -87,13 +91,13 @@ def test_a_time_that_is_still_to_come_is_shown_once_the_page_has_it_and_never_re
         assert (page.shown["time"], plot.time) == (None, 8)
 
         await cluster.clock.advance(5)
-        send_news(plot, cluster, [page])
+        send_update(plot, cluster, [page])
         assert (page.shown["time"], plot.time) == (8, 8)
 
     asyncio.run(main())
 
 
-def test_the_page_shows_the_error_of_an_observer_and_keeps_the_window():
+def test_timeline_plot_page_shows_the_exception_of_an_observer_and_keeps_the_window():
     async def main():
         plot = TimelinePlot(await busy_cluster(5, size=3))
         plot.observe(lambda change: 1 / 0, "window")
@@ -109,7 +113,7 @@ def test_the_page_shows_the_error_of_an_observer_and_keeps_the_window():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
-def test_the_heading_counts_the_outages_of_the_window_and_the_notice_what_came_later(seed):
+def test_timeline_plot_counts_the_outages_in_the_window_and_the_faults_and_elections_after_it(seed):
     async def main():
         draw, cluster, kills = random.Random(seed), await busy_cluster(5, seed), []
         for _ in range(4):
@@ -143,7 +147,7 @@ def test_the_heading_counts_the_outages_of_the_window_and_the_notice_what_came_l
     asyncio.run(main())
 
 
-def test_a_leader_that_regains_its_majority_is_no_later_election():
+def test_timeline_plot_does_not_count_a_leader_that_regains_its_majority_as_a_later_election():
     async def main():
         cluster = await busy_cluster(6, size=3)
         cluster.isolate(cluster.leader())
@@ -158,7 +162,7 @@ def test_a_leader_that_regains_its_majority_is_no_later_election():
 
 @pytest.mark.further
 @pytest.mark.parametrize(("count", "text"), [(1, "a client was stuck"), (2, "clients were stuck")])
-def test_the_heading_says_if_several_clients_were_stuck(count, text):
+def test_timeline_plot_heading_says_whether_one_or_several_clients_were_stuck(count, text):
     async def main():
         cluster = await busy_cluster(4)
         cluster.clients[0].stop()
@@ -183,7 +187,7 @@ def test_the_heading_says_if_several_clients_were_stuck(count, text):
     asyncio.run(main())
 
 
-def test_the_heading_puts_lost_writes_first_but_only_in_their_window():
+def test_timeline_plot_heading_lists_lost_writes_first_but_only_if_they_are_in_the_window():
     async def main():
         cluster = await busy_cluster(6, size=3)
         for name in "abc":
@@ -202,7 +206,7 @@ def test_the_heading_puts_lost_writes_first_but_only_in_their_window():
 
 
 @pytest.mark.slow
-def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_rows():
+def test_old_window_of_a_long_run_keeps_exact_commit_indexes_while_the_page_drops_old_rows():
     async def main():
         cluster = await busy_cluster(150, size=3, every=0.05)
         plot = TimelinePlot(cluster, window=(10, 11))
@@ -215,14 +219,14 @@ def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_r
                 await asyncio.sleep(0.01)  # The kernel sends the old rows in pieces, between its turns.
                 settle([page])
 
-        for _ in range(30):  # in short steps, so that the page gets deltas
+        for _ in range(30):  # Advance in short steps, so that the page receives incremental updates.
             await cluster.clock.advance(5)
-            send_news(plot, cluster, [page])
+            send_update(plot, cluster, [page])
             assert page.do(indexes=times)["indexes"] == wanted
         assert page.shown["rows"] <= 20_000 < cluster.recorder.count
 
-        # A long advance brings one full frame after another. The page does not load the old rows after each.
-        plot._tick = lambda: None  # Its own frames would come by wall time.
+        # A long advance causes a series of full updates. The page must not request the old rows after each of them.
+        plot._tick = lambda: None  # Disable the plot's own updates, which depend on the wall clock.
         await cluster.clock.advance(60)
         plot._send_frame(plot._writer.delta(cluster))
         assert page.inbox[0]["k"] == "full"

@@ -1,4 +1,7 @@
-"""What a page says, compared with what was done to the live cluster and polled from it."""
+"""Tests that the feed, the ring and the menus of a page describe the cluster correctly.
+
+The expected values come from the actions that each test performs, and from polling the live cluster.
+"""
 
 import random
 
@@ -16,8 +19,8 @@ from tests.page import Page
 from tests.pictures.ring_labels import words
 
 LONG = "x" * 70
-# Pairs of different values whose texts begin alike.
-ALIKE = [
+# Pairs of different values whose texts have the same beginning.
+SIMILAR_VALUES = [
     ({"x": 1}, {"x": 2}),
     (f"{LONG}1", f"{LONG}2"),
     ([*range(70), 1], [*range(70), 2]),
@@ -43,19 +46,19 @@ def frame_of(cluster):
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("seed", range(len(ALIKE)))
+@pytest.mark.parametrize("seed", range(len(SIMILAR_VALUES)))
 @virtual
-async def test_the_feed_counts_only_what_was_repeated_directly(seed):
-    luck, cluster, done = random.Random(seed), Cluster(3, machine=Register, seed=seed), []
+async def test_feed_merges_only_consecutive_identical_events_into_one_counted_line(seed):
+    rng, cluster, done = random.Random(seed), Cluster(3, machine=Register, seed=seed), []
     leader = await cluster.when().leader_elected()
     other = next(peer for peer in cluster if peer.id != leader)
     for _ in range(30):
         await cluster.clock.advance(0.05)
-        if luck.random() < 0.5:
+        if rng.random() < 0.5:
             what = "killed" if other.alive else "restarted"
             (cluster.kill if other.alive else cluster.restart)(other)
         else:
-            what = luck.choice(ALIKE[seed])
+            what = rng.choice(SIMILAR_VALUES[seed])
             await cluster[leader].group.execute(Register.Write(what))
         if done and done[-1][0] == what:
             done[-1][2] += 1
@@ -70,9 +73,9 @@ async def test_the_feed_counts_only_what_was_repeated_directly(seed):
 
 @pytest.mark.sampled(2)
 @pytest.mark.in_ci
-@pytest.mark.parametrize("first, second", ALIKE, ids=range(len(ALIKE)))
+@pytest.mark.parametrize("first, second", SIMILAR_VALUES, ids=range(len(SIMILAR_VALUES)))
 @virtual
-async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
+async def test_ring_shows_a_value_as_shared_only_if_it_is_equal_on_all_peers(first, second):
     nodes = Cluster(3, node=Holder)
     for values in ([first, first, second], [second] * 3):
         for peer, value in zip(nodes, values):
@@ -95,9 +98,9 @@ async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 @virtual
-async def test_the_past_has_the_peers_and_the_messages_of_its_time(seed):
-    luck, cluster, polls = random.Random(seed), Cluster(5, machine=Counter, seed=seed), []
-    for change in luck.sample(["leave", "join", "join", "slow", "delay"], 5):
+async def test_rewound_page_shows_the_roles_and_the_messages_in_flight_at_that_time(seed):
+    rng, cluster, polls = random.Random(seed), Cluster(5, machine=Counter, seed=seed), []
+    for change in rng.sample(["leave", "join", "join", "slow", "delay"], 5):
         cluster.recover()
         await cluster.clock.advance(6)
         group = cluster[await cluster.when().leader_elected()].group
@@ -113,7 +116,7 @@ async def test_the_past_has_the_peers_and_the_messages_of_its_time(seed):
             cluster.delay_message(cluster.in_flight()[0].number, 9)
         await cluster.clock.advance(4)
         for _ in range(4):
-            await cluster.clock.advance(luck.random())
+            await cluster.clock.advance(rng.random())
             polls.append((cluster.view(), {message.number for message in cluster.in_flight()}))
     cluster.recover()
     frame = frame_of(cluster)
@@ -126,7 +129,7 @@ async def test_the_past_has_the_peers_and_the_messages_of_its_time(seed):
 
 
 @virtual
-async def test_three_of_nine_peers_that_are_cut_off_do_not_repeat_their_lines():
+async def test_ring_shows_one_common_label_for_three_of_nine_peers_that_are_cut_off():
     cluster = Cluster(9, machine=KeyValue, seed=1)
     leader = await cluster.when().leader_elected()
     side = [str(peer.id) for peer in cluster if peer.id != leader][:3]
@@ -138,7 +141,7 @@ async def test_three_of_nine_peers_that_are_cut_off_do_not_repeat_their_lines():
 
 
 @virtual
-async def test_a_peer_with_another_history_has_diverged_and_is_not_behind():
+async def test_ring_labels_a_peer_with_a_conflicting_committed_log_as_diverged_rather_than_behind():
     cluster = Cluster(3, machine=Counter, seed=1, rules=Rules().without("joint_consensus"))
     old = await cluster.when().leader_elected()
     await cluster[old].group.execute(Counter.Increment(1))
@@ -155,7 +158,7 @@ async def test_a_peer_with_another_history_has_diverged_and_is_not_behind():
 
 
 @virtual
-async def test_a_saved_page_takes_no_message_of_a_user_for_a_heartbeat(monkeypatch):
+async def test_saved_page_does_not_treat_user_messages_named_commit_as_heartbeats(monkeypatch):
     monkeypatch.setattr(json_data, "MESSAGES", 4)
     cluster = Cluster(3, node=Holder)
     for number in range(5):
@@ -169,7 +172,7 @@ async def test_a_saved_page_takes_no_message_of_a_user_for_a_heartbeat(monkeypat
 @pytest.mark.parametrize("for_all", ["set_loss", "set_latency"])
 @pytest.mark.parametrize("for_c", ["set_loss", "set_latency"])
 @virtual
-async def test_the_bad_links_are_dashed_also_if_they_are_the_majority(built, for_all, for_c):
+async def test_ring_draws_degraded_links_dashed_even_if_they_are_the_majority(built, for_all, for_c):
     cluster = Cluster(3, latency=built, seed=1)
     getattr(cluster, for_all)(0.1)
     assert Page(frame_of(cluster)).odd == []
@@ -179,7 +182,7 @@ async def test_the_bad_links_are_dashed_also_if_they_are_the_majority(built, for
 
 @pytest.mark.parametrize("setting", ["latency", "loss", "duplicate", "reorder"])
 @virtual
-async def test_the_menu_gives_a_link_the_same_settings_as_the_others(setting):
+async def test_resetting_a_link_from_its_menu_restores_the_settings_of_the_other_links(setting):
     cluster = Cluster(3, seed=1)
     cluster.set_loss(0.1)
     before = cluster.view()["wires"]
@@ -189,7 +192,7 @@ async def test_the_menu_gives_a_link_the_same_settings_as_the_others(setting):
 
 
 @virtual
-async def test_a_second_look_at_the_past_has_the_messages_that_were_sent_since_the_first():
+async def test_second_rewind_shows_the_messages_that_were_sent_after_the_first_rewind():
     cluster = Cluster(5, seed=1, latency=0.2)
     await cluster.clock.advance(25)
     writer = FrameWriter(cluster, says=False, messages=True)

@@ -1,4 +1,7 @@
-"""What the feed counts and what the ring shows of the past, compared with the frames and with the live machines."""
+"""Tests the counts in the feed, and the state machine values that a rewound dashboard shows.
+
+The expected values come from the recorded commands, and from views of the live cluster that are taken during the run.
+"""
 
 import random
 from bisect import bisect_right
@@ -15,7 +18,7 @@ from tests.page import Page
 
 
 def commits_in(lines):
-    """(first time, last time, count) of each line about commits."""
+    """Returns ``(first time, last time, count)`` for each line of the feed that reports commits."""
     writes = [(time, *more[0]) for time, _, _, _, _, *more in lines if more]
     return [(time, until or time, count) for time, summary, count, until in writes if summary.endswith("committed")]
 
@@ -23,9 +26,9 @@ def commits_in(lines):
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed, machine", [(0, Counter), (1, KeyValue)])
-def test_counts_and_first_times_of_the_feed_are_those_of_the_run(seed, machine):
+def test_commit_counts_and_time_ranges_in_the_feed_match_the_recording(seed, machine):
     async def main():
-        luck, cluster = random.Random(seed), Cluster(3, machine=machine)
+        rng, cluster = random.Random(seed), Cluster(3, machine=machine)
         writer = FrameWriter(cluster, says=True, messages=False)
         page = Page(writer.full(cluster))
         cluster.client(every=0.03)
@@ -33,7 +36,7 @@ def test_counts_and_first_times_of_the_feed_are_those_of_the_run(seed, machine):
             await cluster.clock.advance(1)
             if second % 12 == 6:
                 cluster.kill(leader := cluster.leader())
-                cluster.at(1 + 4 * luck.random(), "restart", leader)
+                cluster.at(1 + 4 * rng.random(), "restart", leader)
             page.take(writer.delta(cluster))
         done = sorted(time for time, kind, *more in cluster.recorder.rows if kind == "command" and "committed" in more)
         assert len(done) == (cluster.timeline.commands().outcome == "committed").sum() > 300
@@ -49,7 +52,7 @@ def test_counts_and_first_times_of_the_feed_are_those_of_the_run(seed, machine):
     run(main, seed=seed)
 
 
-def shown(cluster, time):
+def states_at(cluster, time):
     steps = machines_around(cluster.recorder, time)["steps"]
     return {name: some[bisect_right(some, time, key=lambda step: step[0]) - 1][1] for name, some in steps.items()}
 
@@ -59,7 +62,7 @@ def shown(cluster, time):
 @pytest.mark.parametrize(
     "seed, machine, quorum", [(0, Counter, "members"), (1, KeyValue, "members"), (2, Counter, "bonded")]
 )
-def test_the_past_has_the_values_that_the_machines_had(seed, machine, quorum):
+def test_rewound_state_machine_values_match_those_polled_under_random_faults(seed, machine, quorum):
     async def main():
         cluster = Cluster(4, machine=machine, quorum=quorum, config=ConsensusConfig(snapshot_every=20))
         cluster.client(every=0.3, peer="a"), cluster.client(every=0.4, peer="d")
@@ -69,14 +72,14 @@ def test_the_past_has_the_values_that_the_machines_had(seed, machine, quorum):
             await cluster.clock.advance(0.5017)
             views.append(cluster.view())
         for view in views:
-            past = shown(cluster, view["now"])
+            past = states_at(cluster, view["now"])
             for name, peer in view["peers"].items():
                 assert peer["role"] == "down" or past[name] == peer["machine"], (name, view["now"])
 
     run(main, seed=seed)
 
 
-def test_a_look_at_the_past_does_not_run_a_machine_of_the_user():
+def test_rewinding_does_not_apply_commands_to_a_user_defined_state_machine():
     applied = []
 
     class Last(StateMachine):
@@ -95,24 +98,24 @@ def test_a_look_at_the_past_does_not_run_a_machine_of_the_user():
             times.append(cluster.clock.now - 0.5)
             if word == "seen":
                 FrameWriter(cluster, says=False, messages=False).full(cluster)
-        assert [shown(cluster, time)["b"] for time in times[:2]] == [(("committed", "1"),), (("", "seen"),)]
+        assert [states_at(cluster, time)["b"] for time in times[:2]] == [(("committed", "1"),), (("", "seen"),)]
         assert len(applied) == 9
-        await cluster["b"].group.execute("just seen")  # at the moment at which the time of "newest" ends
+        await cluster["b"].group.execute("just seen")  # This write replaces "newest" as the state.
         FrameWriter(cluster, says=False, messages=False).full(cluster)
-        assert shown(cluster, times[2])["b"] == (("committed", "3"),)
+        assert states_at(cluster, times[2])["b"] == (("committed", "3"),)
 
     run(main, seed=1)
 
 
 @virtual
-async def test_a_merged_line_counts_each_command_of_a_batch_names_no_wrong_one_and_spans_no_fault():
-    luck, cluster, sent = random.Random(0), Cluster(1, machine=Counter), []
+async def test_merged_feed_line_counts_each_command_names_only_a_common_one_and_spans_no_fault():
+    rng, cluster, sent = random.Random(0), Cluster(1, machine=Counter), []
     await cluster.when().leader_elected()
     for part, amounts in enumerate([[1], [1, 2], [3], [1, 2]]):
         cluster.drift("a", 1 + (part + 1) / 100)
         sent.append([])
         for _ in range(30):
-            batch = luck.choices(amounts, k=luck.randint(1, 3) if part == 2 else 1)
+            batch = rng.choices(amounts, k=rng.randint(1, 3) if part == 2 else 1)
             await cluster["a"].group.execute_many([Counter.Increment(amount) for amount in batch])
             await cluster.clock.advance(0.01)
             sent[-1] += batch
@@ -129,7 +132,9 @@ async def test_a_merged_line_counts_each_command_of_a_batch_names_no_wrong_one_a
 
 @pytest.mark.parametrize("quorum, split_at", [("members", 4), ("bonded", 0)])
 @virtual
-async def test_the_past_is_true_after_logs_have_diverged_and_as_far_as_it_claims(quorum, split_at, monkeypatch):
+async def test_rewound_state_machine_values_are_correct_in_the_reported_interval_after_logs_diverge(
+    quorum, split_at, monkeypatch
+):
     monkeypatch.setattr(past_machines, "STEPS_EACH_SIDE", 3)
     cluster, views = Cluster(4, machine=KeyValue, quorum=quorum, seed=1), []
     for name in "abcd":
@@ -148,7 +153,7 @@ async def test_the_past_is_true_after_logs_have_diverged_and_as_far_as_it_claims
 
 
 @virtual
-async def test_5_2_after_two_leaders_in_one_term_the_past_shows_no_state_that_a_peer_never_had():
+async def test_5_2_rewind_shows_no_state_that_a_peer_never_had_after_two_leaders_in_one_term():
     cluster = Cluster(3, machine=Counter, seed=1, rules=Rules().without("one_vote_a_term"))
     cluster.cut("a", "b")
     cluster.timeout_now("a"), cluster.timeout_now("b")
@@ -159,15 +164,15 @@ async def test_5_2_after_two_leaders_in_one_term_the_past_shows_no_state_that_a_
         cluster[name].group.feed(Counter.Increment(amount))
         await cluster.clock.advance(0.1)
         views.append(cluster.view())
-    assert views[-1]["peers"]["b"]["machine"] == (("", "100"),)  # a has +1 at the same index and term
+    assert views[-1]["peers"]["b"]["machine"] == (("", "100"),)  # Peer a has +1 at the same index and term.
     for view in views:
-        for name, state in shown(cluster, view["now"]).items():
+        for name, state in states_at(cluster, view["now"]).items():
             peer = view["peers"][name]
             assert state in (peer["machine"], (("committed", str(peer["committed"])),))
 
 
 @virtual
-async def test_a_page_hears_once_that_a_client_has_stopped():
+async def test_updates_report_a_stopped_client_exactly_once():
     cluster = Cluster(3, machine=Counter, seed=1)
     writer, client = FrameWriter(cluster, says=False, messages=False), cluster.client()
     writer.full(cluster)

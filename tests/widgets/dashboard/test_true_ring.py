@@ -1,4 +1,8 @@
-"""The ring and the chart of a page, now and rewound, compared with the live cluster at moments of generated runs."""
+"""Tests the ring and the chart of a page, both live and rewound.
+
+The expected values come from polling the live cluster and from the timeline's DataFrames. The layout of a partition is
+compared with a search through all orders of the peers.
+"""
 
 import math
 import random
@@ -30,20 +34,20 @@ def texts_of(inside):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(16))
 @virtual
-async def test_a_rewound_picture_has_what_the_cluster_and_its_frames_had(seed, monkeypatch):
-    luck = random.Random(seed)
-    cluster, moments = Cluster(luck.choice([3, 5]), machine=Counter, seed=seed), []
-    if is_cut_short := seed % 4 == 3:  # a frame has no room for all timers
+async def test_rewound_ring_matches_the_polled_states_messages_and_timers_under_random_faults(seed, monkeypatch):
+    rng = random.Random(seed)
+    cluster, moments = Cluster(rng.choice([3, 5]), machine=Counter, seed=seed), []
+    if is_cut_short := seed % 4 == 3:  # An update then has too little space for all timers.
         monkeypatch.setattr(updates, "TIMERS_AT_START", 12)
     writer = FrameWriter(cluster, says=False, messages=True)
     page = Page(writer.full(cluster))
-    cluster.client(every=luck.choice([0.2, 3]))
+    cluster.client(every=rng.choice([0.2, 3]))
     cluster.random_faults(seed)
     for _ in range(8):
-        for _ in range(2):  # the page gets no frame of these moments
-            await cluster.clock.advance(round(luck.random(), 3) + 0.0003)
+        for _ in range(2):  # The page receives no update at these times.
+            await cluster.clock.advance(round(rng.random(), 3) + 0.0003)
             moments.append((cluster.view(), {message.number for message in cluster.in_flight()}))
-        await cluster.clock.advance(luck.random())
+        await cluster.clock.advance(rng.random())
         page.take(writer.delta(cluster))
     questions = []
     for view, _ in moments:
@@ -69,7 +73,7 @@ async def test_a_rewound_picture_has_what_the_cluster_and_its_frames_had(seed, m
 
 
 @virtual
-async def test_the_timers_of_nodes_are_not_recorded_so_the_past_shows_none():
+async def test_rewound_ring_shows_no_timers_for_a_node_cluster():
     cluster = Cluster(3, node=textbook.Raft, seed=1)
     await cluster.clock.advance(1)
     writer = FrameWriter(cluster, says=False, messages=True)
@@ -82,7 +86,7 @@ async def test_the_timers_of_nodes_are_not_recorded_so_the_past_shows_none():
 @pytest.mark.further
 @pytest.mark.parametrize("size, machine", [(3, Counter), (9, Counter), (10, Counter), (3, KeyValue)])
 @virtual
-async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behind(size, machine):
+async def test_ring_shows_each_peers_counter_or_commit_index_and_marks_a_lagging_peer_in_amber(size, machine):
     cluster = Cluster(size, machine=machine, seed=1)
     leader = await cluster.when().leader_elected()
     late, *_ = (str(peer.id) for peer in cluster if peer.id != leader)
@@ -102,7 +106,9 @@ async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behi
         else "in each peer: its counter (10 after 2 commits)" if machine is Counter
         else "#: commit index"
     )  # fmt: skip
-    assert any("=" in line["text"] for line in live["beside"][late]) == (machine is KeyValue)  # nothing is said twice
+    assert any("=" in line["text"] for line in live["beside"][late]) == (
+        machine is KeyValue
+    )  # A counter is not repeated.
     assert texts_of(Page({**whole_run(cluster.timeline), "paused": True}).inside) == expected("#1", "#2")
     for past, texts in ((None, texts_of(live)), (cluster.timeline, expected("#1", "#2"))):
         svg = static_image.picture(cluster, ("topology",), past)
@@ -111,7 +117,7 @@ async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behi
 
 
 @virtual
-async def test_a_count_of_votes_below_the_ring_names_all_who_have_it():
+async def test_vote_count_below_the_ring_lists_all_peers_that_have_that_count():
     cluster = Cluster(5, seed=7)
     await cluster.clock.advance(4)
     cluster.partition({"d", "e"})
@@ -123,12 +129,12 @@ async def test_a_count_of_votes_below_the_ring_names_all_who_have_it():
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_only_a_call_that_has_not_returned_waits(seed):
-    luck, cluster, calls = random.Random(seed), Cluster(3, machine=Counter, seed=seed), []
+async def test_waiting_client_symbol_shows_the_age_of_the_oldest_call_that_has_not_returned(seed):
+    rng, cluster, calls = random.Random(seed), Cluster(3, machine=Counter, seed=seed), []
     cluster.isolate(leader := await cluster.when().leader_elected())
     group = cluster[leader].group
     for executes in (0, 0, 1, 1):
-        for method in luck.sample([group.feed] * 2 + [group.execute] * executes, 2 + executes):
+        for method in rng.sample([group.feed] * 2 + [group.execute] * executes, 2 + executes):
             calls.append((cluster.clock.now, method(Counter.Increment(1))))
         await cluster.clock.advance(0.1)
         waits = [cluster.clock.now - since for since, call in calls if not call.done()]
@@ -141,8 +147,8 @@ def layouts(wanted):
     return Page({"k": "full", "t": 0, "base": {}, "layouts": wanted}).layouts
 
 
-@pytest.mark.parametrize("width, height", [(402, 185), (538, 315), (288, 185)])  # the first is the card at 1366 x 635
-def test_the_ring_fills_the_card_and_25_names_are_readable(width, height):
+@pytest.mark.parametrize("width, height", [(402, 185), (538, 315), (288, 185)])  # The first is for a 1366 x 635 page.
+def test_ring_fills_its_card_and_keeps_names_readable_for_up_to_25_peers(width, height):
     sizes = [list(ascii_lowercase[:count]) for count in range(2, 26)]
     for ring in layouts([{"width": width, "height": height, "names": names, "groups": [names]} for names in sizes]):
         points, radius = [(spot["x"], spot["y"]) for spot in ring["spots"].values()], ring["radius"]
@@ -152,7 +158,7 @@ def test_the_ring_fills_the_card_and_25_names_are_readable(width, height):
         assert len(points) < 4 or 2 * (ring["rx"] + radius) > 0.65 * width
 
 
-def test_a_partition_moves_as_few_peers_as_it_must():
+def test_ring_moves_as_few_peers_as_possible_to_group_the_sides_of_a_partition():
     names = list("abcdef")
     splits = [[list(side), sorted(set(names) - set(side))] for size in (1, 2, 3) for side in combinations(names, size)]
     whole, *rings = layouts(
@@ -171,18 +177,18 @@ def test_a_partition_moves_as_few_peers_as_it_must():
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @virtual
-async def test_a_lane_keeps_its_place_and_the_count_is_that_of_the_shown_time(seed):
-    luck, cluster = random.Random(seed), Cluster(5, machine=Counter, seed=seed)
+async def test_chart_lanes_keep_their_positions_and_the_commit_label_matches_the_selected_time(seed):
+    rng, cluster = random.Random(seed), Cluster(5, machine=Counter, seed=seed)
     writer, places, counts = FrameWriter(cluster, says=False, messages=False), {}, {}
     page = Page(writer.full(cluster))
     cluster.client(every=0.5)
     await cluster.clock.advance(4)
-    for fault in luck.sample([cluster.kill, cluster.isolate, cluster.kill], 3):
+    for fault in rng.sample([cluster.kill, cluster.isolate, cluster.kill], 3):
         for act in (lambda fault=fault: fault(cluster.leader()), lambda: None, cluster.recover):
             act()
             await cluster.clock.advance(3)
             counts[cluster.clock.now] = max(peer["committed"] for peer in cluster.view()["peers"].values())
-            shown = luck.choice(list(counts))
+            shown = rng.choice(list(counts))
             page.take({**writer.delta(cluster), "chart": [0, cluster.clock.now, 460, 220, False, shown]})
             names = {lane["name"] for lane in page.lanes}
             now = {shape["text"]: shape["y"] for shape in page.shapes if shape.get("text") in names}
@@ -194,10 +200,10 @@ async def test_a_lane_keeps_its_place_and_the_count_is_that_of_the_shown_time(se
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 @virtual
-async def test_the_smoothed_curve_is_level_while_nothing_is_committed(seed):
-    luck, cluster = random.Random(seed), Cluster(1, machine=Counter, seed=seed)
-    every, stop = luck.choice([0.25, 0.5, 1]), luck.uniform(15, 70)
-    cluster["a"].group.execute_many([Counter.Increment(1)] * int(150 / every))  # so that the rest is flat
+async def test_smoothed_commit_curve_is_nearly_flat_while_nothing_is_committed(seed):
+    rng, cluster = random.Random(seed), Cluster(1, machine=Counter, seed=seed)
+    every, stop = rng.choice([0.25, 0.5, 1]), rng.uniform(15, 70)
+    cluster["a"].group.execute_many([Counter.Increment(1)] * int(150 / every))  # This flattens the later curve.
     client = cluster.client(every=every)
     await cluster.clock.advance(stop)
     client.stop()

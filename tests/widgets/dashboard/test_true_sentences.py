@@ -1,4 +1,7 @@
-"""A viewer clicks at any moment, also within a scene. ``Audience`` compares each sentence with the cluster."""
+"""Tests that the sentences of slow motion stay true if a viewer acts at random times, including during a scene.
+
+``Audience`` compares each sentence with the state of the cluster.
+"""
 
 import random
 from contextlib import suppress
@@ -28,7 +31,7 @@ CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "vot
 
 
 class Viewer:
-    """Does something to a cluster by chance. Each of its writes adds another number."""
+    """Performs random actions on a cluster. Each of its writes adds a different number."""
 
     def __init__(self, cluster, luck, is_raft, degrades):
         self.cluster, self.luck = cluster, luck
@@ -105,7 +108,7 @@ class Viewer:
 
 
 def watch_a_viewer(seed, degrades=False):
-    """Returns the audience, which has checked each sentence."""
+    """Runs ten random actions, and returns the ``Audience`` that checked the sentences."""
     luck, options, audiences = random.Random(seed), OPTIONS[seed % len(OPTIONS)], []
 
     async def main(_):
@@ -128,17 +131,17 @@ def watch_a_viewer(seed, degrades=False):
 @pytest.mark.slow
 # In seed 107, the leader appends an entry during a snapshot. In seed 188, only one of two peers refuses a check.
 @pytest.mark.parametrize("seed", sorted({*seeds(14), 107, 188}))
-def test_each_sentence_is_true_while_it_is_shown(seed):
+def test_slow_motion_sentences_stay_true_while_a_viewer_injects_faults_and_sends_requests(seed):
     assert watch_a_viewer(seed).checked > 20
 
 
 @pytest.mark.slow
 # In seeds 8 and 63, a candidate times out during its election. In 11 and 25, a slow disk delays a step-down.
 @pytest.mark.parametrize("seed", sorted({*seeds(14), 8, 11, 25, 63}))
-def test_each_sentence_is_true_with_faulty_disks_latency_and_loss(seed):
+def test_slow_motion_sentences_stay_true_with_faulty_disks_latency_and_packet_loss(seed):
     assert watch_a_viewer(seed, degrades=True).checked > 5
 
 
 @pytest.mark.long
-def test_random_viewers_see_each_of_the_five_endings_of_a_write():
+def test_random_viewer_actions_produce_each_of_the_five_endings_of_a_write_scene():
     assert endings_in({caption for seed in seeds(60) for caption in watch_a_viewer(seed).captions}) == set(ENDINGS)

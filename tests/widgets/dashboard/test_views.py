@@ -45,7 +45,7 @@ def last_outage(cluster):
     return cluster.timeline.outages().iloc[-1]
 
 
-def test_a_short_run_is_shown_whole_and_a_long_one_holds_its_failover():
+def test_latest_view_shows_a_short_run_in_full_and_stays_on_the_failover_of_a_long_run():
     async def main(_):
         cluster = await failover_at(20, until=59)
         tab = Tab(plot=TimelinePlot(cluster))
@@ -63,7 +63,7 @@ def test_a_short_run_is_shown_whole_and_a_long_one_holds_its_failover():
 
 @pytest.mark.further
 @pytest.mark.parametrize(("delay", "keeps_failover"), [(60, True), (150, False)])
-def test_a_later_write_keeps_a_failover_in_view_if_both_fit(delay, keeps_failover):
+def test_latest_view_keeps_a_failover_visible_after_a_later_write_if_both_fit(delay, keeps_failover):
     async def main(_):
         cluster = await failover_at(20, until=20 + delay)
         cluster[cluster.leader()].group.execute(Counter.Increment(1))
@@ -78,7 +78,7 @@ def test_a_later_write_keeps_a_failover_in_view_if_both_fit(delay, keeps_failove
 
 
 @pytest.mark.further
-def test_a_lasting_outage_is_followed_for_30_timeouts_and_its_end_is_shown_with_a_margin():
+def test_latest_view_follows_an_outage_for_30_timeouts_and_shows_its_end_with_a_margin():
     async def main(_):
         cluster = await failover_at(20, until=100)
         tab = Tab(plot=TimelinePlot(cluster))
@@ -153,7 +153,7 @@ def test_a_held_period_has_the_indexes_of_the_dataframe_after_a_reload(monkeypat
 
 
 @pytest.mark.further
-def test_a_fault_ends_a_pick_or_a_close_up_but_changes_neither_the_view_nor_its_length():
+def test_fault_ends_a_picked_period_or_a_close_up_but_keeps_the_view_and_its_length():
     async def main(_):
         cluster = await failover_at(20, until=100)
         tab = Tab(dashboard=Dashboard(cluster))
@@ -171,7 +171,7 @@ def test_a_fault_ends_a_pick_or_a_close_up_but_changes_neither_the_view_nor_its_
 
 
 @pytest.mark.further
-def test_random_faults_make_the_whole_run_the_default_but_do_not_override_a_choice():
+def test_random_faults_make_whole_run_the_default_view_but_do_not_override_a_chosen_view():
     async def main(_):
         cluster = await failover_at(20, until=70)
         tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
@@ -267,7 +267,7 @@ def test_a_plot_marks_the_dashboards_card_and_fork_without_changing_its_traits()
 
 
 @pytest.mark.further
-def test_lost_writes_are_located_inside_or_outside_the_period():
+def test_chart_reports_whether_lost_writes_are_inside_or_outside_its_period():
     async def main(_):
         cluster = Cluster(5, machine=Counter, quorum="bonded", seed=7, pace=1)
         cluster.clock.pause()

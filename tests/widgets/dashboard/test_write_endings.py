@@ -1,4 +1,8 @@
-"""A write is followed to its outcome. ``Audience`` compares each sentence with the logs and the client's result."""
+"""Tests that slow motion follows a write to its outcome.
+
+``Audience`` compares each sentence with the logs and with the client's result. The expected endings are written by
+hand.
+"""
 
 import asyncio
 
@@ -10,7 +14,7 @@ from tests.fake_time import in_wall_time
 from tests.widgets.dashboard.audience import Audience
 from tests.widgets.dashboard.scene_scenarios import add, assert_story, ignore_outcome, to_the_end
 
-# In each case, d leads at first. A case returns the client's future.
+# In each scenario, d is the initial leader. A scenario returns the client's future.
 
 
 async def until_d_has_the_entry(cluster):
@@ -75,7 +79,8 @@ async def timed_out_and_committed(cluster):
     return write
 
 
-CASES = {  # A part of each of the last captions, the client's error, and the final value of the counter.
+# Each value holds a fragment of each of the last captions, the client's error, and the final value of the counter.
+CASES = {
     committed: ("received|added|majority of the logs|tells|+3 is committed. The client at b got its result.", "", 3),
     committed_by_a_later_leader: (
         "has won|empty entry|tries to commit it|survived the change of leader: a committed it in term 2. "
@@ -103,7 +108,7 @@ CASES = {  # A part of each of the last captions, the client's error, and the fi
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("case", CASES)
-def test_a_write_ends_with_the_fate_of_its_entry_and_the_result_of_its_client(case):
+def test_write_scene_ends_with_the_outcome_of_the_entry_and_the_result_of_the_client(case):
     story, error, value = CASES[case]
 
     async def main(_):
@@ -119,7 +124,7 @@ def test_a_write_ends_with_the_fate_of_its_entry_and_the_result_of_its_client(ca
 
 
 @pytest.mark.further
-def test_the_ending_stays_in_view_without_slowing_the_clock():
+def test_final_sentence_of_a_write_scene_stays_visible_without_slowing_the_clock():
     async def main(_):
         audience = Audience(3)
         add(await audience.begin(), 3)
@@ -130,7 +135,7 @@ def test_the_ending_stays_in_view_without_slowing_the_clock():
 
 
 @pytest.mark.further
-def test_figure_8_an_entry_outlives_a_leader_that_lacks_it():
+def test_figure_8_write_scene_follows_an_entry_that_outlives_a_leader_that_lacks_it():
     async def main(_):
         audience = Audience(3, seed=7)
         cluster = await audience.begin()
@@ -148,7 +153,7 @@ def test_figure_8_an_entry_outlives_a_leader_that_lacks_it():
 
 
 @pytest.mark.further
-def test_a_repair_does_not_call_a_retry_another_write():
+def test_repair_scene_describes_a_retried_write_as_the_same_write():
     async def main(_):
         audience = Audience(seed=7)
         cluster = await audience.begin()
@@ -163,7 +168,7 @@ def test_a_repair_does_not_call_a_retry_another_write():
 
 
 @pytest.mark.further
-def test_the_client_of_feed_is_not_said_to_wait():
+def test_write_scene_of_a_feed_call_does_not_mention_a_waiting_client():
     async def main(_):
         cluster = await Audience(3).begin()
         leader = cluster.leader()

@@ -2,6 +2,7 @@
 
 
 def page_of(stepper):
+    """Returns a function that sends a request to the stepper and returns its last message."""
     sent = []
     stepper.send = sent.append
 
@@ -13,7 +14,7 @@ def page_of(stepper):
 
 
 def outlook(ask):
-    """Asks as a page does, until the kernel has nothing more to find out."""
+    """Repeats the ``look`` request until the search has finished, and returns its ``outlook`` and ``back`` fields."""
     while (answer := ask("look"))["more"]:
         pass
     return answer["outlook"], answer["back"]

@@ -1,4 +1,8 @@
-"""What a ``Stepper`` sends to its page."""
+"""Tests the views that a ``Stepper`` sends to its page, and its static image.
+
+The expected values come from a ``Stepping`` with the same arguments, from a brute-force search for the shortest
+solution, and from short sequences of steps that are written by hand.
+"""
 
 import re
 from itertools import pairwise
@@ -23,7 +27,7 @@ def titles(view):
 @pytest.mark.sampled(4)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
-def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
+def test_stepper_shows_a_button_for_each_choice_and_a_row_and_an_arrow_for_each_message(given):
     stepper, random = Stepper(**{"losses": 1, "duplicates": 1, "crashes": 1, **given}), Random(1)
     ask = page_of(stepper)
     view = ask("open")
@@ -38,7 +42,7 @@ def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
     assert stepper.steps[-1] in ask("save")["data"]["text/plain"]
 
 
-def test_a_hint_says_how_far_and_then_which():
+def test_first_stepper_hint_shows_the_distance_and_the_second_marks_the_next_step():
     ask = page_of(Stepper(**TWICE))
     first, second = ask("hint"), ask("hint")
     assert "6 steps away" in first["hint"] and "marked" not in first
@@ -47,7 +51,7 @@ def test_a_hint_says_how_far_and_then_which():
     assert "marked" not in ask("hint")
 
 
-def test_the_goal_is_shown_and_wrong_messages_change_nothing():
+def test_stepper_shows_whether_its_goal_is_reachable_and_rejects_invalid_input():
     stepper = Stepper(**BLOCKS)
     ask = page_of(stepper)
     stepper.take("a client", "a -> b")
@@ -59,7 +63,7 @@ def test_the_goal_is_shown_and_wrong_messages_change_nothing():
 
 
 @pytest.mark.slow
-def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
+def test_stepper_reports_the_step_since_which_no_violation_can_be_reached(monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE", 60)
     stepper = Stepper(rules=SHORT.without("log_up_to_date"), timers=2, requests={"a": "x"})
     ask = page_of(stepper)
@@ -72,7 +76,7 @@ def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
 
 
 @pytest.mark.further
-def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
+def test_stepper_reports_no_dead_end_if_its_search_reached_the_state_limit(monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE_SLICE", 60)
     stepper = Stepper(rules=SHORT, timers=2, most_states=5)
     stepper.take(*A_LEADS)
@@ -83,7 +87,7 @@ def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
-def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, monkeypatch):
+def test_incremental_dead_end_search_interrupted_by_clicks_agrees_with_hint(given, monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE", 60)
     monkeypatch.setattr(stepping, "GLANCE_SLICE", 0.0005)
     stepper, plain, random = Stepper(**given), Stepping(**given), Random(2)
@@ -96,7 +100,7 @@ def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, mon
 
 
 def fewest_moves(play):
-    """Tries all orders of one step, then of two steps, and so on."""
+    """Returns the fewest steps that reach a violation, by trying all sequences in order of length."""
 
     def wins(depth):
         for step in play.choices if depth else ():
@@ -112,7 +116,7 @@ def fewest_moves(play):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("given", [BLOCKS, BROKEN[3]])
-def test_a_solved_puzzle_names_its_moves_and_the_fewest(given, monkeypatch):
+def test_solved_puzzle_shows_the_number_of_moves_and_the_fewest_possible(given, monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE_SLICE", 0.002)
     fewest, random, lengths = fewest_moves(Stepping(**given)), Random(1), set()
     for detours in range(5):
@@ -134,14 +138,14 @@ def test_a_solved_puzzle_names_its_moves_and_the_fewest(given, monkeypatch):
 
 
 @pytest.mark.further
-def test_a_puzzle_counts_neither_later_moves_nor_a_search_that_gave_up():
+def test_solved_puzzle_ignores_later_moves_and_omits_the_minimum_if_the_search_gave_up():
     stepper = Stepper(**TWICE, most_states=5)
     stepper.take(*Stepping(**TWICE).hint().steps)
     stepper.take(stepper.choices[0])
     assert solved(page_of(stepper)) == "Solved in 6 moves."
 
 
-def test_a_given_counterexample_and_an_exception_are_no_solved_puzzles():
+def test_stepper_does_not_report_a_loaded_counterexample_or_an_exception_as_a_solved_puzzle():
     given, failing = Stepper(explore(**TWICE, progress=False)), Stepper(**BROKEN[6])
     given.redo(99)
     failing.take(*failing.hint().steps)
@@ -149,7 +153,7 @@ def test_a_given_counterexample_and_an_exception_are_no_solved_puzzles():
         assert stepper.violation and solved(page_of(stepper)) == ""
 
 
-def test_one_look_tries_few_states_and_all_looks_end(monkeypatch):
+def test_dead_end_search_checks_few_states_per_request_and_terminates(monkeypatch):
     checked = []
 
     def counting(nodes):
@@ -168,7 +172,7 @@ def test_one_look_tries_few_states_and_all_looks_end(monkeypatch):
 
 
 @pytest.mark.parametrize("given", [{"rules": SHORT}, {"node": textbook.Raft}])
-def test_a_leader_has_a_crown_and_its_entry_a_cell(given):
+def test_stepper_shows_a_crown_on_the_leader_and_a_cell_for_its_log_entry(given):
     stepper = Stepper(**given, timers=1, requests={"a": "x"})
     stepper.take(stepper.choices[1], "a -> b", "b -> a", "a client")
     peers = page_of(stepper)("open")["peers"]
@@ -181,7 +185,7 @@ def test_a_leader_has_a_crown_and_its_entry_a_cell(given):
     "entry, first_step, hidden",
     [((2, 2), "the timer start_election of e", 4), ((2, 3), "a -> e: append_entries", 3)],
 )
-def test_a_story_begins_behind_its_lost_heartbeats(entry, first_step, hidden):
+def test_stepper_of_an_overwrite_scenario_starts_after_the_initial_lost_heartbeats(entry, first_step, hidden):
     answer = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(*entry)
     stepper = Stepper(answer)
     ask = page_of(stepper)
@@ -196,12 +200,12 @@ def test_a_story_begins_behind_its_lost_heartbeats(entry, first_step, hidden):
 
 
 @pytest.mark.parametrize("first, folded", [(1, 0), (4, 0), (10, 6), (500, 496)])
-def test_the_common_beginning_of_long_logs_is_folded(first, folded):
+def test_stepper_folds_the_common_prefix_of_long_logs(first, folded):
     view = page_of(Stepper(Situation(["1 2", "1 3", "1"], first=first)))("open")
     assert view["folded"] == folded and [len(peer["log"]) + folded - first for peer in view["peers"]] == [1, 1, 0]
 
 
-def test_attributes_in_slots_are_shown():
+def test_stepper_shows_node_attributes_that_are_stored_in_slots():
     class Slotted(Node):
         __slots__ = ("seen",)
 
@@ -214,7 +218,7 @@ def test_attributes_in_slots_are_shown():
     assert stepper.nodes["a"].seen == 7
 
 
-def test_the_saved_picture_has_all_words_of_the_steps_and_the_violation():
+def test_static_image_of_a_stepper_contains_the_full_text_of_the_steps_and_the_violation():
     stepper = Stepper(**TWICE, requests={"a": "<b> & " * 5})
     stepper.take("a client")
     stepper.take(*stepper.hint().steps)
