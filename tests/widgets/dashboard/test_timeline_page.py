@@ -181,6 +181,14 @@ def test_timeline_plot_heading_says_whether_one_or_several_clients_were_stuck(co
 
         (page,) = open_pages(TimelinePlot(cluster))
         assert page.do(words=[6, 9])["words"]["findings"][0]["text"] == text
+
+    asyncio.run(main())
+
+
+@pytest.mark.further
+def test_timeline_plot_rejects_a_timeline_and_suggests_plot_or_replay():
+    async def main():
+        cluster = await busy_cluster(4, size=3)
         with pytest.raises(TypeError, match=r"use timeline.plot\(\) or Replay\(timeline\)"):
             TimelinePlot(cluster.timeline)
 

@@ -51,13 +51,23 @@ def test_first_stepper_hint_shows_the_distance_and_the_second_marks_the_next_ste
     assert "marked" not in ask("hint")
 
 
-def test_stepper_shows_whether_its_goal_is_reachable_and_rejects_invalid_input():
+def test_stepper_shows_whether_its_goal_is_reachable_and_reports_the_violation():
     stepper = Stepper(**BLOCKS)
     ask = page_of(stepper)
     stepper.take("a client", "a -> b")
     assert ask("take", step="a -> b: prepare()")["checks"][0]["text"] == "nobody_blocked can still be reached"
-    assert ask("go", steps="x")["k"] == "error" and len(stepper.steps) == 2
     assert "b waits" in ask("take", step="a crashes and stays down")["violation"]
+
+
+def test_stepper_answers_an_invalid_request_with_an_error_and_keeps_its_steps():
+    stepper = Stepper(**BLOCKS)
+    ask = page_of(stepper)
+    stepper.take("a client", "a -> b")
+    ask("take", step="a -> b: prepare()")
+    assert ask("go", steps="x")["k"] == "error" and len(stepper.steps) == 2
+
+
+def test_stepper_rejects_a_negative_number_of_losses():
     with pytest.raises(ValueError, match="losses"):
         Stepper(losses=-1)
 
