@@ -19,7 +19,7 @@ HARMLESS = re.compile(
     r"|^Error: widget model not found"
 )
 
-# What a browser remembers after the first visit: dashboards stand in their cells, where they are wider.
+# Simulates a later visit, in which dashboards appear in their cells rather than in the narrower side panel.
 NOT_THE_FIRST_VISIT = """() => {
   localStorage.clear();
   localStorage.setItem("groupkit.side", "false");
@@ -40,7 +40,7 @@ def playwright() -> Iterator[Playwright]:
 
 @pytest.fixture(scope="session")
 def chromium(playwright: Playwright) -> Iterator[Browser]:
-    """A browser for pages without JupyterLab. It reaches nothing outside this computer."""
+    """A browser for pages without JupyterLab. It resolves no host name other than 127.0.0.1."""
     quick = (
         "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup"  # or each window loads a page for its address bar
     )
@@ -59,17 +59,18 @@ def page(chromium: Browser) -> Iterator[Page]:
 
 @pytest.fixture(scope="session")
 def lab(playwright: Playwright, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
-    """One JupyterLab and one browser for all tests of a process: to start them takes longer than most tests."""
+    """One JupyterLab server and browser, shared by the tests of a process because they are slow to start."""
     with Lab(tmp_path_factory.mktemp("lab"), playwright) as lab:
         yield lab
 
 
 @pytest.fixture
 def notebook(lab: Lab, request: pytest.FixtureRequest) -> Iterator[Opener]:
-    """Opens a notebook: call it with a list of code cells, or with the path of a notebook (it opens a copy).
+    """Opens a notebook from a list of code cells, or a copy of the notebook at a path.
 
-    With ``shared=True`` the cells go into the emptied notebook of the test before, if that has passed and shared it,
-    too: a new notebook with its kernel takes as long as most tests."""
+    Starting a new notebook and kernel takes as long as most tests. With ``shared=True``, the previous test's notebook
+    is emptied and reused, provided that the test passed and also used ``shared=True``.
+    """
     lab.console.clear()
     lab.requests_outside.clear()
     opened: list[tuple[Notebook, bool]] = []

@@ -98,7 +98,7 @@ class Notebook:
             assert not self.errors(index), "\n".join(self.errors(index))
 
     def _start(self, command: str) -> None:
-        # The promise of JupyterLab ends when the cells have ended. To count open ones is safer than to look for [*].
+        # A command's promise settles when its cells finish. Counting promises is safer than looking for [*].
         self.page.evaluate(
             f"name => {{ const panel = {PANEL}; panel.running = (panel.running ?? 0) + 1;"
             " window.jupyterapp.commands.execute(name).catch(() => null).finally(() => panel.running--); }",

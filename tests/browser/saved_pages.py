@@ -39,7 +39,7 @@ def a_run(peers=5, **settings):
 
 
 class Shown:
-    """The page, and what it says about itself."""
+    """A saved page that is open in the browser. Its state is read from its data attributes."""
 
     def __init__(self, page):
         self.page = page
@@ -52,7 +52,7 @@ class Shown:
         return float(self.fact("now"))
 
     def until(self, condition):
-        """Look at every frame, from outside: the page's policy lets nobody evaluate text inside it."""
+        """Check a JavaScript condition on each animation frame. The page's security policy forbids ``eval``."""
         self.page.evaluate(WAIT.replace("CONDITION", condition))
 
     def press(self, key):
@@ -61,7 +61,7 @@ class Shown:
         return before
 
     def at(self, part):
-        """Press on the time axis at this part of the run."""
+        """Click the time axis at the fraction ``part`` of the run."""
         chart = self.page.locator(f"{ROOT} .gk-timeline")
         box, zoom = chart.bounding_box(), chart.evaluate("e => e.currentCSSZoom")
         self.page.mouse.click(x_of(box, part, zoom), box["y"] + box["height"] - 8)

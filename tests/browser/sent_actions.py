@@ -19,7 +19,7 @@ ANSWERED = f"() => {PANEL}.sessionContext.session.kernel.requestKernelInfo().the
 
 
 def actions_sent(page):
-    """The requests since the last call that change the run."""
+    """Return the requests that change the run and were sent since the last call, one per line."""
     page.evaluate(DRAWN)
     found = []
     for text in page.evaluate("window.sent.splice(0)"):

@@ -1,4 +1,4 @@
-"""axe-core finds nothing serious in the replay page and the dashboard, and a figure has a text alternative."""
+"""Tests that axe-core finds no serious violations in saved pages and the dashboard, and that figures have alt text."""
 
 import subprocess
 import sys
@@ -35,7 +35,7 @@ def axe():
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_the_replay_page(page, axe, tmp_path, scheme):
+def test_saved_page_passes_accessibility_checks_and_its_timeline_announces_both_leaders(page, axe, tmp_path, scheme):
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded", seed=7) as cluster:
             leader = await cluster.when().leader_elected()
@@ -62,7 +62,7 @@ def press_on_timeline(nb, key):
     timeline.press(key)
 
 
-def test_the_dashboard_and_a_figure(notebook, axe):
+def test_dashboard_passes_accessibility_checks_in_both_themes_and_a_figure_has_alt_text(notebook, axe):
     cells = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(5)", "cluster.timeline.plot();"
     nb = led_dashboard(notebook, *cells, build=PLOTS)
     nb.run_cell(1)

@@ -44,7 +44,7 @@ NOTE_HIDDEN_RING = """() => {
 
 
 @pytest.mark.slow
-def test_each_step_is_visible_whole_at_320_pixels_and_the_ring_stays_when_watch_ends(notebook):
+def test_card_steps_are_fully_visible_at_320_pixels_and_the_ring_stays_visible_after_watch_ends(notebook):
     nb = notebook([POWER_CUT, "print('\\n' * 60)"], shared=True)
     page = nb.page
     page.evaluate("() => localStorage.removeItem('groupkit.side')")

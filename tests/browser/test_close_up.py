@@ -1,4 +1,7 @@
-"""The chart and its close-ups in a real JupyterLab: after a reload, and with mouse and keys."""
+"""Tests zooming the dashboard's chart with the mouse and keyboard in JupyterLab.
+
+The expected times follow from the scenario: a run of 600 s in which the leader is killed at 100 s and at 300 s.
+"""
 
 import pytest
 
@@ -37,7 +40,7 @@ def wait_close_up(nb, time):
     assert low < time and time + 2 < high < time + 10
 
 
-def test_the_whole_run_ends_at_now_and_a_close_up_lasts_until_it_is_ended_or_a_fault_follows(notebook):
+def test_whole_run_view_ends_at_the_present_and_zoom_lasts_until_dismissed_or_the_cluster_changes(notebook):
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
     nb.wait_text(".gk-heading strong", "^No outage so far")
     nb.run_cell(1)

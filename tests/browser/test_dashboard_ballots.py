@@ -1,4 +1,4 @@
-"""Looking back at an election: the page shows whose votes a candidate had by then, as a replay does."""
+"""Tests the votes that a dashboard shows for past elections. A ``Replay`` of the same run gives the expected values."""
 
 import pytest
 
@@ -23,7 +23,7 @@ PEERS = (  # without the value of the machine, which a replay does not have
 )
 
 
-def test_a_page_that_was_not_there_shows_who_had_voted_by_then(notebook):
+def test_dashboard_opened_after_an_election_shows_the_same_past_votes_as_a_replay(notebook):
     nb = notebook([SLOW, REPLAY], shared=True)
     nb.run_all()
     nb.locator(".gk-replay").scroll_into_view_if_needed()

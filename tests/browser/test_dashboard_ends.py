@@ -1,4 +1,4 @@
-"""What a dashboard says when it cannot reach its kernel."""
+"""Tests what a dashboard shows in JupyterLab when it loses the connection to its kernel."""
 
 import pytest
 
@@ -8,7 +8,7 @@ pytestmark = pytest.mark.browser
 SESSION = "window.jupyterapp.shell.currentWidget.sessionContext"
 
 
-def test_after_a_restart_or_a_shutdown_it_says_that_the_connection_is_lost(notebook):
+def test_dashboard_reports_a_lost_connection_after_a_kernel_restart_or_shutdown(notebook):
     nb = led_dashboard(notebook)
     nb.page.evaluate(f"() => {SESSION}.restartKernel().then(() => null)")
     wait_attribute(nb, ".gk", "data-state", "ended")
@@ -20,5 +20,5 @@ def test_after_a_restart_or_a_shutdown_it_says_that_the_connection_is_lost(noteb
 
     nb.page.evaluate(f"() => {SESSION}.shutdown().then(() => null)")
     wait_attribute(nb, ".gk", "data-state", "busy")
-    nb.locator(".gk button[data-do=pause]").first.click()  # a click finds out
+    nb.locator(".gk button[data-do=pause]").first.click()  # the click reveals that the kernel is gone
     wait_attribute(nb, ".gk", "data-state", "ended")

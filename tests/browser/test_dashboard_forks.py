@@ -1,4 +1,7 @@
-"""Try another future, by mouse, in a real JupyterLab."""
+"""Tests forking a run from the dashboard, and the keyboard focus of its controls, in JupyterLab.
+
+The expected values follow from the scenario in ``CRASH``: 90 writes, and a kill of d at 6 s.
+"""
 
 import pytest
 
@@ -23,7 +26,7 @@ Dashboard(cluster, show="timeline")
 
 
 def drag_back(nb):
-    """From now to about 3 s."""
+    """Drag the time handle from the present back to about 3 s."""
     nb.locator(".gk-timeline").scroll_into_view_if_needed()
     box, mouse = nb.locator(".gk-timeline").bounding_box(), nb.page.mouse
     mouse.move(box["x"] + box["width"] - 10, box["y"] + box["height"] - 8)
@@ -34,7 +37,7 @@ def drag_back(nb):
 
 
 def wait_saved(nb, text):
-    """Wait until the picture that a save would write has this text."""
+    """Wait until the outputs that would be saved with the first cell contain this text."""
     outputs = f"JSON.stringify({PANEL}.content.widgets[0].model.outputs.toJSON())"
     nb.page.wait_for_function(f"text => {outputs}.includes(text)", arg=text)
 
@@ -43,12 +46,12 @@ def focused(nb):
     return nb.page.evaluate("document.activeElement.textContent")
 
 
-def test_next_change_and_the_focus_of_buttons_that_go(notebook):
+def test_next_change_stops_at_a_commit_and_focus_moves_to_play_when_a_focused_button_disappears(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
-    nb.wait_text(".gk-leader", "term 2")  # before its first frame, the chart has no past to go to
+    nb.wait_text(".gk-leader", "term 2")  # the chart cannot rewind before its first update
     nb.locator(".gk-timeline").press("ArrowLeft")
-    nb.locator("[data-do=live]").wait_for()  # a key does not wait for its button, as a click does
+    nb.locator("[data-do=live]").wait_for()  # unlike click(), press() does not wait for the button
     nb.locator("[data-do=live]").press("Enter")
     wait_attribute(nb, ".gk", "data-state", "paused")
     assert focused(nb) == "Play"
@@ -70,7 +73,7 @@ def test_next_change_and_the_focus_of_buttons_that_go(notebook):
     nb.locator(".gk-client[hidden]").wait_for(state="attached")
 
 
-def test_a_click_on_the_bar_of_a_fault_forks_without_it(notebook):
+def test_clicking_a_fault_bar_offers_a_fork_without_that_fault(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
@@ -92,14 +95,14 @@ def test_a_click_on_the_bar_of_a_fault_forks_without_it(notebook):
 
 
 @pytest.mark.slow
-def test_drag_try_another_future_and_come_back(notebook):
+def test_try_another_future_creates_a_fork_that_survives_a_reload_and_leaves_the_original_unchanged(notebook):
     cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]
     nb = notebook(cells, shared=True)
     nb.run_cell(0)
     nb.run_cell(1)
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
     drag_back(nb)
-    nb.run_cell(3, wait=False)  # so a menu of the past is open when the fork comes
+    nb.run_cell(3, wait=False)  # delays the fork until a menu is open in the past
     nb.wait_output(3, "busy")
     nb.locator("[data-do=fork]").press("Enter")
     nb.click_on("[data-peer=a]")
@@ -128,7 +131,7 @@ def test_drag_try_another_future_and_come_back(notebook):
     wait_saved(nb, "5 peers at 0.00 s")
     nb.click("Back to now")
     nb.click("Back to the original")
-    nb.locator("[data-do=close-fork]").wait_for()  # a key is pressed also on a button that is still hidden
+    nb.locator("[data-do=close-fork]").wait_for()  # press() does not wait for the button to be visible
     nb.locator("[data-do=close-fork]").press("Enter")
     nb.locator(".gk-origin").wait_for(state="hidden")
     assert focused(nb) == "Play"

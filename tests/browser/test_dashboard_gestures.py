@@ -1,4 +1,7 @@
-"""Messages on their way, timers, timings and random faults by hand: read back from the page and from the kernel."""
+"""Tests the dashboard's controls for messages in flight, election timers, latency and random faults.
+
+The tests run in JupyterLab, and read the effects from the page and from the kernel.
+"""
 
 import pytest
 
@@ -18,8 +21,8 @@ from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
-# Time is to stand where at least three messages, and no others, have just set out: so all of them are still on their
-# way 5 ms later, and none lies upon another. Not while votes come in: those have other words.
+# Pauses just after at least three messages were sent, with no older ones in flight. They are all still in flight
+# 5 ms later, and do not overlap on the ring. Votes are excluded because their menus have different text.
 FLYING = """
 KINDS = {"heartbeat", "append", "append_reply"}
 cluster.clock.pause()
@@ -35,7 +38,7 @@ FAULTS = "[r[3] for r in cluster.recorder.rows if r[1] == 'fault']"
 
 
 def paused_with_messages(notebook, *cells):
-    """A dashboard whose time stands still with messages on their way; and their numbers."""
+    """Return a notebook with a paused dashboard, and the numbers of the messages in flight."""
     nb = led_dashboard(notebook, FLYING, *cells)
     nb.run_cell(1)
     numbers = nb.outputs()[1].split()
@@ -48,7 +51,7 @@ def no_error(nb):
     nb.page.wait_for_function("() => document.querySelector('.gk-error')?.textContent === ''")
 
 
-def test_a_message_is_read_dropped_delayed_and_sent_twice(notebook):
+def test_message_menu_describes_drops_delays_and_duplicates_a_message(notebook):
     nb, (one, two, three, *_) = paused_with_messages(
         notebook, FATES, "print({m.number: round(m.arrival - m.sent, 4) for m in cluster.in_flight()})"
     )
@@ -75,7 +78,7 @@ def test_a_message_is_read_dropped_delayed_and_sent_twice(notebook):
     assert script.startswith("await cluster.clock.sleep(")
 
 
-def test_a_message_by_keyboard(notebook):
+def test_message_in_flight_can_be_focused_and_dropped_by_keyboard(notebook):
     nb, _ = paused_with_messages(notebook, FATES)
     nb.locator("[data-bond='d-e']").focus()
     nb.page.keyboard.press("Tab")
@@ -94,7 +97,7 @@ def test_a_message_by_keyboard(notebook):
     assert f"{focused}:dropped" in nb.outputs()[2].split()
 
 
-def test_time_waits_while_the_menu_of_a_moving_message_is_open(notebook):
+def test_clock_is_paused_while_the_menu_of_a_message_in_flight_is_open(notebook):
     nb, (*_, number) = paused_with_messages(  # the last to arrive: minutes later, at that pace
         notebook, "cluster.clock.paused", FATES, "cluster.clock.pace = 0.00002; cluster.clock.resume()"
     )
@@ -115,7 +118,7 @@ def test_time_waits_while_the_menu_of_a_moving_message_is_open(notebook):
     assert "pause" not in copied(nb)
 
 
-def test_a_message_that_arrived_meanwhile_is_a_clear_word_and_nothing_breaks(notebook):
+def test_dropping_a_message_that_has_arrived_shows_an_error_and_the_dashboard_keeps_working(notebook):
     nb, (one, *_) = paused_with_messages(notebook, "cluster.clock.resume(); await cluster.clock.advance(0.5)")
     nb.click_on(f"[data-message='{one}']")
     nb.run_cell(2)
@@ -126,8 +129,8 @@ def test_a_message_that_arrived_meanwhile_is_a_clear_word_and_nothing_breaks(not
     assert nb.text(".gk-error") == ""
 
 
-def test_a_message_of_the_past_can_only_be_read(notebook):
-    """With links this slow there is always a message on its way."""
+def test_message_menu_offers_no_actions_in_the_past(notebook):
+    """A latency of 0.4 s ensures that a message is in flight."""
     nb = led_dashboard(notebook, "cluster.set_latency(0.4); await cluster.clock.advance(3)", build=PLOTS)
     nb.run_cell(1)
     nb.click("Pause")
@@ -138,7 +141,7 @@ def test_a_message_of_the_past_can_only_be_read(notebook):
     assert nb.locator(".gk-menu button").all_inner_texts() == ["Close"]
 
 
-def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
+def test_align_and_spread_buttons_reset_election_timers_and_aligning_causes_a_split_vote(notebook):
     nb = led_dashboard(
         notebook,
         FAULTS,
@@ -160,11 +163,11 @@ def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
     nb.run_cell(2)
     assert nb.outputs()[2].count(",") == 3, "four timers at four instants"
     nb.click("Align")
-    # A click and a cell take different ways into the kernel, and the cell's may be the shorter one.
+    # Clicks and cells reach the kernel by different routes, so a cell can overtake the click.
     wait_in_feed(nb, "were aligned: they run out at", nth=1)
     nb.run_cell(2)
     assert nb.outputs()[2].count(",") == 0
-    nb.run_cell(3)  # up to a moment before
+    nb.run_cell(3)  # to 1 ms before the timers expire
     nb.locator("[data-do=pace]").select_option(label="1/1000")  # before one of them can win, half a minute goes by
     nb.click("Play")
     nb.page.wait_for_function("() => document.querySelectorAll('.gk-peer[data-role=candidate]').length === 4")
@@ -174,7 +177,7 @@ def test_timers_are_aligned_into_a_split_vote_and_spread_again(notebook):
     assert "cluster.align_timers()" in script and "cluster.spread_timers()" in script
 
 
-def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(notebook):
+def test_latency_controls_change_all_links_and_update_the_stability_note(notebook):
     nb = led_dashboard(
         notebook, "cluster.link('a', 'c').latency, cluster.link('e', 'b').latency", "cluster.link('a', 'b').loss"
     )
@@ -206,7 +209,7 @@ def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(not
     nb.wait_text(".gk-stable", "slowest round trip 30 ms")
 
 
-def test_a_cell_with_other_times_builds_such_a_group(notebook):
+def test_cell_with_other_timings_generates_code_that_builds_a_cluster_with_the_edited_config(notebook):
     nb = led_dashboard(notebook, "", "cluster.seed, len(cluster), cluster['a'].group.config().heartbeat_interval")
     open_drawer(nb)
     nb.click("Cell with other timings")
@@ -222,7 +225,7 @@ def test_a_cell_with_other_times_builds_such_a_group(notebook):
     assert nb.outputs()[2] == "(7, 5, 0.25)"
 
 
-def test_random_faults_go_on_until_they_are_switched_off(notebook):
+def test_random_faults_switch_injects_faults_until_it_is_turned_off(notebook):
     nb = led_dashboard(
         notebook,
         "cluster.view()['random_faults'], all(p.alive and not p.frozen for p in cluster), cluster.view()['wires']",
@@ -249,7 +252,7 @@ def test_random_faults_go_on_until_they_are_switched_off(notebook):
 
 
 def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
-    """Synced traits are lost while a cell awaits; gestures go as messages, and each of them counts."""
+    """Changes to synced traits are lost while a cell awaits, so the page sends each action as a message."""
     nb = led_dashboard(
         notebook,
         WAIT,
@@ -280,7 +283,7 @@ def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
     nb.wait_text(LEADER, "term [2-9]")
 
 
-def test_groups_of_other_sizes(notebook):
+def test_dashboard_can_write_and_kill_the_leader_with_3_and_25_peers(notebook):
     build = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
     build += "cluster = Cluster({0}, machine=Counter, seed=3)\nawait cluster.clock.advance(5)\n"
     build += "Dashboard(cluster, show='commits')"
@@ -297,7 +300,7 @@ def test_groups_of_other_sizes(notebook):
         wait_attribute(nb, f"[data-peer={first}]", "data-role", "down")
 
 
-def test_links_are_chosen_where_they_cross_and_a_write_that_waits_says_so(notebook):
+def test_clicking_crossing_links_offers_a_choice_and_the_health_line_reports_a_waiting_write(notebook):
     nb = led_dashboard(notebook, "cluster.heal()\nfor peer in 'abc': cluster.kill(peer)")
     nb.page.mouse.move(*on_link(nb, "a", "c", CROSSING))
     nb.wait_text(".gk-hint", "links cross here")
@@ -316,11 +319,11 @@ def test_links_are_chosen_where_they_cross_and_a_write_that_waits_says_so(notebo
     wait_attribute(nb, ".gk-health", "data-level", "hurt")
 
 
-CROSSING = 0.382  # of the way from one peer of five to the next but one
+CROSSING = 0.382  # where links cross, as a fraction of a diagonal of the ring of five peers
 
 
 def on_link(nb, a, b, part):
-    """A place on the line between two peers."""
+    """Return the point at the fraction ``part`` of the line from peer ``a`` to peer ``b``."""
     boxes = [nb.locator(f"[data-peer={name}]").bounding_box() for name in (a, b)]
     (ax, ay), (bx, by) = [(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2) for box in boxes]
     return ax + part * (bx - ax), ay + part * (by - ay)

@@ -1,4 +1,4 @@
-"""What a dashboard looks like does not get in the way: nothing moves under the pointer, nothing is left out."""
+"""Tests the dashboard's layout, colours and feed in JupyterLab. Positions and colours are measured in the page."""
 
 import re
 
@@ -24,12 +24,12 @@ pathlib.Path("go").unlink()
 cluster.freeze("a")
 """
 ALONE = "cluster.clock.pause()\nCommitPlot(cluster)"
-# The ring is drawn in the size that its box has now.
+# Whether the ring's canvas has been redrawn at the current size of its box.
 DRAWN = """() => {
   const ring = document.querySelector('.gk-ring');
   return ring && ring.querySelector('canvas')?.width === Math.round(ring.clientWidth * devicePixelRatio);
 }"""
-# What sticks out of the picture to the left or right.
+# The class names of elements that overflow the widget on the left or right.
 OUTSIDE = """picture => {
   const box = picture.getBoundingClientRect();
   return [...picture.querySelectorAll('*')].filter(e => {
@@ -39,12 +39,12 @@ OUTSIDE = """picture => {
 }"""
 
 
-def place(nb):
-    """Where the ring is, and how tall all of it."""
+def ring_box_and_height(nb):
+    """Return the bounding box of the ring and the height of the whole dashboard."""
     return nb.locator(".gk-ring").bounding_box(), nb.locator(".gk").first.bounding_box()["height"]
 
 
-def test_what_comes_and_goes_moves_nothing(notebook):
+def test_dashboard_layout_does_not_shift_when_buttons_appear_or_the_past_is_shown(notebook):
     nb = led_dashboard(notebook, build=PLOTS)
     size = nb.page.viewport_size
     nb.command("application:toggle-left-area")
@@ -52,15 +52,15 @@ def test_what_comes_and_goes_moves_nothing(notebook):
         for width in (760, 1280):
             nb.page.set_viewport_size({"width": width, "height": 1300})
             nb.page.wait_for_function(DRAWN)
-            before = place(nb)
+            before = ring_box_and_height(nb)
             nb.locator("[data-bond='a-b']").press("Enter")
             nb.locator("[data-do='recover']").wait_for()
             nb.locator("[data-peer='c']").click(modifiers=["Shift"])
             nb.locator("[data-do='split']").wait_for()
-            assert place(nb) == before
+            assert ring_box_and_height(nb) == before
             nb.locator(".gk-timeline").press("ArrowLeft")
             wait_attribute(nb, ".gk", "data-state", "past")
-            assert place(nb) == before and nb.locator(".gk-leader").first.is_visible()
+            assert ring_box_and_height(nb) == before and nb.locator(".gk-leader").first.is_visible()
             nb.click("Back to now")
             nb.locator("[data-peer='c']").click(modifiers=["Shift"])
             nb.click("Recover")
@@ -70,7 +70,7 @@ def test_what_comes_and_goes_moves_nothing(notebook):
         nb.page.set_viewport_size(size)
 
 
-def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
+def test_rules_off_notice_and_all_peers_up_text_are_grey_while_no_leader_is_coloured(notebook):
     build = BUILD.replace("Counter\n", "Counter, Rules\n").replace(
         "seed=7", "seed=7, rules=Rules().without('pre_vote')"
     )
@@ -88,7 +88,7 @@ def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
     assert [is_grey(css) for css in (".gk-leader", ".gk-trouble", ".gk-off")] == [False, True, True]
 
 
-def test_long_names_and_rules_that_are_off_have_their_place(notebook):
+def test_long_peer_names_do_not_overflow_the_dashboard_and_a_standalone_plot_uses_the_full_width(notebook):
     nb = led_dashboard(notebook, ALONE, build=LONG)
     nb.wait_text(".gk-off", "^rules off: one_vote_a_term ")
     assert nb.locator(".gk").first.evaluate(OUTSIDE) == []
@@ -101,8 +101,8 @@ def test_long_names_and_rules_that_are_off_have_their_place(notebook):
     assert plot.bounding_box()["width"] > 0.9 * alone.bounding_box()["width"], "a dashboard's columns are not for it"
 
 
-def test_the_feed_is_gone_through_with_the_keyboard(notebook):
-    """Though sentences come meanwhile, on top: that a busy computer has held the kernel up is one of them."""
+def test_feed_keeps_its_keyboard_focus_when_new_events_arrive(notebook):
+    """New events are inserted at the top. On a busy computer, these can include a stall of the kernel."""
     nb = led_dashboard(notebook, FREEZE)
     nb.run_cell(1, wait=False)
     nb.wait_output(1, "waiting")
@@ -121,14 +121,14 @@ def test_the_feed_is_gone_through_with_the_keyboard(notebook):
     wait_attribute(nb, ".gk", "data-state", "live")
 
 
-def test_a_single_peer_stands_in_the_middle_of_the_ring(notebook):
+def test_single_peer_is_centred_in_the_ring(notebook):
     nb = led_dashboard(notebook, build=BUILD.replace("Cluster(5", "Cluster(1"))
     ring, peer = nb.locator(".gk-ring").first.bounding_box(), nb.locator("[data-peer='a']").first.bounding_box()
     for start, size in (("x", "width"), ("y", "height")):
         assert abs(ring[start] + ring[size] / 2 - peer[start] - peer[size] / 2) < 20
 
 
-def test_the_writes_of_a_client_do_not_crowd_the_election_out_of_the_feed(notebook):
+def test_feed_groups_client_writes_so_that_the_election_stays_listed(notebook):
     build = (
         "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
         "cluster = Cluster(3, machine=Counter, seed=7)\n"

@@ -1,4 +1,4 @@
-"""Peers are added and given a vote by hand, and the dashboard shows whose votes count."""
+"""Tests membership changes in the dashboard: adding peers, changing the voters, and clicking after a peer has left."""
 
 import pytest
 
@@ -14,7 +14,7 @@ while not changed.done(): await cluster.clock.step()
 """
 
 
-def test_a_peer_is_added_and_gets_a_vote(notebook):
+def test_peer_menu_adds_peers_and_voters_and_the_dashboard_shows_joint_consensus(notebook):
     nb = led_dashboard(notebook, JOINT, "cluster.clock.resume()\nawait change")
     nb.locator("[data-peer='a']").first.click(button="right")
     choose(nb, "Add a peer")
@@ -30,7 +30,7 @@ def test_a_peer_is_added_and_gets_a_vote(notebook):
 
 
 @pytest.mark.in_ci
-def test_a_click_reaches_its_peer_after_another_one_has_left(notebook):
+def test_click_kills_the_right_peer_after_another_peer_has_left_the_group(notebook):
     nb = led_dashboard(notebook, "await cluster['b'].group.leave()", "print(*[p.id for p in cluster if not p.alive])")
     nb.run_cell(1)
     nb.locator("[data-peer=b], [data-bond*=b]").first.wait_for(state="detached")

@@ -1,4 +1,4 @@
-"""The tab Messages claims no silence that was none, and the health line keeps to one line."""
+"""Tests that the Messages tab distinguishes omitted messages from silence, and that the health line does not wrap."""
 
 import pytest
 
@@ -42,11 +42,11 @@ def wait_for_messages(nb):
     nb.locator(".gk-spacetime:not([aria-label*=' 0 messages'])[aria-label*=' messages.']").wait_for()
 
 
-def test_it_marks_what_it_lacks_and_shows_the_last_messages_after_an_hour(notebook):
+def test_messages_tab_shades_omitted_messages_and_shows_the_last_ones_after_an_idle_hour(notebook):
     nb = notebook([CHAT, "await cluster.clock.advance(3600)"], shared=True)
     nb.run_cell(0)
     wait_for_messages(nb)
-    # The axis glides to its span, and on the way it shows more time than the page has messages for.
+    # While the axis is animating, it briefly spans more time than the page has messages for.
     nb.locator(f"{NOTE}:empty").wait_for(state="attached")
     for _ in range(5):
         nb.click_on("[aria-label='Show more time']")

@@ -1,4 +1,4 @@
-"""Looking back further than a fresh page holds, in a real JupyterLab."""
+"""Tests rewinding a dashboard, including to times that a newly loaded page must first request from the kernel."""
 
 import pytest
 
@@ -27,7 +27,7 @@ cluster.clock.pace = 1.0
 print(len(cluster.recorder.rows), len(cluster.recorder.messages))
 """
 
-# The kernel sends everything again (after a cell that took long, say) while the page waits for older rows.
+# The kernel sends a second full update (for example, after a slow cell) while the page is waiting for older rows.
 TWICE = """async (source) => {
   const { Store } = await import(`${source}/run/store.js`);
   const sent = [];
@@ -48,12 +48,12 @@ TWICE = """async (source) => {
 }"""
 
 
-def test_older_rows_are_asked_for_again_and_a_fork_begins_at_the_handle(page):
+def test_older_rows_are_requested_again_after_a_full_update_and_a_fork_starts_at_the_chosen_time(page):
     assert page.evaluate(TWICE, modules(page)) == [[[0, 5], [0, 20]], 0, 0]
 
 
 @pytest.mark.slow
-def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_time(notebook):
+def test_reloaded_dashboard_rewinds_to_the_start_once_the_busy_kernel_is_free(notebook):
     nb = led_dashboard(notebook, LONG, BUSY, build=PLOTS)
     nb.run_cell(1)
     nb.locator(".gk-timeline").press("Home")
@@ -74,7 +74,7 @@ def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_t
     assert value(nb, ".gk", "data-term") == "1"
 
 
-def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
+def test_clicking_a_peer_in_the_past_kills_nothing_and_offers_to_return_or_fork(notebook):
     build = PLOTS.replace("cluster", "group")  # the name of the variable is in the copied code
     nb = led_dashboard(
         notebook, "Dashboard(group)", "print(*(peer.id for peer in group if not peer.alive))", build=build

@@ -1,4 +1,4 @@
-"""The ring shows peers of one place, such as a datacentre, together, and how far the places are apart."""
+"""Tests how the ring shows places, such as datacentres. The expected latencies are those passed to the cluster."""
 
 import pytest
 
@@ -17,7 +17,7 @@ Dashboard(cluster)
 """
 
 
-def test_peers_of_one_place_stand_together(notebook):
+def test_ring_groups_peers_by_place_and_labels_links_with_their_latency(notebook):
     nb = led_dashboard(notebook, "cluster.partition(set('abe'), set('cdf'))", build=BUILD)
     wait_attribute(nb, ".gk-ring", "data-places", "a b | c d | e")
     nb.locator("[data-peer=a][aria-label*='in east']").wait_for()

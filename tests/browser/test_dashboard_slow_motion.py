@@ -1,4 +1,7 @@
-"""The switch Slow motion in JupyterLab, and the parts of the dashboard that hold still."""
+"""Tests the Slow motion switch and its captions in JupyterLab, and that the dashboard's controls stay in place.
+
+The lecture is read from docs/lectures.md.
+"""
 
 import re
 from pathlib import Path
@@ -36,7 +39,7 @@ COUNT_UNDRAWN = """() => {
 }"""
 
 
-def test_the_switch_slows_a_write_of_a_cell_and_the_pace_stays(notebook):
+def test_slow_motion_slows_a_write_from_a_cell_without_changing_the_clock_pace(notebook):
     write = 'await cluster["d"].group.execute(Counter.Increment(3))\ncluster.clock.pace'
     nb = led_dashboard(notebook, write)
     assert value(nb, SWITCH, "aria-checked") == "false"
@@ -51,7 +54,7 @@ def test_the_switch_slows_a_write_of_a_cell_and_the_pace_stays(notebook):
     nb.wait_text(".gk-shared", r"its counter \(3 after 1 commit\)")
 
 
-def test_the_sentences_are_seen_while_the_pointer_rests_on_the_killed_leader(notebook):
+def test_slow_motion_captions_are_visible_while_the_pointer_rests_on_the_killed_leader(notebook):
     nb = led_dashboard(notebook)
     nb.click_on(SWITCH)
     wait_attribute(nb, SWITCH, "aria-checked", "true")
@@ -62,7 +65,7 @@ def test_the_sentences_are_seen_while_the_pointer_rests_on_the_killed_leader(not
     assert nb.locator(".gk-change").evaluate("line => line.checkVisibility({ opacityProperty: true })")
 
 
-def test_the_ending_of_a_write_stays_in_view_after_its_leader_was_killed(notebook):
+def test_final_caption_of_a_retried_write_stays_visible_after_the_leader_is_killed(notebook):
     write = 'cluster["b"].group.execute(Counter.Increment(3))\ncluster.kill("d")'
     nb = notebook([HURRY.format(20) + BUILD.replace('show="feed"', "slow_motion=True"), write])
     nb.run_cell(0)
@@ -93,7 +96,7 @@ def draw_loop_around(nb, names):
 
 
 def check_band(nb):
-    """The whole sentence is in view, below all peers, also while a peer has a hint."""
+    """Check that the whole caption is visible below the peers, even while a peer's hint is shown."""
     nb.locator("[data-peer=a]").hover()
     nb.wait_text(".gk-hint", "a: click")
     band = nb.locator(".gk-change")
@@ -104,7 +107,7 @@ def check_band(nb):
 
 
 @pytest.mark.parametrize("haste", [8, 1])  # At its own speed, the lecture takes four minutes.
-def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
+def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow_motion(notebook, haste):
     nb = notebook([HURRY.format(haste) + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
@@ -159,7 +162,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     assert nb.outputs()[1] == "['committed', 'lost', 'committed']"
 
 
-def test_no_button_flashes_and_neither_buttons_nor_the_top_line_move(notebook):
+def test_dashboard_buttons_neither_flash_on_load_nor_move_when_the_state_changes(notebook):
     nb = notebook([PAUSED, 'cluster.kill("b", "c")\nawait cluster.clock.advance(1)'], shared=True)
     nb.page.evaluate(COUNT_UNDRAWN)
     nb.run_cell(0)

@@ -1,4 +1,4 @@
-"""In a real JupyterLab, a user's text with two dollar signs stays text in the output of a cell."""
+"""Tests in JupyterLab that MathJax does not typeset a user's text between two dollar signs in HTML outputs."""
 
 import pytest
 from playwright.sync_api import expect
@@ -28,7 +28,7 @@ await cluster.close()
 
 
 @pytest.mark.browser
-def test_dollar_signs_in_outputs_become_no_formula(notebook):
+def test_dollar_signs_in_html_outputs_are_not_typeset_as_a_formula(notebook):
     nb = notebook([CELL], shared=True)
     nb.run_cell(0)
     nb.locator(".formula mjx-container").wait_for(state="attached")

@@ -1,4 +1,4 @@
-"""The pictures on the full screen of a lecture hall: large, sharp, and with clicks that hit."""
+"""Tests the size, sharpness and mouse handling of widgets in full-screen mode at 1920 x 1080, measured in the page."""
 
 import pytest
 from playwright.sync_api import expect
@@ -41,12 +41,12 @@ def drag(page, first, *others):
     page.mouse.up()
 
 
-def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
+def test_full_screen_dashboard_is_scaled_sharply_and_handles_the_mouse_while_a_cell_awaits(notebook):
     build = BUILD.replace('Dashboard(cluster, show="feed")', "cluster.clock.pause()\nDashboard(cluster)")
     nb = notebook([build, AWAITS], shared=True)
     page = nb.page
     page.evaluate("() => localStorage.clear()")
-    page.set_viewport_size({"width": 800, "height": 600})  # the panel beside the text has no room yet
+    page.set_viewport_size({"width": 800, "height": 600})  # too narrow for the side panel
     nb.run_all(wait=False)
     from_menu(nb, "Full screen")
     page.wait_for_function(ZOOMED, arg=800 / 768)
@@ -80,7 +80,7 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     page.mouse.click(x, y, button="right")
     menu = nb.locator(".gk-menu").bounding_box()
     assert menu["x"] == pytest.approx(x + 25, abs=3) and menu["y"] < y < menu["y"] + menu["height"] <= 1080
-    page.evaluate("() => document.exitFullscreen()")  # as a browser does, which keeps this Escape to itself
+    page.evaluate("() => document.exitFullscreen()")  # as a browser does on Escape, without passing the key on
     nb.locator(".gk-menu").wait_for(state="detached")
 
     from_menu(nb, "Full screen")
@@ -106,7 +106,7 @@ def test_a_saved_page_fits_the_full_screen(show):
     expect(page.locator(".gk")).to_have_css("zoom", "1")
 
 
-def test_five_logs_with_struck_rows_leave_the_chart_its_height(show):
+def test_full_screen_chart_keeps_its_height_next_to_five_logs_with_discarded_entries(show):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             await repair(cluster)
@@ -122,7 +122,7 @@ def test_five_logs_with_struck_rows_leave_the_chart_its_height(show):
     assert page.locator(".gk-timeline").evaluate("chart => chart.clientHeight") >= 135
 
 
-def test_the_stepper_stands_in_two_columns_on_the_full_screen(page):
+def test_full_screen_stepper_has_two_columns(page):
     stepper = Stepper(timers=2)
     page.set_viewport_size(HALL)
     page.evaluate(RENDER, ["out", stepper.get_state(), [page_of(stepper)("open")]])

@@ -1,4 +1,4 @@
-"""Grades, tables and folded answers in pages with the styles of other front ends."""
+"""Tests grades, cluster tables and collapsed answers in pages that imitate the styles of other front ends."""
 
 import re
 
@@ -28,7 +28,7 @@ async def broken_cluster():
     return cluster._repr_html_()
 
 
-def test_alarms_can_be_read_in_any_theme_and_the_columns_of_a_grade_stand_apart(page):
+def test_failure_notices_are_readable_in_each_theme_and_grade_columns_are_spaced_apart(page):
     grade = Grade("vote", (Part("one vote", False, "b voted twice"), Part("logs", True, "")))
     for name, css in THEMES.items():
         page.set_content(f"<!DOCTYPE html><style>{css} {MARIMO}</style>{grade._repr_html_()}<div>{run(broken_cluster)}")
@@ -37,7 +37,7 @@ def test_alarms_can_be_read_in_any_theme_and_the_columns_of_a_grade_stand_apart(
     assert page.locator("td").evaluate_all(GAP) >= 8
 
 
-def test_each_folded_answer_has_its_triangle_in_nbclassic(page):
+def test_collapsed_lesson_answers_show_a_disclosure_triangle_in_nbclassic(page):
     texts = "".join(cell.source for path in LESSONS for cell in read(path).cells)
     summaries = re.findall("<summary.*?</summary>", texts)
     page.set_content(f"<style>{NBCLASSIC}</style>" + "".join(f"<details>{one}</details>" for one in summaries))

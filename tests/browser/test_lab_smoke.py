@@ -1,11 +1,11 @@
-"""The browser driver itself: what every other test in this folder relies on."""
+"""Tests the ``Notebook`` helper, which the other JupyterLab tests use to run cells and detect errors."""
 
 import pytest
 
 pytestmark = pytest.mark.browser
 
 
-def test_errors_are_reported_by_cell(notebook):
+def test_notebook_test_helper_reports_errors_per_cell(notebook):
     nb = notebook(["1 / 0", "print('on')"], shared=True)
     nb.run_cell(0, wait=False)
     nb.wait_done(check=False)

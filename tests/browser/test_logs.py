@@ -1,4 +1,4 @@
-"""The panel of the logs, in a saved page."""
+"""Tests the logs panel of a saved page. The expected indexes follow from the writes in each scenario."""
 
 import re
 
@@ -11,7 +11,7 @@ from tests.timeline.log_repair import repair
 
 @pytest.mark.browser
 @pytest.mark.in_ci
-def test_the_logs_show_a_discard_while_it_is_in_view_or_recent(page, tmp_path):
+def test_logs_panel_shows_discarded_entries_while_they_are_in_view_or_recent(page, tmp_path):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             await repair(cluster)
@@ -33,7 +33,7 @@ def test_the_logs_show_a_discard_while_it_is_in_view_or_recent(page, tmp_path):
 
 @pytest.mark.browser
 @pytest.mark.in_ci
-def test_beside_a_busy_client_the_logs_show_where_they_differ_and_what_was_discarded(page, tmp_path):
+def test_logs_panel_shows_diverging_and_discarded_ranges_after_hundreds_of_writes(page, tmp_path):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             for until, step in {

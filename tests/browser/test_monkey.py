@@ -1,6 +1,7 @@
-"""A seeded monkey uses the controls and keys of a dashboard, in the present and in the past.
+"""Operates a dashboard and a saved page with seeded random clicks and keys (monkey testing).
 
-Each control must ask the kernel for what its label says, and for nothing else. The fixture checks the console.
+Each dashboard control must send the kernel only the request that its label promises. The expected requests are listed
+in ``ALWAYS`` and ``IN_THE_PRESENT``. The ``notebook`` fixture checks the console for errors.
 """
 
 import random
@@ -41,7 +42,7 @@ CLICK = """(root, [luck, used]) => {
   button.click();
   return found;
 }"""
-# A label -> the request, as its values in a row. All other labels ask for nothing.
+# Maps a label to a pattern for its request's values, joined by spaces. Other labels must send no request.
 ALWAYS = {
     r"Try another future|Without this.*": "fork .*",
     "Watch": "explain start .*",
@@ -96,66 +97,66 @@ def wait_for_card(root):
         root.page.evaluate(ANSWERED)
 
 
-def any_of(luck, root, css):
-    return luck.choice(root.locator(f"{css} >> visible=true").all())
+def any_of(rng, root, css):
+    return rng.choice(root.locator(f"{css} >> visible=true").all())
 
 
-def act(luck, root, used):
-    """Does something. Returns what it was, and a pattern of the requests that it must send."""
+def act(rng, root, used):
+    """Perform a random action. Return its description and a pattern for the requests that it must send."""
     page, is_past = root.page, root.locator(".gk-controls[data-shows=past]").count()
-    kind = luck.choice(["click"] * 4 + ["key", "key", "menu", "menu", "more", "drag", "field", "select", "time"])
+    kind = rng.choice(["click"] * 4 + ["key", "key", "menu", "menu", "more", "drag", "field", "select", "time"])
     if kind == "click" or root.locator(".gk-menu").count():
-        button, label = root.evaluate(CLICK, [luck.random(), used])
+        button, label = root.evaluate(CLICK, [rng.random(), used])
         used.append(button)
         for pattern, request in (ALWAYS if is_past else ALWAYS | IN_THE_PRESENT).items():
             if match := re.fullmatch(pattern, label):
                 return label, match.expand(request)
         return label, ""
     if kind == "key":
-        key, can_watch = luck.choice(KEYS), root.locator("[data-do=watch-card]").is_visible()
-        any_of(luck, root, ".gk-ring, .gk-panels [tabindex='0']").press(key)
+        key, can_watch = rng.choice(KEYS), root.locator("[data-do=watch-card]").is_visible()
+        any_of(rng, root, ".gk-ring, .gk-panels [tabindex='0']").press(key)
         if key == " " and can_watch:
             return key, ALWAYS["Watch"]
         return key, "" if is_past else ACTING_KEYS.get(key, "")
     if kind == "menu":
-        any_of(luck, root, luck.choice([".gk-peer", ".gk-peer", ".gk-bond"])).press("m")
+        any_of(rng, root, rng.choice([".gk-peer", ".gk-peer", ".gk-bond"])).press("m")
     elif kind == "more":
         root.locator("[data-do=more]").click()
     elif kind == "drag":
-        start, end = (peer.bounding_box() for peer in luck.sample(root.locator(".gk-peer").all(), 2))
+        start, end = (peer.bounding_box() for peer in rng.sample(root.locator(".gk-peer").all(), 2))
         page.mouse.move(start["x"] + start["width"] / 2, start["y"] + start["height"] / 2)
         page.mouse.down()
         page.mouse.move((start["x"] + end["x"] + end["width"]) / 2, (start["y"] + end["y"] + end["height"]) / 2)
         page.mouse.up()
     elif kind == "field" and root.locator(".gk-drawer").is_visible():
-        field = any_of(luck, root, "[data-do=latency-low], [data-do=latency-high]")
-        text = luck.choice(["", "-1", f"{luck.uniform(5, 50):.3f}"])
+        field = any_of(rng, root, "[data-do=latency-low], [data-do=latency-high]")
+        text = rng.choice(["", "-1", f"{rng.uniform(5, 50):.3f}"])
         field.fill(text)
         field.press("Tab")
         return f"latency {text!r}", "" if text in ("", "-1") else "verb set_latency .*"
     elif kind == "select" and root.locator("select:visible").count():
-        select = any_of(luck, root, "select")
-        select.select_option(index=luck.randrange(select.locator("option").count()))
+        select = any_of(rng, root, "select")
+        select.select_option(index=rng.randrange(select.locator("option").count()))
         return kind, "pace .*" if select.get_attribute("data-do") == "pace" else ""
     elif kind == "time" and is_past:
         root.locator(".gk-ring").press("Escape")
     elif kind == "time":
         if not root.locator("div.gk-chart").is_visible():
             root.locator("[data-panel=timeline]").click()
-        root.locator("div.gk-chart").click(position={"x": luck.uniform(90, 280), "y": 8})
+        root.locator("div.gk-chart").click(position={"x": rng.uniform(90, 280), "y": 8})
     return kind, ""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
-def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
+def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label_promises(notebook, seed):
     nb = notebook([BUILD.format(seed=seed)], shared=True)
     nb.run_cell(0)
-    root, luck, used, done = nb.locator(".gk"), random.Random(seed), [], []
+    root, rng, used, done = nb.locator(".gk"), random.Random(seed), [], []
     nb.locator(".gk[data-state=paused]").wait_for()
     nb.page.evaluate(LISTEN)
     for _ in range(120):
-        what, expected = act(luck, root, used)
+        what, expected = act(rng, root, used)
         done.append(what)
         wait_for_card(root)
         sent = actions_sent(nb.page)
@@ -174,7 +175,7 @@ def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
         assert not re.search(r"undefined|NaN|\[object|TypeError|KeyError|AttributeError", root.inner_text()), done[-5:]
 
 
-def test_a_saved_page_takes_any_click_and_key(page, tmp_path):
+def test_random_clicks_and_keys_cause_no_errors_in_a_saved_page(page, tmp_path):
     async def main():
         cluster = Cluster(4, machine=Counter)
         cluster.client(every=0.5)
@@ -186,7 +187,7 @@ def test_a_saved_page_takes_any_click_and_key(page, tmp_path):
 
     with ThreadPoolExecutor() as pool:  # Playwright has an event loop on this thread
         pool.submit(run, main, seed=1).result()
-    errors, luck, root = [], random.Random(0), page.locator(".gk")
+    errors, rng, root = [], random.Random(0), page.locator(".gk")
     page.on("pageerror", lambda error: errors.append(error))
     page.on("console", lambda message: errors.append(message))
     page.goto((tmp_path / "run.html").as_uri())
@@ -194,8 +195,8 @@ def test_a_saved_page_takes_any_click_and_key(page, tmp_path):
     page.evaluate(DRAWN)
     assert float(root.get_attribute("data-now")) == 10, "that key only scrolls the logs"
     for _ in range(40):
-        root.evaluate(CLICK, [luck.random(), []])
-        any_of(luck, root, ".gk-ring, [tabindex='0']").press(luck.choice(KEYS))
-        page.mouse.move(luck.uniform(0, 1100), luck.uniform(0, 800))
+        root.evaluate(CLICK, [rng.random(), []])
+        any_of(rng, root, ".gk-ring, [tabindex='0']").press(rng.choice(KEYS))
+        page.mouse.move(rng.uniform(0, 1100), rng.uniform(0, 800))
         page.evaluate(DRAWN)
         assert not errors and not re.search(r"undefined|NaN|\[object", root.inner_text())

@@ -1,4 +1,4 @@
-"""The dashboard in Notebook 7, the other front end that `pip install notebook` brings. Skipped where it is missing."""
+"""Tests the dashboard in Jupyter Notebook 7. The test is skipped if the ``notebook`` package is not installed."""
 
 import importlib.util
 import re
@@ -25,7 +25,7 @@ HARMLESS = re.compile(r"/lsp/status|uncaught: Cannot read properties of undefine
 
 
 class NotebookServer(Server):
-    """As a Lab's, but for the application."""
+    """A server that starts Notebook 7 instead of JupyterLab."""
 
     def _command(self):
         command = [sys.executable, "-m", "notebook", "--no-browser", "--allow-root"]
@@ -63,7 +63,7 @@ def lab(tmp_path, playwright):
 
 
 @pytest.mark.slow
-def test_clicks_menus_reload_and_themes_in_notebook_7(lab):
+def test_dashboard_handles_clicks_menus_themes_and_a_reload_in_notebook_7(lab):
     nb = lab.open(lab.write("seven.ipynb", [BUILD, WAIT, SLOW, "cluster.clock.resume()", "cluster.clock.paused"]))
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")

@@ -1,4 +1,4 @@
-"""Bindings, plots, apps and hints in a real JupyterLab, over several cells."""
+"""Tests ``bind``, ``LivePlot``, app errors and hints for stuck waits across several cells in JupyterLab."""
 
 import pytest
 
@@ -34,7 +34,7 @@ async def job(group):
 """
 
 
-def test_widgets_follow_while_a_cell_awaits_do_not_pile_up_and_are_saved(notebook):
+def test_bind_and_live_plot_update_while_a_cell_awaits_are_replaced_on_rerun_and_are_saved(notebook):
     nb = notebook([SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(WidgetUpdater.active)", WRITE])
     for cell in (0, 1, 1, 3):
         nb.run_cell(cell)
@@ -55,7 +55,7 @@ def test_widgets_follow_while_a_cell_awaits_do_not_pile_up_and_are_saved(noteboo
             nb.reload()
 
 
-def test_hints_and_tracebacks_stand_below_their_own_cells(notebook):
+def test_wait_hints_and_app_tracebacks_appear_below_the_cells_that_they_belong_to(notebook):
     waits = ["await cluster.when().leader_changed()", "await asyncio.gather(task)"]
     nb = notebook([f"{SETUP}Dashboard(cluster, show=('ring',))", WATCHER, APP, WRITE[6:], *waits], shared=True)
     for cell in range(4):
@@ -74,7 +74,7 @@ def test_hints_and_tracebacks_stand_below_their_own_cells(notebook):
     assert notes == [0, 0, 0, 0, 1, 1]
 
 
-def test_the_error_of_a_posted_click_stands_below_the_cell_of_the_cluster(notebook):
+def test_error_in_a_call_posted_by_a_button_appears_below_the_cell_that_created_the_cluster(notebook):
     button = "button = Button(description='Go'); button.on_click(lambda _: cluster.post(cluster.kill, 'z')); button"
     nb = notebook([SETUP, button], shared=True)
     nb.run_all()

@@ -1,4 +1,4 @@
-"""The dashboard of a user's own protocol in a real JupyterLab."""
+"""Tests the dashboard of a user-defined protocol in JupyterLab."""
 
 import pytest
 
@@ -42,7 +42,7 @@ print("b is suspected")
 """
 
 
-def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
+def test_dashboard_of_a_custom_protocol_omits_raft_actions_and_shows_state_changes_after_a_kill(notebook):
     nb = notebook([HEARTBEAT], shared=True)
     nb.run_cell(0, wait=False)
     nb.wait_output(0, "waiting")
@@ -62,7 +62,7 @@ def test_a_click_kills_a_peer_that_the_others_then_suspect(notebook):
     assert panels == ["timeline", "spacetime", "feed"]
 
 
-def test_a_protocol_without_roles_opens_on_its_messages(notebook):
+def test_dashboard_of_a_protocol_without_roles_opens_on_the_messages_tab(notebook):
     cell = "from groupkit import *\nfrom groupkit_widgets import Dashboard\nDashboard(Cluster(3, node=Node))"
     nb = notebook([cell], shared=True)
     nb.run_cell(0)

@@ -19,7 +19,7 @@ Dashboard(cluster, show=("logs", "timeline"))
 
 
 @pytest.mark.browser
-def test_an_open_menu_follows_a_log_repair_and_omits_the_indexes_in_the_past(notebook):
+def test_open_peer_menu_follows_a_log_repair_and_omits_follower_indexes_in_the_past(notebook):
     nb = notebook([REPAIR, "await cluster.clock.advance(0.02)"], shared=True)
     nb.run_cell(0)
     leader = nb.locator("[data-peer=a][data-role=leader]")

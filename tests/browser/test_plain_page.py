@@ -1,4 +1,7 @@
-"""The pictures on a page without JupyterLab's colours, and of a protocol without terms, leaders, logs and timers."""
+"""Tests widgets in a page without JupyterLab's CSS variables or a kernel.
+
+Several tests use a hand-written update for a protocol that has no terms, leaders, logs or timers.
+"""
 
 import json
 import re
@@ -19,7 +22,7 @@ pytestmark = pytest.mark.browser
 PEERS = ["boss", "x", "y"]
 FACTS = run_facts(Recorder(float, {"peers": PEERS}), PEERS)
 PROTOCOL = {"has": [], "records": ["state", "fault"], "messages": [], "timeouts": None, "menu": FACTS["menu"]}
-# What the kernel sends of a cluster in which boss asks x, and y is down.
+# A full update for a cluster in which boss has sent a message to x, and y is down.
 FULL = {
     "k": "full", "n": 1, "t": 1.0, "pace": 1, "paused": True, "ended": "", "faults": None, "script": [],
     "meta": {**FACTS, **PROTOCOL, "latency": [0.1, 0.1], "latencies": {}, "places": []},
@@ -37,7 +40,7 @@ LIVE = """async ([source, parts, full]) => {
   await module.default.render({ model, el: document.body });
   for (const receive of listeners) receive(full);
 }"""
-# The colours that a canvas refuses.
+# Returns the theme's colours that a canvas rejects as invalid.
 REFUSED = """async (source) => {
   const theme = (await import(`${source}/base/drawing.js`)).themeOf(document.querySelector(".gk"));
   const context = document.createElement("canvas").getContext("2d");
@@ -81,20 +84,20 @@ def show_dashboard(page):
     page.locator(".gk[data-state=paused]").wait_for()
 
 
-def test_without_the_colours_of_jupyterlab_the_pictures_have_their_own(page):
+def test_theme_colours_are_valid_without_the_css_variables_of_jupyterlab(page):
     show_dashboard(page)
     assert page.evaluate(REFUSED, modules(page)) == []
 
 
 @pytest.mark.parametrize("text, theme", [("#222", "light"), ("#ddd", "dark"), ("color(display-p3 0.1 0 0)", "light")])
-def test_the_pictures_are_as_dark_as_the_page(page, text, theme):
-    """Whatever the page calls its theme: only its text has a colour in every front end."""
+def test_dashboard_infers_the_light_or_dark_theme_from_the_text_colour_of_the_page(page, text, theme):
+    """The text colour is the only sign of the theme that all front ends have in common."""
     page.add_style_tag(content=f"body {{ color: {text}; }}")
     show_dashboard(page)
     assert page.locator(".gk").get_attribute("data-theme") == theme
 
 
-def test_a_dashboard_has_no_words_of_raft(page):
+def test_dashboard_of_a_protocol_other_than_raft_uses_no_raft_terminology(page):
     show_dashboard(page)
     assert page.evaluate(VISIBLE) == ["ring", "spacetime", "sentences", "timeline"]
     ring, messages, feed = [page.locator(f".gk-{name}").bounding_box() for name in ("ring", "spacetime", "sentences")]
@@ -130,7 +133,7 @@ def without_raft(timeline):
     return data
 
 
-def test_a_replay_too(page):
+def test_replay_of_a_protocol_other_than_raft_shows_no_raft_panels_or_roles(page):
     async def main():
         async with Cluster(PEERS) as cluster:
             await cluster.clock.advance(3.0)
@@ -161,14 +164,14 @@ def four_peers():
     return run(main, seed=1)
 
 
-def test_a_replay_names_a_link_where_links_cross(page):
+def test_hovering_where_links_cross_in_a_replay_names_one_of_the_links(page):
     page.add_style_tag(content=str(Replay._css))
     page.evaluate(REPLAY, [modules(page), four_peers()])
     page.mouse.move(*crossing(page))
     expect(page.locator(".gk-hint")).to_have_text(re.compile("link (a – c|b – d)"))
 
 
-def test_the_past_names_a_link_where_links_cross(page):
+def test_clicking_where_links_cross_in_the_past_opens_the_menu_of_one_link(page):
     page.add_style_tag(content=str(Dashboard._css))
     page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
     page.locator(".gk-timeline").click(position={"x": 125, "y": 5})
@@ -177,8 +180,8 @@ def test_the_past_names_a_link_where_links_cross(page):
     expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))
 
 
-def test_a_menu_has_the_same_size_wherever_it_stands(page):
-    """Its size decides its place: if it grew there, its last item would be cut off."""
+def test_peer_menu_size_does_not_depend_on_its_position(page):
+    """The menu is positioned by its size. If it grew after being moved, its last item would be cut off."""
     page.add_style_tag(content=str(Dashboard._css))
     page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
     page.locator("[data-peer=b]").click(button="right")

@@ -1,4 +1,4 @@
-"""``Leadership`` and ``CommitPlot`` in JupyterLab."""
+"""Tests the ``Leadership`` and ``CommitPlot`` widgets in JupyterLab. The expected times follow from the scenarios."""
 
 import re
 
@@ -20,7 +20,7 @@ await cluster.clock.advance(5)
 CHART = ".gk-tall > .gk-chart"
 
 
-def test_the_rows_follow_the_cluster_and_have_a_tooltip_and_a_text(notebook):
+def test_leadership_widget_follows_the_cluster_and_has_a_tooltip_and_an_accessible_description(notebook):
     nb = notebook([BUILD + "Leadership(cluster)", "cluster.kill('a')\nawait cluster.clock.advance(5)"], shared=True)
     nb.run_cell(0)
     wait_attribute(nb, CHART, "data-window", "0.000 5.000")
@@ -34,7 +34,7 @@ def test_the_rows_follow_the_cluster_and_have_a_tooltip_and_a_text(notebook):
 
 
 @pytest.mark.parametrize("widget", ["Leadership", "CommitPlot"])
-def test_all_of_a_crowded_run_can_be_reached(notebook, widget):
+def test_plot_of_a_run_with_many_faults_can_be_navigated_from_its_summary_by_mouse_and_keys(notebook, widget):
     nb = notebook(
         [f"{BUILD}cluster.random_faults(1)\nawait cluster.clock.advance(295)\n{widget}(cluster)"], shared=True
     )

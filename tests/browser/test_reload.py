@@ -1,4 +1,4 @@
-"""What is back after the page was loaded again. That takes seconds, so one notebook has all cases."""
+"""Tests that widgets are restored after a page reload. A reload takes seconds, so one notebook covers all cases."""
 
 import pytest
 
@@ -20,7 +20,7 @@ PAUSED, FAULTY, ENDED, REPLAY, LIVE, WAITING, LAST = range(7)
 
 
 def shown(nb, number, css=".gk[data-term='1']"):
-    """Wait for `css` in one cell. It is scrolled to, since a picture that is out of view stands still."""
+    """Wait for `css` in one cell, and scroll to it, because a widget is not updated while it is out of view."""
     cell = nb.page.locator(".jp-NotebookPanel .jp-Cell").nth(number)
     nb.page.wait_for_function(
         "([cell, css]) => { cell.scrollIntoView({ block: 'end' }); return cell.querySelector(css); }",
@@ -30,7 +30,7 @@ def shown(nb, number, css=".gk[data-term='1']"):
 
 
 @pytest.mark.slow
-def test_pictures_are_back_after_a_reload_even_while_a_cell_awaits(notebook):
+def test_dashboards_and_replays_are_restored_after_a_reload_even_while_a_cell_awaits(notebook):
     nb = notebook(CELLS, shared=True)
     for number in range(WAITING):
         nb.run_cell(number)
@@ -50,7 +50,7 @@ def test_pictures_are_back_after_a_reload_even_while_a_cell_awaits(notebook):
     nb.reload()
 
     shown(nb, LIVE, f"[data-peer={first}][data-role=leader]").click()
-    shown(nb, PAUSED, ".gk[data-state=paused]")  # a menu that is gone does not end the pause of the user
+    shown(nb, PAUSED, ".gk[data-state=paused]")  # losing the menu must not undo the user's own pause
     shown(nb, FAULTY).locator("[data-do=more]").click()
     faulty.get_by_role("menuitem", name="Random faults").click()
     shown(nb, FAULTY, "[data-do=random-faults][aria-checked=true]")

@@ -1,4 +1,7 @@
-"""A run's page, opened from the file system in a real browser: played, scrubbed, stepped, read out of the DOM."""
+"""Tests the page that ``Timeline.to_html`` writes, opened from a file in Chromium.
+
+The state is read from the DOM. The expected times, leaders and indexes come from the timeline.
+"""
 
 import pytest
 
@@ -10,7 +13,7 @@ from tests.timeline.content.primary_backup import Pair
 pytestmark = pytest.mark.browser
 
 
-def test_it_plays_pauses_and_ends(show):
+def test_saved_page_plays_pauses_and_restarts_from_the_end(show):
     shown = show(a_run())
     assert (shown.fact("state"), shown.now) == ("paused", 0.0)
     shown.page.locator("[data-do=speed]").select_option(label="1/20")  # its end is minutes away
@@ -29,7 +32,7 @@ def test_it_plays_pauses_and_ends(show):
     shown.until("r.state === 'ended'")
 
 
-def test_any_moment_is_shown_as_it_was(show):
+def test_saved_page_shows_the_recorded_roles_terms_and_commits_at_the_selected_time(show):
     timeline = a_run()
     shown = show(timeline)
     (first, second) = timeline.leadership().itertuples()
@@ -49,7 +52,7 @@ def test_any_moment_is_shown_as_it_was(show):
     assert shown.fact("committed", ".gk-timeline") == " ".join(f"{peer}:{int(last[peer])}" for peer in timeline.peers)
 
 
-def test_steps_go_from_happening_to_happening(show):
+def test_arrow_keys_step_between_events_and_change_the_speed_in_a_saved_page(show):
     timeline = a_run(3)
     shown = show(timeline)
     seen = [shown.now]
@@ -71,7 +74,7 @@ def test_steps_go_from_happening_to_happening(show):
     assert float(shown.fact("speed")) > float(before)
 
 
-def test_a_sentence_leads_to_its_moment(show):
+def test_clicking_a_feed_entry_in_a_saved_page_jumps_to_its_time(show):
     timeline = a_run()
     shown = show(timeline)
     shown.page.keyboard.press("End")
@@ -81,14 +84,14 @@ def test_a_sentence_leads_to_its_moment(show):
     shown.until(f"Math.abs(r.now - {killed[0]}) < 1e-5")
 
 
-def test_what_the_pointer_is_on_is_explained(show):
+def test_saved_page_shows_tooltips_for_peers_the_chart_and_the_logs(show):
     timeline = a_run()
     shown = show(timeline)
     (first, _) = timeline.leadership().itertuples()
     shown.at((first.start + first.end) / 2 / timeline.end)
     shown.page.locator(f"{ROOT} [data-peer={first.leader}]").hover()
     shown.page.locator(".gk-hint", has_text=f"{first.leader}: leader, term 1").wait_for()
-    shown.page.locator(f"{ROOT} [data-peer={first.leader}]").click()  # nothing can be broken any more
+    shown.page.locator(f"{ROOT} [data-peer={first.leader}]").click()  # a click cannot kill a peer in a recording
     assert shown.peers("role")[first.leader] == "leader"
     shown.page.locator(".gk-timeline").hover(position={"x": 600, "y": 5})
     shown.page.locator(".gk-timeline .gk-tip", has_text="committed at").wait_for()
@@ -114,7 +117,7 @@ def test_page_down_stops_where_a_primary_takes_over(show):
         assert shown.peers("role")[name] == "primary"
 
 
-def test_it_follows_the_colour_scheme_and_fits_a_phone(show):
+def test_saved_page_follows_the_colour_scheme_and_fits_a_phone(show):
     for scheme in ("light", "dark"):
         shown = show(a_run(), color_scheme=scheme, viewport={"width": 390, "height": 800}, reduced_motion="reduce")
         assert shown.fact("theme") == scheme
@@ -125,14 +128,14 @@ def test_it_follows_the_colour_scheme_and_fits_a_phone(show):
         shown.until("+r.now > 0.02")
 
 
-def test_without_javascript_the_still_plot_is_there(show):
+def test_saved_page_shows_a_static_plot_without_javascript(show):
     shown = show(a_run(), java_script_enabled=False)
     assert shown.page.locator("svg.gk-still").is_visible()
     assert "With JavaScript" in shown.page.locator("noscript").inner_text()
     assert shown.page.locator(ROOT).count() == 0
 
 
-def test_odd_names_one_peer_and_rules_off_are_shown_too(show):
+def test_saved_page_shows_unusual_peer_names_disabled_rules_and_a_single_peer(show):
     rules = Rules(one_vote_a_term=False)
     shown = show(a_run(["<b>x</b>", "</script>", "é"], rules=rules))
     assert set(shown.peers("role")) == {"<b>x</b>", "</script>", "é"}
@@ -141,7 +144,7 @@ def test_odd_names_one_peer_and_rules_off_are_shown_too(show):
     show(a_run(1, config=ConsensusConfig()))
 
 
-def test_both_leaders_of_a_split_group_are_named(show):
+def test_saved_page_names_both_leaders_of_a_partitioned_bonded_group(show):
     async def main():
         async with Cluster(4, quorum="bonded") as cluster:
             await cluster.when().converged()
@@ -159,7 +162,7 @@ def test_both_leaders_of_a_split_group_are_named(show):
     assert serving == sorted(leaders) and shown.fact("level", ".gk-health") == "hurt"
 
 
-def test_a_loaded_bonded_run_of_many_plays(show, tmp_path):
+def test_saved_page_plays_a_loaded_bonded_run_of_25_peers(show, tmp_path):
     a_run(25, quorum="bonded").save(tmp_path / "run.gz")
     shown = show(Timeline.load(tmp_path / "run.gz"))
     assert len(shown.peers("role")) == 25
@@ -167,7 +170,7 @@ def test_a_loaded_bonded_run_of_many_plays(show, tmp_path):
     shown.until("r.state === 'playing' && +r.now > 0.05")
 
 
-def test_a_violation_is_marked_on_the_tape_and_a_click_in_the_feed_looks_there(show):
+def test_saved_page_marks_a_violation_on_the_chart_and_its_feed_entry_jumps_to_it(show):
     async def main():
         async with Cluster(3, rules=Rules().without("one_vote_a_term"), seed=2) as cluster:
             cluster.timeout_now("a")
@@ -191,7 +194,7 @@ def test_a_violation_is_marked_on_the_tape_and_a_click_in_the_feed_looks_there(s
     shown.until(f"Math.abs(r.now - {violation.time}) < 1e-4")
 
 
-def test_hostile_text_runs_no_script(show):
+def test_markup_in_peer_names_and_commands_runs_no_script_in_a_saved_page(show):
     image = "<img src=x onerror=alert(1)>"
     names = [image, "</script><script>alert(2)</script>", "<!--<script>\"'"]
 

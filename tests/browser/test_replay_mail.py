@@ -1,4 +1,7 @@
-"""What a replay shows of what moves: messages that were dropped, delayed and copied by hand, and election timers."""
+"""Tests the positions of dropped, delayed and duplicated messages in a replay, and its election timers.
+
+The positions were calculated from the latency of 0.1 s and the delays. The timers are compared with the live cluster.
+"""
 
 import json
 
@@ -21,8 +24,8 @@ PLACES = """async ([source, data, times]) => {
 }"""
 
 
-def by_hand():
-    """A run in which three messages set out together and each meets something else; and what is so at which time."""
+def run_with_message_faults():
+    """Drop, delay and duplicate one each of three messages. Return the timeline, the send time and the senders."""
 
     async def main():
         async with Cluster(4, latency=0.1) as cluster:
@@ -44,20 +47,20 @@ def by_hand():
     return run(main, seed=5)
 
 
-def places(page, timeline, times):
-    """At each time: sender -> how much of its way the message that was sent at that moment has behind it."""
+def messages_in_flight(page, timeline, times):
+    """For each time, list the replay's messages as [src, dst, sent, progress, fate, time of the fate]."""
     source = modules(page)
     return page.evaluate(PLACES, [source, json.loads(html_page.data(timeline)), times])
 
 
-def test_what_was_dropped_or_delayed_on_its_way_is_where_it_was(page, tmp_path):
-    timeline, sent, (one, two, three) = by_hand()
+def test_replay_shows_dropped_and_delayed_messages_at_their_recorded_positions(page, tmp_path):
+    timeline, sent, (one, two, three) = run_with_message_faults()
     timeline.save(tmp_path / "run.gz")
     for given in (timeline, Timeline.load(tmp_path / "run.gz")):
         at = [sent + 0.01, sent + 0.05, sent + 0.1, sent + 0.15, sent + 0.35, sent + 0.549]
         found = [
             {src: (round(part, 2), fate, when) for src, _, left, part, fate, when in moment if abs(left - sent) < 1e-5}
-            for moment in places(page, given, at)
+            for moment in messages_in_flight(page, given, at)
         ]
         assert [moment[two][0] for moment in found] == [0.1, 0.5, 0.62, 0.75, 0.87, 1.0]
         part, fate, when = found[0][one]
@@ -65,12 +68,12 @@ def test_what_was_dropped_or_delayed_on_its_way_is_where_it_was(page, tmp_path):
         assert found[1][three][0] == 0.5
 
 
-def test_up_to_a_moment_nothing_is_slowed_by_what_comes_later(page):
-    timeline, sent, (one, two, three) = by_hand()
-    (moment,) = places(page, timeline.until(sent + 0.019), [sent + 0.019])
+def test_replay_of_an_excerpt_ignores_message_drops_and_delays_after_its_end(page):
+    timeline, sent, (one, two, three) = run_with_message_faults()
+    (moment,) = messages_in_flight(page, timeline.until(sent + 0.019), [sent + 0.019])
     given = {src: (round(part, 2), fate) for src, _, left, part, fate, _ in moment if abs(left - sent) < 1e-5}
     assert given == dict.fromkeys((one, two, three), (0.19, ""))
-    (moment,) = places(page, timeline.until(sent + 0.14), [sent + 0.14])
+    (moment,) = messages_in_flight(page, timeline.until(sent + 0.14), [sent + 0.14])
     assert [round(part, 2) for src, _, left, part, *_ in moment if src == two and abs(left - sent) < 1e-5] == [0.72]
 
 
@@ -81,7 +84,7 @@ TIMERS = """async ([source, data, times]) => {
 }"""
 
 
-def test_election_timers_run_as_they_ran(page):
+def test_replay_shows_the_same_election_timers_as_the_live_cluster(page):
     seen = []
 
     async def main():
@@ -96,7 +99,7 @@ def test_election_timers_run_as_they_ran(page):
             return cluster.timeline
 
     timeline = run(main, seed=5)
-    times = [time + 1e-6 for time, _ in seen]  # the page knows microseconds
+    times = [time + 1e-6 for time, _ in seen]  # the page's times are rounded to microseconds
     found = page.evaluate(TIMERS, [modules(page), json.loads(html_page.data(timeline)), times])
     for (_, timers), given in zip(seen, found):
         for name, timer in given:

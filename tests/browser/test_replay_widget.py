@@ -1,4 +1,4 @@
-"""``Replay(timeline)`` in a real JupyterLab: played, scrubbed, stepped; every fact is read out of the page."""
+"""Tests the ``Replay`` widget in JupyterLab. Its state is read from the page and compared with the timeline."""
 
 import pytest
 
@@ -38,7 +38,7 @@ COUNTING = """() => {
 
 
 class Shown:
-    """One of the notebook's replays, and what it says about itself."""
+    """One of the notebook's replays. Its state is read from its data attributes."""
 
     def __init__(self, nb, nth=0):
         self.nb, self.page, self.nth = nb, nb.page, nth
@@ -59,7 +59,7 @@ class Shown:
         self.root.locator(".gk-timeline").press(key)
 
     def at(self, time):
-        """Press on the tape where ``time`` is."""
+        """Click the time axis at ``time``."""
         tape = self.root.locator(".gk-timeline")
         box = tape.bounding_box()
         end = float(self.fact("end"))
@@ -72,8 +72,7 @@ class Shown:
 
 
 def opened(notebook, *cells, peers=3):
-    """A notebook with a run of some peers, and these cells run; with the run's leaderships: (leader, term, start,
-    end)."""
+    """Record a run and run the cells. Return the notebook and the leaderships as (leader, term, start, end)."""
     nb = notebook([BUILD.replace("PEERS", str(peers)), *cells], shared=True)
     nb.run_all()
     nb.page.set_viewport_size({"width": 1280, "height": 1700})
@@ -81,7 +80,7 @@ def opened(notebook, *cells, peers=3):
     return nb, [(leader, term, float(start), float(end)) for leader, term, start, end in leaderships]
 
 
-def test_it_is_played_scrubbed_and_stepped_also_without_its_kernel(notebook):
+def test_replay_widget_plays_seeks_and_steps_after_its_kernel_is_shut_down(notebook):
     times = "print(*sorted({f'{row[0]:.6f}' for row in timeline.recorder.rows}))"
     nb, [first, second] = opened(notebook, "Replay(timeline)", times)
     shown = Shown(nb)
@@ -120,7 +119,7 @@ def test_it_is_played_scrubbed_and_stepped_also_without_its_kernel(notebook):
     shown.until("r.state === 'ended' && r.now === r.end")
 
 
-def test_several_in_one_notebook_go_their_own_ways_and_keys_reach_the_one_with_the_focus(notebook):
+def test_replay_widgets_are_independent_and_keys_reach_only_the_focused_one(notebook):
     nb, _ = opened(notebook, "Replay(timeline)", "again = Replay(timeline); again", "again", "1 + 1")
     nb.page.set_viewport_size({"width": 1280, "height": 2900})  # all are in sight
     one, two, same = (Shown(nb, nth) for nth in range(3))
@@ -133,7 +132,7 @@ def test_several_in_one_notebook_go_their_own_ways_and_keys_reach_the_one_with_t
         "() => { document.activeElement.blur(); window.jupyterapp.shell.currentWidget.content.node.focus(); }"
     )
     before = [shown.now for shown in (one, two, same)]
-    for key in ("ArrowRight", "Home", "End"):  # of the notebook: none of them listens
+    for key in ("ArrowRight", "Home", "End"):  # the notebook has the focus, so no replay reacts
         nb.page.keyboard.press(key)
     two.root.locator(".gk-timeline canvas").click(position={"x": 3, "y": 3})
     nb.page.keyboard.press("m")  # would make the cell Markdown
@@ -144,7 +143,7 @@ def test_several_in_one_notebook_go_their_own_ways_and_keys_reach_the_one_with_t
     assert set(nb.page.evaluate(types)) == {"code"}
 
 
-def test_a_second_run_of_its_cell_leaves_one(notebook):
+def test_rerunning_a_cell_leaves_one_replay_widget_which_stops_drawing_when_hidden(notebook):
     nb, _ = opened(notebook, "Replay(timeline)")
     Shown(nb)
     nb.page.evaluate(COUNTING)
@@ -153,11 +152,11 @@ def test_a_second_run_of_its_cell_leaves_one(notebook):
     nb.page.locator(ROOT).evaluate("root => { root.closest('.jp-OutputArea-output').style.display = 'none'; }")
     nb.page.wait_for_function(
         "() => new Promise(done => { window.asked = 0; setTimeout(() => done(window.asked === 0), 250); })"
-    )  # what is not seen does not draw, and the first one is gone
+    )  # neither the hidden replay nor the replaced one requests animation frames
 
 
 @pytest.mark.parametrize("peers", [3, 25])
-def test_it_wears_the_theme_and_fits_its_cell(notebook, peers):
+def test_replay_widget_follows_the_theme_and_fits_its_cell(notebook, peers):
     nb, [first, _] = opened(notebook, "Replay(timeline)", peers=peers)
     shown = Shown(nb)
     shown.at((first[2] + first[3]) / 2)

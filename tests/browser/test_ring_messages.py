@@ -1,4 +1,7 @@
-"""Where the ring puts messages, for many sizes and partitions: before the wall, and with words that do not overlap."""
+"""Tests where the ring draws messages during a partition, for several ring sizes and numbers of peers.
+
+The test computes its own intersections with the partition line and overlaps between labels.
+"""
 
 import pytest
 
@@ -44,6 +47,6 @@ SURVEY = """async (folder) => {
 }"""
 
 
-def test_no_message_crosses_the_wall_and_no_words_overlap(page):
+def test_ring_messages_do_not_cross_the_partition_line_and_their_labels_do_not_overlap(page):
     found = page.evaluate(SURVEY, modules(page))
     assert (found["crossings"], found["overlaps"]) == (0, 0) and found["words"] > 300

@@ -1,4 +1,4 @@
-"""The card of an outage in a saved page, which has no kernel."""
+"""Tests the card that explains an outage in a saved page. The copied text is compared with ``Timeline.explain``."""
 
 from concurrent.futures import ThreadPoolExecutor
 

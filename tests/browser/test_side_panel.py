@@ -1,4 +1,4 @@
-"""The panel beside the text: where a dashboard stands, which keys it leaves to the notebook, and the next day."""
+"""Tests the side panel in JupyterLab: where dashboards appear, keyboard handling, and reopening a saved notebook."""
 
 import pytest
 
@@ -8,18 +8,18 @@ from tests.browser.notebook import PANEL
 pytestmark = pytest.mark.browser
 
 PICTURES = BUILD.replace('"feed"', '"logs"').replace("import Dashboard", "import Dashboard, Logs, Replay")
-# Where each dashboard stands, and whether its cluster runs.
+# The location and state of each dashboard, such as "side live".
 PLACES = """() => [...document.querySelectorAll(".gk")].map((one) =>
   `${one.closest(".gk-side") ? "side" : "cell"} ${one.dataset.state}`).join(", ")"""
 COUNTING = "n = globals().get('n', 0) + 1; n"
 
 
-def stands(nb, *places):
+def wait_for_placement(nb, *places):
     nb.page.wait_for_function(f"wanted => ({PLACES})() === wanted", arg=", ".join(places))
 
 
-def beside(notebook, *cells, build=BUILD):
-    """A notebook as a reader meets it: nothing is remembered."""
+def first_visit(notebook, *cells, build=BUILD):
+    """Open a notebook without a stored side panel preference, and show its dashboard."""
     nb = notebook([build, *cells], shared=True)
     nb.page.evaluate("() => localStorage.removeItem('groupkit.side')")
     nb.run_cell(0)
@@ -31,11 +31,11 @@ def active_cell(nb):
     return nb.page.evaluate(f"() => {PANEL}.content.activeCellIndex")
 
 
-def test_the_panel_from_its_first_cell_to_its_last(notebook):
-    nb = beside(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()", build=PLOTS)
-    stands(nb, "side live")
+def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_its_cluster(notebook):
+    nb = first_visit(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()", build=PLOTS)
+    wait_for_placement(nb, "side live")
     nb.run_cell(0)
-    stands(nb, "side live")
+    wait_for_placement(nb, "side live")
 
     side, edge = nb.page.locator(".gk-side"), nb.page.locator(".gk-edge")
     before = side.bounding_box()
@@ -50,32 +50,32 @@ def test_the_panel_from_its_first_cell_to_its_last(notebook):
     assert side.bounding_box()["width"] == before["width"]
 
     from_menu(nb, "Show in its cell")
-    stands(nb, "cell live")
+    wait_for_placement(nb, "cell live")
     nb.run_cell(0)
-    stands(nb, "cell live")
+    wait_for_placement(nb, "cell live")
     nb.click_on("[data-do=to-side]")
-    stands(nb, "side live")
+    wait_for_placement(nb, "side live")
 
-    nb.run_cell(1)  # the newest dashboard has the panel, a button is left of the other one
-    stands(nb, "side live")
+    nb.run_cell(1)  # the newest dashboard takes the panel, and the other one is reduced to a button
+    wait_for_placement(nb, "side live")
     nb.click_on("[data-do=to-side] >> visible=true")
     nb.locator(".gk-logs-panel").first.wait_for()
 
     size = nb.page.viewport_size
     try:
         nb.page.set_viewport_size({"width": 900, "height": 700})  # with the file browser, 572 pixels are left
-        stands(nb, "cell live", "cell live")
+        wait_for_placement(nb, "cell live", "cell live")
     finally:
         nb.page.set_viewport_size(size)
-    stands(nb, "side live")
+    wait_for_placement(nb, "side live")
 
     nb.run_cell(2)
-    stands(nb, "cell ended")
+    wait_for_placement(nb, "cell ended")
     assert nb.locator(".gk-badge").first.inner_text() == "ended: the cluster was closed"
 
 
-def test_after_a_click_in_a_picture_the_keys_of_the_notebook_go_to_the_selected_cell(notebook):
-    nb = beside(notebook, "display(Logs(cluster), Replay(cluster.timeline))", COUNTING, "", build=PICTURES)
+def test_notebook_shortcuts_reach_the_selected_cell_after_a_click_in_a_widget(notebook):
+    nb = first_visit(notebook, "display(Logs(cluster), Replay(cluster.timeline))", COUNTING, "", build=PICTURES)
     nb.run_cell(1)
     nb.page.wait_for_function(  # a picture has its size once it was in view
         "() => { const e = document.querySelector('.jp-Cell .gk-logs'); e?.scrollIntoView(); return e?.clientHeight; }"
@@ -114,9 +114,9 @@ def test_after_a_click_in_a_picture_the_keys_of_the_notebook_go_to_the_selected_
     wait_attribute(nb, peer, "data-role", "follower")
 
 
-def test_the_next_day_each_widget_shows_its_last_picture(notebook, lab):
+def test_reopened_notebook_without_its_kernel_shows_a_static_image_of_each_widget(notebook, lab):
     box = "import ipywidgets; ipywidgets.HBox([Logs(cluster)])"
-    nb = beside(notebook, box, "Replay(cluster.timeline)", "cluster.kill('a')", build=PICTURES)
+    nb = first_visit(notebook, box, "Replay(cluster.timeline)", "cluster.kill('a')", build=PICTURES)
     nb.run_cell(1)
     nb.locator(".gk-logs[data-last]").last.wait_for()
     for cell in (2, 3):
@@ -136,8 +136,8 @@ def test_the_next_day_each_widget_shows_its_last_picture(notebook, lab):
     pictures.first.wait_for(state="hidden")
 
 
-def test_two_notebooks_have_two_panels(notebook):
-    beside(notebook)
+def test_each_notebook_has_its_own_side_panel(notebook):
+    first_visit(notebook)
     second = notebook([BUILD])
     second.page.evaluate("() => localStorage.removeItem('groupkit.side')")
     second.run_cell(0)
@@ -145,8 +145,8 @@ def test_two_notebooks_have_two_panels(notebook):
     assert second.page.locator(".gk-side .gk").count() == 2
 
 
-def test_the_panel_names_its_cluster_when_there_are_several(notebook):
-    nb = beside(notebook, "shop = Cluster(3, seed=1)\nDashboard(shop)", "shop.add_peer();")
+def test_side_panel_names_its_cluster_when_there_are_several(notebook):
+    nb = first_visit(notebook, "shop = Cluster(3, seed=1)\nDashboard(shop)", "shop.add_peer();")
     assert not nb.page.locator(".gk-cluster-name").is_visible()
     nb.run_cell(1)
     nb.page.locator(".gk-side .gk-cluster-name", has_text="shop: 3 peers, seed 1").wait_for()

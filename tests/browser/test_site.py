@@ -1,4 +1,4 @@
-"""The documentation site: it builds without a warning, and groupkit runs in the browser of its readers."""
+"""Tests that the documentation site builds without warnings, and that groupkit runs in it under Pyodide."""
 
 import functools
 import http.server
@@ -41,8 +41,8 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-def test_the_site_and_groupkit_in_the_browser(page, tmp_path, monkeypatch):
-    """One test, since building takes longest."""
+def test_documentation_site_builds_is_searchable_and_runs_groupkit_in_the_browser(page, tmp_path, monkeypatch):
+    """These checks share one test because building the site takes most of the time."""
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
     hurry(tmp_path / "ipython")
     reason = browser.why_no_pyodide()

@@ -1,4 +1,4 @@
-"""Ordinary ipywidgets, moved by mouse in a real JupyterLab: with and without subshells, and on ipykernel 6."""
+"""Tests ipywidgets that control a cluster in JupyterLab, with and without subshells, and on ipykernel 6."""
 
 import json
 import sys
@@ -63,10 +63,10 @@ def use_ipykernel(nb, version, folder):
     [
         ("", "perCommTarget"),
         pytest.param("", "disabled", marks=pytest.mark.long),
-        pytest.param("6.31.0", "perCommTarget", marks=pytest.mark.registry),  # it has none
+        pytest.param("6.31.0", "perCommTarget", marks=pytest.mark.registry),  # it has no subshells
     ],
 )
-def test_every_move_reaches_the_cluster_between_cells_and_while_one_awaits(notebook, tmp_path, older, subshells):
+def test_slider_moves_reach_the_cluster_between_cells_and_while_a_cell_awaits(notebook, tmp_path, older, subshells):
     nb = notebook([SETUP, WIDGETS, WAIT, LOOK])
     if older:
         use_ipykernel(nb, older, tmp_path)
@@ -117,7 +117,7 @@ print(await lab.when().leader_elected(), "leads now")
 
 
 @pytest.mark.slow
-def test_a_laboratory_loses_and_gets_a_leader_by_mouse(notebook):
+def test_packet_loss_slider_makes_the_cluster_lose_and_regain_its_leader(notebook):
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"
     nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER])

@@ -1,4 +1,4 @@
-"""Widgets on a page that is so slow that anywidget gives them up."""
+"""Tests widgets on a page that is so slow that anywidget times out, and a dashboard whose kernel does not respond."""
 
 import pytest
 
@@ -25,7 +25,7 @@ CELLS = [
 
 
 @pytest.mark.slow
-def test_every_widget_recovers_by_itself(notebook):
+def test_widgets_recover_when_their_modules_load_too_slowly_for_anywidget(notebook):
     nb = notebook(CELLS)
     nb.page.evaluate("() => localStorage.setItem('groupkit.side', true)")
     nb.page.evaluate(SLOW)
@@ -48,7 +48,7 @@ def test_every_widget_recovers_by_itself(notebook):
         nb.page.evaluate("() => { beQuick(); }")
 
 
-def test_without_an_answer_from_an_idle_kernel_it_names_the_way_out(notebook):
+def test_dashboard_suggests_rerunning_the_cell_if_an_idle_kernel_does_not_respond(notebook):
     nb = notebook([BUILD.replace("Dashboard(cl", "deaf = Dashboard(cl") + "deaf.send = lambda _: None\ndeaf"], True)
     nb.run_cell(0)
     nb.wait_text(".gk-waiting", "Run this cell again")

@@ -1,4 +1,4 @@
-"""A reload fetches little of dashboards that are gone, and a page that is busy meanwhile gets its dashboard back."""
+"""Tests that dashboards which are no longer displayed have little state, and that a busy page survives a reload."""
 
 import pytest
 
@@ -26,7 +26,7 @@ Object.defineProperty(WebSocket.prototype, "onmessage", { set(handler) {
 """
 
 
-def test_a_dashboard_that_no_page_shows_is_light_and_can_be_shown_again(notebook):
+def test_undisplayed_dashboard_has_a_small_widget_state_and_can_be_displayed_again(notebook):
     nb = notebook([BUILD + "shown = []", AGAIN, SIZES, "shown[0]"])
     nb.run_cell(0)
     for _ in range(3):
@@ -43,7 +43,7 @@ def test_a_dashboard_that_no_page_shows_is_light_and_can_be_shown_again(notebook
     assert nb.outputs()[2].strip() == "[True, False, True]"
 
 
-def test_the_dashboard_is_back_if_the_page_is_busy_while_its_model_arrives(notebook):
+def test_dashboard_is_restored_after_a_reload_if_the_page_is_busy_when_its_model_arrives(notebook):
     nb = notebook([BUILD])
     nb.run_cell(0)
     nb.locator(LIVE).wait_for()

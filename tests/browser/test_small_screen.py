@@ -1,4 +1,4 @@
-"""A lesson on a laptop: all that it speaks of is in view, and what is shown and saved is true."""
+"""Tests that the dashboard's panels stay in view on a laptop's screen. The positions are measured in the page."""
 
 import pytest
 
@@ -22,7 +22,7 @@ CELLS = [
 ]
 
 
-def test_a_lesson_on_a_laptop(notebook):
+def test_lesson_widgets_stay_in_view_on_a_laptop_and_saved_outputs_match_their_dashboards(notebook):
     nb = notebook(CELLS, shared=True)
     nb.page.set_viewport_size(LAPTOP)
     nb.page.evaluate("() => localStorage.clear()")
@@ -56,7 +56,7 @@ def test_a_lesson_on_a_laptop(notebook):
     nb.page.wait_for_function(IN_VIEW, arg=".gk-replay")
 
 
-# Whether nothing hides the top or the bottom of these elements.
+# Whether the top and bottom of each of these elements are uncovered.
 SEEN = """selectors => selectors.every((css) => {
   const element = document.querySelector(css);
   if (!element) return false;
@@ -66,7 +66,7 @@ SEEN = """selectors => selectors.every((css) => {
 
 
 @pytest.mark.parametrize("peers", [3, 15])
-def test_the_time_axis_and_the_reason_are_in_view_and_cover_no_peer(notebook, peers):
+def test_chart_and_health_line_fit_a_laptop_screen_without_covering_the_ring(notebook, peers):
     build = BUILD.replace("Cluster(5", f"Cluster({peers}").replace('"feed"', '"timeline"')
     nb = notebook([build, "for peer in list(cluster)[1:]: cluster.kill(peer)"], shared=True)
     nb.page.set_viewport_size(LAPTOP)
@@ -79,7 +79,7 @@ def test_the_time_axis_and_the_reason_are_in_view_and_cover_no_peer(notebook, pe
 
 
 @pytest.mark.parametrize("peers, width, side", [(5, 1366, True), (25, 1366, True), (5, 1920, True), (5, 1366, False)])
-def test_a_panel_that_is_clicked_comes_into_view_with_the_ring(notebook, peers, width, side):
+def test_selected_dashboard_panel_scrolls_into_view_together_with_the_ring(notebook, peers, width, side):
     nb = notebook(
         [CELLS[0].replace("Cluster(5", f"Cluster({peers}").replace("\nDash", "\ncluster.clock.pause()\nDash")],
         shared=True,

@@ -1,4 +1,4 @@
-"""All widgets in pages that stand in for other front ends, and every lasting fault in the live plots."""
+"""Tests all widgets in pages that imitate other front ends, and how live plots draw each kind of lasting fault."""
 
 import pytest
 
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 ALL_DRAWN = "theme => document.querySelector('.gk') && !document.querySelector(`.gk:not([data-theme=${theme}])`)"
 HEIGHTS = "() => Object.fromEntries([...document.body.children].map((e) => [e.id, e.offsetHeight]))"
-# Each canvas keeps its texts, and the colours of its bars and lines.
+# Makes each canvas record its texts, and the colours of its bars and lines.
 KEEP_DRAWN = """() => {
   const pen = CanvasRenderingContext2D.prototype;
   const kept = { fillText: (_, text) => text, fillRect: (pen) => pen.fillStyle, stroke: (pen) => pen.strokeStyle,
@@ -27,7 +27,7 @@ KEEP_DRAWN = """() => {
     };
   }
 }"""
-# Each canvas keeps the texts that its left or right edge cuts.
+# Makes each canvas record the texts that are clipped by its left or right edge.
 KEEP_CUT = """() => {
   const pen = CanvasRenderingContext2D.prototype, draw = pen.fillText;
   pen.fillText = function (text, x, y) {
@@ -54,7 +54,7 @@ async def all_widgets():
     return [await opened(name, special.get(name, getattr(groupkit_widgets, name))(cluster), cluster) for name in names]
 
 
-def test_all_widgets_can_be_read_in_any_theme_and_fit_a_screen_in_a_tall_frame(page):
+def test_all_widgets_are_readable_in_each_theme_and_have_a_bounded_height_in_a_tall_iframe(page):
     page.set_viewport_size({"width": 900, "height": 14_000})  # as in VS Code
     page.set_content("<!DOCTYPE html><style id=theme></style>")
     for widget in run(all_widgets):
@@ -69,7 +69,7 @@ def test_all_widgets_can_be_read_in_any_theme_and_fit_a_screen_in_a_tall_frame(p
     assert page.evaluate(HEIGHTS) == heights
 
 
-def test_every_live_plot_shows_a_fault_that_has_lasted(page):
+def test_dashboard_and_replay_plots_draw_each_kind_of_lasting_fault(page):
     async def after(verb):
         cluster = Cluster(3)
         await cluster.when().converged()
@@ -104,14 +104,14 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
             assert (f"area {LIGHT.amber}" in painted) == bool(bars), (verb, plot)  # the bar of the fault
 
 
-def test_the_edge_of_the_ring_cuts_no_word(page):
+def test_ring_labels_are_not_clipped_in_a_narrow_dashboard_of_25_peers(page):
     async def ring(seed):
         cluster = Cluster(25, machine=Counter, seed=seed)
         await cluster["a"].group.execute(Counter.Increment(1234), timeout=10)
         await cluster.when().converged()
         return await opened("live", Dashboard(cluster, show="ring"), cluster)
 
-    widgets = [run(lambda seed=seed: ring(seed)) for seed in range(8)]  # the words stand beside the leader
+    widgets = [run(lambda seed=seed: ring(seed)) for seed in range(8)]  # the labels are next to the leader
     page.evaluate(KEEP_CUT)
     for width in (360, 420):
         page.set_viewport_size({"width": width, "height": 635})

@@ -27,7 +27,7 @@ def test_only_voila_advises_reloading_the_page(page):
     expect(advice).to_have_count(0)
 
 
-def test_image_is_printed_without_a_delay(page):
+def test_static_image_of_a_widget_is_printed_without_waiting_for_its_animation(page):
     page.set_content(f"<style>[data-gk-still] {{ animation-play-state: paused !important }}</style>{OUTPUTS}")
     image = page.locator("[data-gk-still]")
     assert image.bounding_box()["height"] == 0

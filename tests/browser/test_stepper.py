@@ -1,4 +1,4 @@
-"""The stepper in JupyterLab."""
+"""Tests the ``Stepper`` widget: solving a puzzle in JupyterLab, and the layout of its labels in a plain page."""
 
 from random import Random
 
@@ -29,7 +29,7 @@ BAD_LABELS = """(box) => {
 
 
 @pytest.mark.browser
-def test_a_puzzle_is_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
+def test_stepper_puzzle_can_be_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
     nb = notebook([SETUP, AWAITS], shared=True)
     nb.run_all(wait=False)
     press = nb.page.keyboard.press
@@ -79,7 +79,7 @@ def test_a_puzzle_is_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
 
 @pytest.mark.browser
 @pytest.mark.parametrize(("peers", "theme"), [(3, "no colours"), (5, "Colab, dark")])
-def test_all_labels_can_be_read_in_the_panel_of_a_laptop_and_in_a_saved_notebook(page, peers, theme):
+def test_stepper_labels_are_readable_in_a_narrow_side_panel_and_in_the_static_image(page, peers, theme):
     stepper, random = Stepper(peers=peers, rules=SHORT, timers=8, losses=1, requests={"a": "W" * 60}), Random(3)
     page.set_viewport_size({"width": 1100, "height": 514})
     for steps in (1, 6, 12, 30):

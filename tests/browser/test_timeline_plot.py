@@ -1,4 +1,7 @@
-"""``TimelinePlot`` on a laptop, by real drags and keys: the README's cells, and the tasks of docs/widgets.md."""
+"""Tests ``TimelinePlot`` in JupyterLab on a laptop's screen, with real drags and key presses.
+
+Several tests run cells from README.md and docs/widgets.md. The plot is compared with its traits in the kernel.
+"""
 
 import re
 from pathlib import Path
@@ -152,7 +155,7 @@ def explain_outage(nb, plot):
     expect(plot.root).to_have_attribute("data-state", "paused", timeout=PATIENCE)
 
 
-def test_the_cells_of_the_readme_and_the_explanation_of_their_outage(notebook):
+def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explanation(notebook):
     first, second, third = code_of("README.md", "A first cell")
     fast = first.replace("seed=7", "seed=7, pace=5")
     later = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(8)"
@@ -193,7 +196,7 @@ def test_the_cells_of_the_readme_and_the_explanation_of_their_outage(notebook):
     expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›Initial"), timeout=PATIENCE)
 
 
-def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
+def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     nb = on_laptop(notebook, [PAUSED + "plot", BUSY])
     nb.run_cell(0)
     plot = Plot(nb)
@@ -263,7 +266,7 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
     assert ask(nb, "plot.window") == repr(window) and plot.axis() == window
 
 
-def test_a_slider_and_a_table_follow_while_a_cell_awaits_in_two_views_and_after_a_reload(notebook):
+def test_timeline_plot_stays_linked_to_a_slider_while_a_cell_awaits_across_views_and_after_a_reload(notebook):
     (watch,) = code_of("docs/widgets.md", "Watch a run")
     (slider,) = code_of("docs/widgets.md", "Link it to other widgets")
     waits = "import asyncio\nprint('waiting')\nwhile live_plot.window[0] < 12: await asyncio.sleep(0.05)"
@@ -306,7 +309,7 @@ def test_a_slider_and_a_table_follow_while_a_cell_awaits_in_two_views_and_after_
     assert ask(nb, "slider.value, live_plot.time") == f"({window}, 7.0)"
 
 
-def test_two_closed_clusters_are_compared_and_a_picture_is_saved(notebook):
+def test_linked_timeline_plots_of_closed_clusters_share_a_window_and_download_as_png(notebook):
     (compare,) = code_of("docs/widgets.md", "Compare two clusters")
     imports = "from groupkit import *\nfrom groupkit_widgets import *\nfrom ipywidgets import link\n"
     nb = on_laptop(notebook, [imports + compare])
@@ -329,7 +332,7 @@ def test_two_closed_clusters_are_compared_and_a_picture_is_saved(notebook):
     assert is_coloured.any(axis=0).mean() > 0.5, "the curve and the leaders span the picture"
 
 
-def test_a_click_in_a_crowded_run_sets_the_window(notebook):
+def test_click_in_the_timeline_plot_summary_of_a_run_with_many_faults_sets_the_window(notebook):
     crowded = (
         PAUSED.replace("Cluster(5", "Cluster(3") + "cluster.random_faults(1)\nawait cluster.clock.advance(280)\nplot"
     )

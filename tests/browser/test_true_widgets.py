@@ -1,4 +1,4 @@
-"""Widgets show users' texts as they are, and take no gesture for another one."""
+"""Tests in JupyterLab that widgets show users' text and events accurately, and do not misinterpret input."""
 
 import pytest
 from playwright.sync_api import expect
@@ -36,7 +36,7 @@ Dashboard(cluster, show="feed")
 """
 
 
-def test_text_between_dollar_signs_becomes_no_formula(notebook):
+def test_dollar_signs_in_widgets_are_not_typeset_as_a_formula(notebook):
     nb = notebook([DOLLARS], shared=True)
     nb.run_cell(0)
     expect(nb.locator(".gk")).to_have_count(4, timeout=60_000)
@@ -48,7 +48,7 @@ def test_text_between_dollar_signs_becomes_no_formula(notebook):
     assert nb.locator(".gk mjx-container").count() == 0
 
 
-def test_the_feed_keeps_whole_commands_equal_lines_and_its_filter(notebook):
+def test_feed_keeps_full_commands_repeated_lines_and_its_filter_when_a_peer_is_added(notebook):
     nb = led_dashboard(notebook, "cluster.freeze('a')\ncluster.add_peer()", build=WRITES)
     nb.locator("[aria-label='Filter by peer']").select_option("a")
     nb.run_cell(1)
@@ -57,7 +57,7 @@ def test_the_feed_keeps_whole_commands_equal_lines_and_its_filter(notebook):
     assert nb.locator(".gk-what").all_text_contents()[:5] == ["a was frozen", *writes]
 
 
-def test_the_cause_stays_in_view_with_the_logs(notebook):
+def test_cause_of_an_outage_stays_visible_when_the_logs_tab_is_selected(notebook):
     nb = led_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
     nb.run_cell(1)
     nb.click_on("[data-panel=timeline]")
@@ -68,7 +68,7 @@ def test_the_cause_stays_in_view_with_the_logs(notebook):
     expect(nb.locator(".gk-cause")).to_be_in_viewport(ratio=0.9)
 
 
-def test_a_latency_field_without_a_latency_changes_nothing(notebook):
+def test_empty_or_negative_latency_field_is_reset_and_sends_no_request(notebook):
     nb = led_dashboard(notebook)
     open_drawer(nb)
     nb.page.evaluate(LISTEN)
@@ -79,7 +79,7 @@ def test_a_latency_field_without_a_latency_changes_nothing(notebook):
         assert actions_sent(nb.page) == "" and field.input_value() == before
 
 
-def test_a_dashboard_that_has_freed_its_run_gets_it_again(notebook):
+def test_dashboard_reloads_its_run_when_displayed_again_after_its_output_was_cleared(notebook):
     nb = led_dashboard(notebook, "board", build=WRITES.replace("\nDashboard(", "\nboard = Dashboard(") + "board")
     nb.command("notebook:clear-all-cell-outputs")
     nb.page.evaluate("() => new Promise((done) => setTimeout(done, 2500))")  # this timer ends after the page's own
@@ -89,7 +89,7 @@ def test_a_dashboard_that_has_freed_its_run_gets_it_again(notebook):
     wait_attribute(nb, "[data-peer=b]", "data-role", "down")
 
 
-def test_quick_choices_of_a_step_lead_to_the_last_one(notebook):
+def test_stepper_ends_at_the_last_of_several_quickly_selected_steps(notebook):
     build = "from groupkit_widgets import Stepper\ns = Stepper(timers=2)\nfor _ in range(7): s.take(s.choices[0])\ns"
     nb = notebook([build], shared=True)
     nb.run_cell(0)

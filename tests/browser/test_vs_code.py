@@ -1,7 +1,7 @@
-"""The widgets in a page that behaves as VS Code does.
+"""Tests the widgets in a page that imitates VS Code.
 
-Its outputs stand in one frame, which is as tall as all cells and may not use the full screen. A widget has a white
-background. The frame passes on the keys that reach its window.
+VS Code puts the outputs in one iframe, which is as tall as all cells and is not allowed to go full screen. It gives
+widgets a white background, and forwards the keys that reach the iframe's window to the editor.
 """
 
 import pytest
@@ -40,7 +40,7 @@ def outputs(page):
     return frame
 
 
-def test_a_dashboard_fits_a_low_window_and_has_no_white_frame(page, outputs):
+def test_dashboard_fits_a_short_vs_code_window_and_has_no_white_border(page, outputs):
     for width, name, most in [(340, "dashboard", 700 - BARS), (600, "dashboard", 700 - BARS), (600, "logs", 600)]:
         page.set_viewport_size({"width": width, "height": 700})
         outputs.locator(f"#{name}").scroll_into_view_if_needed()
@@ -54,7 +54,7 @@ def test_a_dashboard_fits_a_low_window_and_has_no_white_frame(page, outputs):
     assert outputs.locator("#logs").evaluate(background) == "rgb(255, 255, 255)", "for the black labels of ipywidgets"
 
 
-def test_escape_and_the_f_keys_reach_the_editor_but_no_key_that_runs_the_cell_again(page, outputs):
+def test_widgets_pass_escape_and_function_keys_to_vs_code_but_not_shift_enter_or_letters(page, outputs):
     for name in ("dashboard", "replay", "stepper"):
         outputs.locator(f"#{name} .gk").focus()
         for key in ("Escape", "F1", "F10", "Shift+Enter", "m", "F"):

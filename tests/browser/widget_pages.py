@@ -21,7 +21,7 @@ RENDER = """async ([name, state, answers]) => {
   await code.render({ model, el });
   for (const answer of answers) for (const listener of listeners) listener(answer);
 }"""
-# Texts whose contrast with what lies behind them is below the 4.5 that WCAG asks for.
+# Returns the texts whose contrast with their background is below the ratio of 4.5 that WCAG requires.
 UNREADABLE = """() => {
   const pen = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
   const paint = (colour) => {
@@ -41,7 +41,7 @@ UNREADABLE = """() => {
 
 
 async def opened(name, widget, cluster):
-    """The arguments of RENDER: the state of a widget, and its answers to a page that opens."""
+    """Return the arguments for RENDER: the name, the widget's state, and its responses to a newly opened page."""
     answers = []
     widget.send = lambda content, buffers=None: answers.append(content)
     widget._handle_custom_msg({"do": "open"}, [])

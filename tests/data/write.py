@@ -1,4 +1,7 @@
-"""Writes what people store with a release, as data for tests:  python tests/data/write.py FOLDER"""
+"""Writes runs and pickles with the installed release, for tests that later releases can still open them.
+
+Usage: ``python tests/data/write.py FOLDER``
+"""
 
 import gzip
 import json
@@ -25,7 +28,7 @@ AT = (  # each fault verb, with every form of its arguments
 
 
 async def faults() -> Timeline:
-    """Every fault verb, called at once and later, and commands whose outcome is unknown."""
+    """Record faults that are injected immediately and on a schedule, and commands whose outcome is unknown."""
     async with Cluster(3, machine=Counter, seed=11) as c:
         leader = await c.when().leader_elected()
         one, other = (peer.id for peer in c if peer.id != leader)
@@ -55,7 +58,7 @@ async def faults() -> Timeline:
 
 
 async def format_5(c: Cluster) -> None:
-    """Faults of disks, and a line that an app prints."""
+    """Add what format 5 introduced: disk faults, and a line printed by an app."""
 
     @c.on_leader
     async def job(group: Any) -> None:
@@ -70,7 +73,7 @@ async def format_5(c: Cluster) -> None:
 
 
 async def bonded() -> Timeline:
-    """Both sides of a partition go on, and one history wins."""
+    """Record a bonded group in which both sides of a partition commit, and one history survives."""
     config = ConsensusConfig(snapshot_every=3)
     async with Cluster(3, machine=KeyValue, seed=5, quorum="bonded", config=config) as c:
         await c.when().leader_elected()
@@ -86,7 +89,7 @@ async def bonded() -> Timeline:
 
 
 async def own() -> Timeline:
-    """A protocol that is not groupkit's own Raft."""
+    """Record a protocol other than the built-in Raft."""
     async with Cluster(3, node=import_module("groupkit.textbook").Raft, seed=4) as c:
         await c.clock.advance(2)
         c.partition(["a"], ["b", "c"])
@@ -95,7 +98,7 @@ async def own() -> Timeline:
 
 
 async def forked() -> Timeline:
-    """The inputs of format 6: a seed, random faults that are left out and ended, a timeout, a write to a dead peer."""
+    """Record the inputs of format 6: a new seed, omitted and ended random faults, a timeout, a write to a dead peer."""
     async with Cluster(3, machine=Counter, seed=3) as c:
         await c.clock.advance(4)
         c.kill("a")
@@ -118,7 +121,7 @@ async def forked() -> Timeline:
 
 
 async def clients() -> Timeline:
-    """What format 7 adds: clients, calls to a dead peer, a wait between two calls, and calls that are still to come."""
+    """Record what format 7 adds: clients, requests to a dead peer, a wait between two calls, and pending calls."""
     async with Cluster(3, machine=Counter, seed=6) as c:
         c.client(every=0.5)
         with c.client(every=0.5, peer="a", command=Counter.Increment(10)):
@@ -139,7 +142,7 @@ async def clients() -> Timeline:
 
 
 async def given() -> Timeline:
-    """A run that begins with given logs, and a request to a node."""
+    """Record a run that starts from a ``Situation``, and a request to a node."""
     situation = groupkit.Situation(["1 2 4", "1 2", "1 3"], down=["c"])
     async with Cluster(situation, seed=1) as c:
         await c.clock.advance(2)
@@ -149,7 +152,7 @@ async def given() -> Timeline:
 
 
 async def values() -> list[Any]:
-    """What a notebook may keep besides whole runs."""
+    """Return objects other than timelines that users may pickle."""
     async with Cluster(3, machine=KeyValue, seed=2) as c:
         leader = await c.when().leader_elected()
         index = await c["a"].group.execute(KeyValue.Put("k", [1]))
@@ -160,7 +163,7 @@ async def values() -> list[Any]:
 
 
 def facts_of(timeline: Timeline) -> dict[str, Any]:
-    """What must still be there when it is opened."""
+    """Return the end time and the DataFrames' row counts, which must be the same when the run is loaded."""
     return {"end": round(timeline.end, 6), **{name: len(getattr(timeline, name)()) for name in FRAMES}}
 
 

@@ -1,4 +1,4 @@
-"""The fixtures for hand-made runs."""
+"""Makes the ``run`` and ``story`` fixtures available to the tests in this folder."""
 
 from tests.timeline.conftest import run, story
 

@@ -1,4 +1,4 @@
-"""Runs with random faults of all kinds, for tests that compare pictures with each other and with the DataFrames."""
+"""Generates runs with random faults, for tests that compare plots with each other and with the DataFrames."""
 
 import random
 
@@ -13,7 +13,7 @@ FAULTS = ["loss", "slow disk", "kill", "crash", "isolate", "split", "freeze", "r
 
 
 class RandomRun:
-    """A cluster with clients. Each ``step`` causes a fault, or repairs all of them. Make it inside ``run``."""
+    """A cluster with clients. Each ``step`` injects a fault or repairs all faults. Create it inside ``run``."""
 
     def __init__(self, seed):
         self.draw = random.Random(seed)
@@ -21,13 +21,13 @@ class RandomRun:
         self.is_builtin = "machine" in setup
         self.cluster = Cluster(self.draw.choice([3, 5]), seed=seed, **setup)
         self.voters = [peer.id for peer in self.cluster]
-        self._faults = self.draw.sample(FAULTS, len(FAULTS))  # So a run has each kind once before any comes again.
+        self._faults = self.draw.sample(FAULTS, len(FAULTS))  # Each kind is tried once before any repeats.
         self._is_broken = False
         for _ in range(self.draw.choice([1, 1, 2])):
             self.cluster.client(every=0.4, command=None if self.is_builtin else "x")
 
     async def step(self):
-        """Changes something. Returns for how many seconds the run should go on."""
+        """Inject a fault or recover. Return the number of seconds for which the run should continue."""
         if self._is_broken and self.draw.random() < 0.7:
             self.cluster.recover()
             self._is_broken = False

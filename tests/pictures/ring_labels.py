@@ -5,7 +5,7 @@ from tests.page import Page
 
 
 def words_of(frame):
-    """The lines of each peer that has any, and those below the ring. Bold ones are in capitals."""
+    """Return the labels of each peer that has any, and the text below the ring. Bold labels are in upper case."""
     page = Page(frame)
     found = {"below": page.shared}
     for name, lines in page.words.items():

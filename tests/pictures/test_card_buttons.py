@@ -1,4 +1,4 @@
-"""The buttons *Earlier*, *Later* and *Copy as Markdown* of a card, whose JavaScript runs in Node.js here."""
+"""Tests a card's *Earlier*, *Later* and *Copy as Markdown* buttons by running their JavaScript in Node.js."""
 
 import random
 from pathlib import Path

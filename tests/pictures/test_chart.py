@@ -1,4 +1,4 @@
-"""The chart of pages and still pictures, and the sentence below it."""
+"""Tests the chart in static images and pages, and its summary sentence. Outages are compared with ``outages()``."""
 
 import asyncio
 from itertools import combinations
@@ -22,7 +22,7 @@ from tests.plot.drawn import figure_shapes, labels, spans
 
 
 def stormy(seed):
-    """A calm beginning, a storm, and a dead leader at the end."""
+    """Return a run with a quiet start, a period of random faults, and a leader crash near the end."""
 
     async def main():
         async with Cluster(3 + seed % 3, machine=Counter, quorum="bonded" if seed % 4 == 3 else "members") as cluster:
@@ -41,7 +41,7 @@ def stormy(seed):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
-def test_no_labels_of_a_still_picture_touch(seed):
+def test_labels_of_a_static_chart_do_not_overlap(seed):
     timeline = stormy(seed)
     for view in (0, timeline.end, 410, 220), (0, timeline.end, 890, 360), (31.3, 47.1, 295, 160):
         boxes = []
@@ -53,7 +53,7 @@ def test_no_labels_of_a_still_picture_touch(seed):
 
 
 @pytest.mark.parametrize("after", [0, 8])
-def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage(after):
+def test_static_chart_draws_a_leader_stalled_by_a_slow_disk_as_pale_during_the_outage(after):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             leader = await cluster.when().leader_elected()
@@ -76,7 +76,7 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage(after):
 
 
 @pytest.mark.parametrize("loses_a_write", [False, True])
-def test_a_short_transfer_has_a_band_only_if_a_write_failed(loses_a_write):
+def test_short_leadership_transfer_is_drawn_as_an_outage_only_if_a_write_failed(loses_a_write):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             group = cluster[await cluster.when().leader_elected()].group
@@ -104,7 +104,7 @@ def test_a_short_transfer_has_a_band_only_if_a_write_failed(loses_a_write):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
-def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):
+def test_outage_bands_match_the_outages_dataframe_and_the_longest_is_labelled(seed):
     timeline = stormy(seed)
     outages, bands = timeline.outages(), bands_of(timeline)
     red = [(band.start, band.end, band.why) for band in bands if band.style == "outage"]
@@ -121,7 +121,7 @@ def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):
     assert headline_of(timeline).texts[0] in picture
 
 
-def test_a_still_picture_has_the_peers_that_are_behind():
+def test_static_image_labels_the_peers_that_are_behind():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             cluster.client(peer="c")
@@ -133,7 +133,7 @@ def test_a_still_picture_has_the_peers_that_are_behind():
     assert ">a, b behind<" in still(run(main))
 
 
-def test_a_fork_shows_its_original_but_does_not_announce_its_outage(monkeypatch):
+def test_chart_of_a_fork_draws_the_original_commits_but_not_the_original_outage(monkeypatch):
     monkeypatch.setattr(content, "EXACT_STEPS", (10, 30))
     monkeypatch.setattr(content, "ORIGINAL_SAMPLES", 10)
 

@@ -1,4 +1,4 @@
-"""The thresholds of the figure, each at its boundary."""
+"""Tests the thresholds at which the figure groups faults and labels outages, with scripted runs at each boundary."""
 
 import pytest
 
@@ -27,13 +27,13 @@ def drifts(*spans, end=60):
         ([(16, 22)], False),  # it takes a tenth of the time
     ],
 )
-def test_a_burst_is_four_short_faults_with_short_pauses(last, is_burst):
+def test_four_or_more_short_faults_with_short_gaps_are_grouped_into_one_bar(last, is_burst):
     faults = content_of(drifts((10, 11), (12, 13), (14, 15), *last), 0, 60).faults
     texts = [bar.labels[0] for bar in with_bursts(faults, 0, 60)]
     assert [text.endswith(" 4 times") for text in texts] == ([True] if is_burst else [False] * (3 + len(last)))
 
 
-def test_only_a_fault_that_lasts_has_an_arrowhead_and_says_since_when():
+def test_only_an_ongoing_fault_has_an_arrowhead_and_a_since_label():
     lasting = story(50, lambda c: c.drift("c", 1.01), end=60)
     for timeline, lasts in (lasting, True), (drifts((50, 60)), False):  # the second has ended at this very moment
         shapes = figure_shapes(timeline, width=3000)
@@ -42,7 +42,7 @@ def test_only_a_fault_that_lasts_has_an_arrowhead_and_says_since_when():
 
 
 @pytest.mark.parametrize(("count", "labelled"), [(6, 6), (7, 1)])
-def test_of_many_outages_only_the_longest_has_a_label(count, labelled):
+def test_only_the_longest_outage_is_labelled_if_there_are_more_than_six(count, labelled):
     steps = []
     for number in range(1, count + 1):
         steps += [8 * number, lambda c: c.kill("a", "b", "c"), 8.2 * number, lambda c: c.recover()]
@@ -51,7 +51,7 @@ def test_of_many_outages_only_the_longest_has_a_label(count, labelled):
     assert len(texts) == labelled and f"outage {timeline.outages().duration.max():.1f} s" in " ".join(texts)
 
 
-def test_the_figure_has_every_outage_however_many_there_are():
+def test_figure_content_includes_all_outages_across_lookup_batch_sizes():
     steps = [step for number in range(65) for step in (3 + number / 8, lambda c, n=number: c.timeout_now("bc"[n % 2]))]
     timeline = story(*steps, end=12)
     for count in 16, 17, 64, 65:  # it asks for the newest 16, then for 64, and so on

@@ -1,4 +1,7 @@
-"""A run as one page: whole, small, safe, and the same for a loaded run."""
+"""Tests that the page from ``Timeline.to_html`` is self-contained and small, and escapes users' text.
+
+The page is parsed without a browser, and its embedded data is compared with the recorder.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ EVIL = ["</script><script>alert(1)</script>", '"><img src=x onerror=alert(2)>', 
 
 
 class Page(HTMLParser):
-    """What a browser would find: tags that are not closed, scripts with their text, attributes."""
+    """Collects the tags, attributes, scripts and text of an HTML page."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -91,14 +94,14 @@ def minute() -> Timeline:
     return a_minute()
 
 
-def test_a_minute_of_five_peers_is_one_small_file(minute: Timeline, tmp_path: Path) -> None:
+def test_to_html_writes_one_file_under_300_kb_for_a_minute_of_five_peers(minute: Timeline, tmp_path: Path) -> None:
     minute.to_html(tmp_path / "run.html")
     assert [path.name for path in tmp_path.iterdir()] == ["run.html"]
     assert minute.end > 55
     assert (tmp_path / "run.html").stat().st_size < 300_000
 
 
-def test_the_page_loads_nothing_and_runs_only_its_own_script(minute: Timeline) -> None:
+def test_html_page_loads_no_resources_and_allows_only_its_own_scripts(minute: Timeline) -> None:
     text = html_page.page(minute)
     found = Page(text)
     addresses = set(re.findall(r"https?://[^\s\"'<)]*", text)) - {"http://www.w3.org/2000/svg"}
@@ -113,7 +116,7 @@ def test_the_page_loads_nothing_and_runs_only_its_own_script(minute: Timeline) -
     assert found.policy.startswith("default-src 'none';")
 
 
-def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
+def test_html_page_contains_a_static_commit_plot_before_its_scripts(minute: Timeline) -> None:
     text = html_page.page(minute)
     before_scripts = text[: text.index("<script")]
     assert static.still(minute) in before_scripts
@@ -124,7 +127,7 @@ def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
     assert "d down" in words and [e for e in drawn.iter() if e.get("class") == "fill-band"]
 
 
-def test_what_users_name_stays_text(story: Make) -> None:
+def test_html_page_escapes_peer_and_rule_names(story: Make) -> None:
     peers = [*EVIL, "\ud800 \u2028 é"]
     s = story(peers, rules={"</title>": False}, machine="</script>").at(1.0)
     s.everybody(1, peers[0]).put(peers[0], 1, (1, EVIL[0])).committed(1)
@@ -138,8 +141,8 @@ def test_what_users_name_stays_text(story: Make) -> None:
     ET.fromstring(static.still(s.timeline).encode("utf-8", "replace"))
 
 
-def of_strangers(story: Make, *words: str) -> Any:
-    """A run in which everything that can be named, said or answered is one of ``words``, a leader's term included."""
+def story_with_text_everywhere(story: Make, *words: str) -> Any:
+    """Return a run that uses ``words`` for names, commands, results and reasons, and inside terms."""
     first, second, third = words
     s = story([first, second], rules={third: False}, machine=first, seed=second, quorum=third).at(1.0)
     s.everybody(1, first).state(second, "leader", Stamp(2, second)).row("join", first, second)
@@ -155,9 +158,9 @@ def of_strangers(story: Make, *words: str) -> Any:
     return s.at(4.0)
 
 
-def test_hostile_text_adds_no_element_and_no_attribute(story: Make) -> None:
+def test_markup_in_user_text_adds_no_elements_or_attributes_to_html_outputs(story: Make) -> None:
     def made(*words: str) -> list[str]:
-        timeline = of_strangers(story, *words).timeline
+        timeline = story_with_text_everywhere(story, *words).timeline
         (violation,) = timeline.violations
         history = [Operation(words[0], 0, 1, ("write", words[1])), Operation(words[1], 2, 3, ("read",), words[2])]
         judged = linearizable(history, RegisterModel)
@@ -176,13 +179,13 @@ def test_hostile_text_adds_no_element_and_no_attribute(story: Make) -> None:
         ]
 
 
-def test_a_page_of_strange_names_can_be_written(story: Make, tmp_path: Path) -> None:
+def test_to_html_accepts_a_peer_name_with_a_lone_surrogate(story: Make, tmp_path: Path) -> None:
     story(["\ud800"]).at(1.0).everybody(1, "\ud800").timeline.to_html(tmp_path / "p.html")
     assert (tmp_path / "p.html").read_text(encoding="utf-8").endswith("</html>\n")
 
 
 @pytest.mark.parametrize("settings", [{}, {"quorum": "bonded"}])
-def test_a_loaded_run_gives_the_same_page(settings: dict[str, Any], tmp_path: Path) -> None:
+def test_saved_and_loaded_run_produces_the_same_html_page(settings: dict[str, Any], tmp_path: Path) -> None:
     async def main() -> Timeline:
         async with Cluster(3, **settings) as cluster:
             leader = await cluster.when().leader_elected()
@@ -197,7 +200,7 @@ def test_a_loaded_run_gives_the_same_page(settings: dict[str, Any], tmp_path: Pa
     assert (", bonded quorum" in html_page.page(timeline)) == bool(settings)
 
 
-def test_the_page_has_the_rows_to_the_microsecond(minute: Timeline) -> None:
+def test_html_page_data_has_the_recorded_rows_rounded_to_microseconds(minute: Timeline) -> None:
     reported = json.loads(html_page.data(minute))
     for kind in ("state", "committed"):
         there = [[round(row[0], 6), *row[1:]] for row in minute.recorder.rows if row[1] == kind]
@@ -206,7 +209,7 @@ def test_the_page_has_the_rows_to_the_microsecond(minute: Timeline) -> None:
     assert reported["line"] in repr(minute)
 
 
-def test_a_winner_has_heard_a_majority(minute: Timeline) -> None:
+def test_html_page_data_shows_a_majority_of_votes_for_each_elected_leader(minute: Timeline) -> None:
     reported = json.loads(html_page.data(minute))
     heard: dict[int, list[Any]] = {}
     wins = 0
@@ -220,7 +223,7 @@ def test_a_winner_has_heard_a_majority(minute: Timeline) -> None:
     assert wins >= 2
 
 
-def test_what_was_let_go_of_is_said(story: Make) -> None:
+def test_html_page_notes_that_the_recorder_dropped_old_rows(story: Make) -> None:
     s = story().everybody(1, "a")
     s.recorder.keep_rows = 10
     for turn in range(20):
@@ -231,7 +234,9 @@ def test_what_was_let_go_of_is_said(story: Make) -> None:
     assert text.count(s.timeline.note) == 1 and Page(text).run["note"] == s.timeline.note
 
 
-def test_a_very_long_run_is_shortened_and_says_so(minute: Timeline, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_page_data_of_a_very_long_run_is_truncated_with_a_note(
+    minute: Timeline, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(json_data, "ROWS", 500)
     monkeypatch.setattr(json_data, "MESSAGES", 100)
     reported = json_data.whole_run(minute)
@@ -243,12 +248,12 @@ def test_a_very_long_run_is_shortened_and_says_so(minute: Timeline, monkeypatch:
         assert (reported["base"][name]["role"], reported["base"][name]["last"]) == (peer.role, peer.log.last)
 
 
-def test_a_run_in_which_nothing_happened_has_a_page(story: Make) -> None:
+def test_html_page_can_be_built_for_a_run_without_events_or_peers(story: Make) -> None:
     assert [kind for _, kind, *_ in Page(html_page.page(story().timeline)).run["rows"]] == ["health"]
     assert Page(html_page.page(story([]).timeline)).run["meta"]["peers"] == []
 
 
-def test_the_page_does_not_import_the_widgets() -> None:
+def test_building_an_html_page_imports_no_widgets_pandas_or_matplotlib() -> None:
     code = (
         "import sys; from groupkit.pictures.page import html_page; from groupkit.sim.recorder import Recorder; "
         "from groupkit.timeline.timeline import Timeline; html_page.page(Timeline(Recorder(float, {'peers': ['a']}))); "

@@ -1,4 +1,7 @@
-"""The chart in a browser: its lanes and its plot, compared with the frames of the run."""
+"""Tests the lanes and the commit plot of the widgets' chart, whose JavaScript runs without a browser.
+
+The expected values come from the run's DataFrames, or from the times in a scripted scenario.
+"""
 
 from itertools import combinations
 
@@ -38,7 +41,7 @@ def stormy(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
-def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_touch(seed):
+def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap(seed):
     timeline = stormy(seed)
     outages, faults = timeline.outages(), timeline.faults()
     kills = faults[faults.verb == "kill"]
@@ -64,7 +67,7 @@ def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_tou
             assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
 
 
-def test_kinds_of_faults_share_a_lane_only_if_room_is_short():
+def test_different_kinds_of_fault_share_a_lane_only_in_a_short_chart():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
     assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [
@@ -75,7 +78,7 @@ def test_kinds_of_faults_share_a_lane_only_if_room_is_short():
 
 
 @pytest.mark.parametrize("pause, counts", [(0.25, ["7 faults"]), (0.5, [])])
-def test_narrow_faults_are_one_piece_if_they_touch(pause, counts):
+def test_narrow_fault_bars_are_merged_if_they_touch(pause, counts):
     steps = []
     for number in range(7):
         start = 10 + number * (0.5 + pause)
@@ -85,14 +88,14 @@ def test_narrow_faults_are_one_piece_if_they_touch(pause, counts):
     assert [text for piece in pieces for text in piece["texts"] if text.endswith("faults")] == counts
 
 
-def test_a_fault_that_has_ended_at_this_moment_does_not_last():
+def test_fault_that_ends_at_the_present_time_has_no_arrowhead_in_its_lane():
     for steps, lasts in ((), True), ((60, lambda c: c.drift("c", 1)), False):
         page = chart_of(story(40, lambda c: c.drift("c", 1.01), *steps, end=60))
         (bar,) = (shape for shape in page.shapes if shape["colour"] == "amber")
         assert len(bar["points"]) == (5 if lasts else 4), "an arrowhead"
 
 
-def test_a_partly_healed_isolation_says_so():
+def test_partly_healed_isolation_is_labelled_partly_isolated():
     timeline = story(10, lambda c: c.isolate("c"), 15, lambda c: c.heal("c", "a"), end=20)
     assert [piece["texts"][0] for piece in lanes_of(chart_of(timeline))["Isolated"]] == [
         "c isolated",
@@ -100,13 +103,13 @@ def test_a_partly_healed_isolation_says_so():
     ]
 
 
-def test_the_length_of_an_outage_without_its_beginning_is_a_lower_bound():
+def test_outage_that_began_before_an_excerpt_is_labelled_with_a_lower_bound():
     timeline = story(10, lambda c: c.kill("a", "b", "c"), end=20)
     for part, text in (timeline, "10.0 s"), (timeline.last(5), "≥ 5.0 s"):
         assert [piece["texts"] for piece in lanes_of(chart_of(part))["Outage"]] == [[text]]
 
 
-def test_near_waits_are_counted_and_have_the_range_of_their_lengths():
+def test_nearby_client_waits_are_merged_and_labelled_with_their_count_and_range():
     frame = whole_run(Story("abc").everybody(1, "a").at(100).timeline)
     wait = {"look": "stuck", "open": False, "noun": "client", "word": "stuck", "labels": ["client stuck"]}
     frame["outages"]["bands"] = [{**wait, "start": start, "end": end} for start, end in ((10, 12), (14, 19), (60, 63))]
@@ -118,7 +121,7 @@ def test_near_waits_are_counted_and_have_the_range_of_their_lengths():
 
 
 @pytest.mark.further
-def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
+def test_isolated_old_leader_has_its_own_lane_and_a_health_warning():
     async def main():
         async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
             old = await cluster.when().leader_elected()
@@ -137,7 +140,7 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
 @pytest.mark.further
 @pytest.mark.parametrize("every", [(0.25, 0.5), (0.5, 0.25)])
 @pytest.mark.parametrize("seed", [17, pytest.param(18, marks=pytest.mark.slow)])
-def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
+def test_surviving_history_is_drawn_solid_and_the_lost_history_dashed_in_red(every, seed):
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded", seed=seed) as cluster:
             await cluster.clock.advance(4)
@@ -163,7 +166,7 @@ def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("wipe", [False, True])
-def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_data(wipe):
+def test_commit_line_of_a_restarted_peer_falls_only_if_its_disk_was_wiped(wipe):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             cluster.client(peer="c")
@@ -181,7 +184,7 @@ def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_data(wipe):
 
 
 @pytest.mark.further
-def test_only_a_close_up_has_the_peers_that_are_behind():
+def test_only_the_detailed_chart_labels_the_peers_that_are_behind():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             cluster.client(peer="c")
@@ -198,12 +201,12 @@ def test_only_a_close_up_has_the_peers_that_are_behind():
 
 
 @pytest.mark.parametrize("seconds, bars", [(0.01, 1), (0.5, 2)])
-def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
+def test_leader_bar_is_split_only_if_the_interruption_is_wide_enough_to_see(seconds, bars):
     timeline = story(10, lambda c: c.isolate(c.leader()), 10 + seconds, lambda c: c.heal(), end=15)
     assert len(lanes_of(chart_of(timeline))["Leader"]) == bars
 
 
-def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage():
+def test_leader_stalled_by_a_slow_disk_moves_to_the_old_leader_lane_when_the_outage_starts():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             leader = await cluster.when().leader_elected()

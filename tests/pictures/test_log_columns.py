@@ -1,4 +1,4 @@
-"""The columns of the panel of the logs, for generated logs. The answers come from plain lists of their entries."""
+"""Tests the columns and rows of the logs panel. For generated logs, plain lists of entries give the expected values."""
 
 from itertools import combinations, pairwise
 from random import Random
@@ -18,21 +18,21 @@ class Logs:
     """Leaders append and send parts of their logs. ``terms`` has the term of each entry of each peer."""
 
     def __init__(self, seed):
-        luck = Random(seed)
-        names = [f"p{number:02}" for number in range(luck.choice([2, 3, 5, 5, 25]))]
+        rng = Random(seed)
+        names = [f"p{number:02}" for number in range(rng.choice([2, 3, 5, 5, 25]))]
         self.story = story = Story(names).everybody(1, names[0])
         self.terms = {name: [] for name in names}
         self.snapshots = dict.fromkeys(names, 0)  # how many entries each has in one
-        longest = luck.choice([3, 30, 300, 1500])
-        for round_ in range(luck.randint(1, 6)):
+        longest = rng.choice([3, 30, 300, 1500])
+        for round_ in range(rng.randint(1, 6)):
             leader = names[round_ % len(names)]
             term = Stamp(1 + round_ // 2, f"{leader} {round_}") if seed % 3 == 0 else 1 + round_
-            log = self.terms[leader] + [term] * luck.randint(1, longest)
-            for name in sorted({leader, *luck.sample(names, luck.randint(0, len(names)))}):
-                length = len(log) if name == leader or luck.random() < 0.6 else luck.randint(1, len(log))
-                self._send(name, log[:length], as_snapshot=name != leader and luck.random() < 0.1)
-        self.committed = {name: luck.choice([len(log), luck.randint(0, len(log))]) for name, log in self.terms.items()}
-        self.down = luck.sample(names, luck.randint(0, 1))
+            log = self.terms[leader] + [term] * rng.randint(1, longest)
+            for name in sorted({leader, *rng.sample(names, rng.randint(0, len(names)))}):
+                length = len(log) if name == leader or rng.random() < 0.6 else rng.randint(1, len(log))
+                self._send(name, log[:length], as_snapshot=name != leader and rng.random() < 0.1)
+        self.committed = {name: rng.choice([len(log), rng.randint(0, len(log))]) for name, log in self.terms.items()}
+        self.down = rng.sample(names, rng.randint(0, 1))
         for name in names:
             story.committed(self.committed[name], [name])
         for name in self.down:
@@ -68,7 +68,7 @@ class Logs:
 
 
 def page_of(story, *questions):
-    """What the page shows for each question: (struck ranges, room in pixels, focus)."""
+    """Return the panel's layout for each question: (discarded ranges, width in pixels, focused index)."""
     asked = [[struck, {"room": room, "cell": CELL, "folded": FOLDED}, focus] for struck, room, focus in questions]
     return Page({**json_data.whole_run(story.timeline), "logs": asked}).logs
 
@@ -79,15 +79,15 @@ def ranges(shown):
 
 @pytest.mark.sampled(12)
 @pytest.mark.parametrize("seed", range(60))
-def test_whole_logs_fit_and_show_where_they_differ_and_end(seed, monkeypatch):
-    logs, luck = Logs(seed), Random(seed)
-    if seed % 2:  # a page that is opened late gets the logs, and not the rows that have made them
+def test_logs_panel_fits_whole_logs_and_starts_columns_where_they_differ_or_end(seed, monkeypatch):
+    logs, rng = Logs(seed), Random(seed)
+    if seed % 2:  # a page that is opened late receives the logs, but not the rows that built them
         monkeypatch.setattr(json_data, "ROWS", 1)
     ends = {len(log) for log in logs.terms.values()}
     last, difference = max(ends), logs.first_difference()
-    first_struck = luck.randint(1, last)
-    struck = {"first": first_struck, "last": luck.randint(first_struck, last + 5)}
-    questions = [([], 260, None), ([], 480, None), ([struck], 1100, None), ([], 480, luck.randint(1, last))]
+    first_struck = rng.randint(1, last)
+    struck = {"first": first_struck, "last": rng.randint(first_struck, last + 5)}
+    questions = [([], 260, None), ([], 480, None), ([struck], 1100, None), ([], 480, rng.randint(1, last))]
     for (shown_struck, room, focus), shown in zip(questions, page_of(logs.story, *questions)):
         columns = shown["columns"]
         firsts, lasts = zip(*ranges(shown))
@@ -112,14 +112,16 @@ def test_whole_logs_fit_and_show_where_they_differ_and_end(seed, monkeypatch):
 
 
 def split(entries):
-    """The cut-off a has six entries after the 107 of all, and the others have ``entries`` of their own."""
+    """Return a run in which all peers share 107 entries. Then a has 6 of term 1, and b and c have ``entries`` of term
+    2.
+    """
     story = Story("abc").everybody(1, "a").put("a", 1, *[(1, "write")] * 113).committed(107, "a")
     for name in "bc":
         story.put(name, 1, *[(1, "write")] * 107, *[(2, "write")] * entries).committed(107 + entries, name)
     return story.at(1)
 
 
-def test_the_columns_of_a_split_stand_still_beside_a_busy_client():
+def test_columns_of_diverged_logs_stay_in_place_as_new_entries_arrive():
     for entries in range(54, 60):
         last = 107 + entries
         story = split(entries).put("b", last + 1, *[(2, "write")] * (entries % 3))  # c has not got these yet
@@ -129,27 +131,27 @@ def test_the_columns_of_a_split_stand_still_beside_a_busy_client():
         assert ranges(shown) == [(1, 107), (108, 113), (114, last - 7), *newest]
 
 
-def test_what_is_committed_and_a_later_term_get_columns_of_their_own():
+def test_log_columns_are_split_at_the_commit_index_and_at_a_new_term():
     story = split(100).put("b", 208, *[(3, "write")] * 100).put("c", 208, *[(3, "write")] * 100).committed(250, "bc")
     [shown] = page_of(story, ([], 440, None))
     assert ranges(shown)[:5] == [(1, 107), (108, 113), (114, 207), (208, 250), (251, 304)]
 
 
 @pytest.mark.parametrize("count", [3, 500])
-def test_under_bonded_quorum_equal_commands_of_one_term_differ_in_their_leader(count):
+def test_bonded_logs_differ_where_equal_entries_of_one_term_have_different_leaders(count):
     story = Story("ab")
     for name in "ab":
         story.put(name, 1, *[(Stamp(1, "a"), "x")] * 4, *[(Stamp(2, name), "x")] * count)
     assert page_of(story.at(1), ([], 400, None))[0]["difference"] == 5
 
 
-def test_two_leaders_of_one_term_differ_in_their_commands():
+def test_logs_differ_where_entries_of_one_term_have_different_commands():
     story = Story("ab").put("a", 1, (1, "x"), (1, "y")).put("b", 1, (1, "x"), (1, "z")).at(1)
     assert page_of(story, ([], 400, None))[0]["difference"] == 2
 
 
 @pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
-def test_a_page_has_the_terms_of_the_live_logs(kind, seed, monkeypatch):
+def test_terms_in_the_page_data_match_the_live_logs(kind, seed, monkeypatch):
     timeline, live = played(kind, seed)
     monkeypatch.setattr(json_data, "ROWS", 200)
     for name, peer in Page(json_data.whole_run(timeline)).peers.items():
@@ -163,13 +165,13 @@ def test_a_page_has_the_terms_of_the_live_logs(kind, seed, monkeypatch):
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_in_a_large_group_equal_logs_share_a_row(seed):
-    luck = Random(seed)
+def test_equal_logs_share_a_row_in_groups_of_more_than_nine_peers(seed):
+    rng = Random(seed)
     leader, *followers = names = [f"p{number:02}" for number in range([9, 10, 25, 40][seed % 4])]
     story, truth = Story(names).everybody(1, leader), {}
     logs = [((1, "x"), (1, "y")), ((1, "x"), (1, "z")), ((1, "x"), (2, "y")), ((1, "x"),), ((1, "w"),)]
     for name in names:
-        log, committed, is_down = luck.choice(logs), luck.randint(0, 1), name in followers and luck.random() < 0.2
+        log, committed, is_down = rng.choice(logs), rng.randint(0, 1), name in followers and rng.random() < 0.2
         story.put(name, 1, *log).committed(committed, [name])
         if is_down:
             story.state(name, "down", 1)
@@ -179,7 +181,7 @@ def test_in_a_large_group_equal_logs_share_a_row(seed):
     assert [tuple(row["names"]) for row in shown["rows"]] == sorted(expected)
 
 
-def test_beside_a_busy_client_peers_that_keep_up_share_the_shortest_of_their_logs():
+def test_followers_that_keep_up_with_a_busy_client_share_a_row_showing_their_shortest_log():
     story = Story("abcdefghijkl").everybody(1, "a")
     for name in "abcdefghijkl":
         story.put(name, 1, *[(1, "write")] * (2 if name in "ef" else 3))
@@ -199,17 +201,17 @@ def answers_of_page(key, questions):
     return getattr(Page({**json_data.whole_run(Story("a").at(1).timeline), key: questions}), key)
 
 
-def test_two_commands_are_not_cut_before_they_differ():
-    luck, questions = Random(0), []
+def test_shortened_commands_keep_the_character_in_which_they_differ():
+    rng, questions = Random(0), []
     for _ in range(200):
-        start, end = ("".join(luck.choices("abc", k=luck.randrange(20))) for _ in range(2))
-        one, other, most = f"{start}1{end}", f"{start}2{end}", luck.randint(3, 25)
+        start, end = ("".join(rng.choices("abc", k=rng.randrange(20))) for _ in range(2))
+        one, other, most = f"{start}1{end}", f"{start}2{end}", rng.randint(3, 25)
         questions += [(one, [one, other, None], most), (other, [one, other], most)]
     for (text, _, most), shown in zip(questions, answers_of_page("unlike", questions)):
         assert len(shown) <= most and shown.strip("…") in text and set(shown) & set("12") == set(text) & set("12")
 
 
-def test_a_write_is_said_to_be_there_twice_only_if_the_page_has_both_commands():
+def test_write_is_reported_as_appearing_twice_only_if_the_page_has_both_commands():
     known, other = ({"base": 0, "entries": [[term, "+3"]], "last": 1} for term in (1, 2))
     too_old, empty = {"base": 1, "entries": [[2, "+3"]], "last": 2}, {"base": 0, "entries": [], "last": 0}
     questions = [([known, other, empty], 1), ([known, too_old], 1), ([too_old, known], 1)]

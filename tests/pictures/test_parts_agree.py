@@ -1,4 +1,4 @@
-"""The header, the sentence and the labels of a picture agree with its lines and bars."""
+"""Tests that a figure's header, headline and labels agree with its lines and bars, and with the run's DataFrames."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def recorded(scenario, peers=3, seed=1, **options):
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_the_header_counts_each_term_once_and_no_lost_entry(kind, seed):
+def test_figure_header_counts_each_term_once_and_excludes_lost_entries(kind, seed):
     timeline = played(kind, seed).timeline
     entries, terms = timeline.entries(), {int(term) for term in timeline.leadership().term}
     assert f" {entries[entries.outcome == 'committed']['index'].max()} committed" in headline(timeline)
@@ -31,7 +31,7 @@ def test_the_header_counts_each_term_once_and_no_lost_entry(kind, seed):
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
+def test_headline_gives_the_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
     endings = [f" at {moment_text(bar.end)}" for bar in content.writes]
@@ -41,7 +41,7 @@ def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.02, 0), (0.5, 1)])
-def test_a_pale_bar_is_drawn_unless_it_would_be_a_hairline(seconds, bars):
+def test_pale_bar_of_an_isolated_leader_is_omitted_if_it_would_be_a_hairline(seconds, bars):
     async def scenario(cluster):
         await cluster.clock.advance(5)
         cluster.isolate(leader := cluster.leader())
@@ -52,7 +52,7 @@ def test_a_pale_bar_is_drawn_unless_it_would_be_a_hairline(seconds, bars):
     assert sum(getattr(shape, "opacity", 1) == 0.35 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
 
 
-def test_the_arrow_of_a_history_that_nobody_drops_stands_where_its_leader_steps_down():
+def test_loss_arrow_of_a_history_that_no_peer_discards_is_at_the_end_of_its_leadership():
     async def scenario(cluster):
         old = await cluster.when().leader_elected()
         added = [cluster.add_peer().id for _ in range(2)]
@@ -70,7 +70,7 @@ def test_the_arrow_of_a_history_that_nobody_drops_stands_where_its_leader_steps_
     assert fall.time == timeline.leadership().end[0]
 
 
-def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement():
+def test_figure_counts_disk_wipes_and_starts_the_lost_writes_bar_at_the_first_acknowledgement():
     answered = []
 
     async def scenario(cluster):
@@ -87,7 +87,7 @@ def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement()
     assert " 0 committed" in headline(timeline)
 
 
-def test_a_client_that_stays_stuck_after_an_outage_has_its_whole_wait():
+def test_summary_reports_the_whole_wait_of_a_client_that_stays_stuck_after_an_outage():
     async def scenario(cluster):
         leader = await cluster.when().leader_elected()
         cluster.client(every=1, peer=leader)
@@ -119,5 +119,5 @@ def test_each_history_has_one_label_although_one_side_overtakes_the_other():
 
 
 @pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])
-def test_the_feed_says_a_refusal_once(reason, ending):
+def test_feed_describes_a_refused_request_without_repeating_the_refusal(reason, ending):
     assert feed_summary((1.0, "call", "b", 1, "refused", ("refused", reason))) == f"b refuses a client{ending}"

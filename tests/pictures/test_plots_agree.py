@@ -1,4 +1,7 @@
-"""The rows, bands, labels and stills of generated runs agree with each other, and with the DataFrames."""
+"""Tests that the rows, bands, labels and static images of random runs agree with each other and with the DataFrames.
+
+The test compares a page that was updated throughout the run, a page that was opened at its end, and a saved page.
+"""
 
 import math
 import re
@@ -42,7 +45,7 @@ def new_writer(cluster):
 
 
 class Pictures:
-    """What the pictures of a run show, and the DataFrames of that run. Each method ``check_...`` compares some."""
+    """The plots and the DataFrames of one run. Each ``check_...`` method compares one aspect of them."""
 
     def __init__(self, timeline, page):
         self.timeline, self.page, self.now = timeline, page, timeline.end
@@ -68,7 +71,7 @@ class Pictures:
         return self.leaders[(self.leaders.start <= time) & (time < self.leaders.end)]
 
     def removals(self):
-        """When a leader first believed that a former voter was none."""
+        """Map each removed voter to the time at which a leader first stopped counting it as a voter."""
         found, earlier = {}, set()
         for row in self.voters[self.voters.before == ""].sort_values("start").itertuples():
             if row.start == 0 or row.peer in set(self.leaders_at(row.start).peer):
@@ -236,7 +239,7 @@ class Pictures:
 @pytest.mark.slow
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", seeds(6))  # Each of the three protocols twice.
-def test_the_pictures_of_a_run_agree_with_each_other_and_with_the_frames(seed):
+def test_plots_of_a_random_run_agree_with_each_other_and_with_the_dataframes(seed):
     async def main():
         story = RandomRun(seed)
         cluster, writer = story.cluster, new_writer(story.cluster)

@@ -1,4 +1,4 @@
-"""The words beside the peers of the ring."""
+"""Tests the labels next to the peers of the ring, such as values and vote counts, against hand-written expectations."""
 
 import pytest
 
@@ -18,7 +18,7 @@ from tests.timeline.conftest import Story
         (5, 1, {"below": ["State at a: value = 2"], "c": ["VALUE = 1", "behind"]}),
     ],
 )
-def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(since, pace, expected):
+def test_ring_shows_a_shared_value_once_and_uses_bold_only_for_a_peer_that_stays_behind(since, pace, expected):
     story = Story("abc", config={"election_timeout": 2.0}).everybody(1, "a").committed(1)
     frame = whole_run(story.at(since or 1).committed(2, "ab" if since else "abc").at(10).timeline)
     frame["rows"] += [[10, "machine", name, [["", "1" if since and name == "c" else "2"]]] for name in "abc"]
@@ -26,7 +26,7 @@ def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(si
 
 
 @pytest.mark.parametrize("size, dead", [(2, ""), (5, "ad"), (9, "a")])
-def test_peers_that_are_down_have_no_value_and_no_word(size, dead):
+def test_ring_shows_no_labels_for_peers_that_are_down(size, dead):
     async def main():
         cluster = Cluster(size, machine=Counter)
         for name in dead:
@@ -38,7 +38,7 @@ def test_peers_that_are_down_have_no_value_and_no_word(size, dead):
     run(main, seed=1)
 
 
-def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
+def test_ring_labels_a_candidate_with_its_vote_count_term_and_joint_voters():
     frame = whole_run(Story("abc").state("a", "candidate", 1).at(1).timeline)
     frame["rows"] += [[1, "ballot", "a", [False, ["a"], []]], [1, "voters", "a", ["a", "b"], ["a", "b", "c"]]]
     assert words_of({**frame, "changing": True})["a"] == ["1 vote, needs 2", "term 1", "voters abc", "and ab"]
@@ -51,7 +51,7 @@ def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
         (5, ["ab", "cd", "e"], {**dict.fromkeys("bd", "2 pre-votes, needs 3"), "e": "1 pre-vote, needs 3"}),
     ],
 )
-def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides, tallies):
+def test_ring_counts_pre_votes_from_one_side_of_a_partition_against_a_majority_of_all_voters(size, sides, tallies):
     async def main():
         cluster = Cluster(size, machine=Counter)
         cluster.partition(*map(set, sides))
@@ -61,7 +61,7 @@ def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size,
     run(main, seed=1)
 
 
-def test_a_vote_is_shown_only_during_an_election():
+def test_ring_shows_the_vote_of_a_peer_only_during_an_election():
     async def main():
         cluster = Cluster(3, node=textbook.Raft)
         leader = await cluster.when().leader_elected()
@@ -72,7 +72,7 @@ def test_a_vote_is_shown_only_during_an_election():
     run(main, seed=1)
 
 
-def test_an_isolated_peer_has_a_wall_and_links_that_were_cut_one_by_one_stay_in_view():
+def test_ring_draws_isolate_as_a_partition_but_labels_a_peer_with_individually_cut_links():
     async def main():
         cluster = Cluster(3)
         cluster.isolate("c")

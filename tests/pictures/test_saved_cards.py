@@ -1,4 +1,4 @@
-"""The cards that ``Replay`` and ``to_html`` include."""
+"""Tests the outage cards that ``Replay`` and ``to_html`` include, by comparing them with ``Timeline.explain``."""
 
 import json
 
@@ -9,7 +9,7 @@ from groupkit.pictures.page import html_page
 
 
 @pytest.mark.further
-def test_a_page_has_the_cards_of_its_twenty_longest_outages():
+def test_saved_page_includes_cards_for_its_twenty_longest_outages():
     async def main():
         cluster = Cluster(3)
         for _ in range(23):

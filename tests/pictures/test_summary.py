@@ -1,4 +1,4 @@
-"""A run at a glance."""
+"""Tests the text and HTML representations of a ``Timeline``, using scripted runs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Make = Callable[..., Any]
 
 
 class Tags(HTMLParser):
-    """Counts what opens and closes."""
+    """Records the tags of a page, and checks that they are closed in the right order."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -27,7 +27,7 @@ class Tags(HTMLParser):
         assert self.open.pop() == tag
 
 
-def test_the_line_says_what_the_run_was(run: Make, story: Make) -> None:
+def test_timeline_repr_summarises_peers_duration_terms_and_settings(run: Make, story: Make) -> None:
     text = repr(run(list("abc"), 10.0).timeline)
     assert text.startswith("Timeline(3 peers, 0 to 10 s, 4 terms led by 3 peers, ")
     assert text.endswith("seed 7)")
@@ -37,7 +37,7 @@ def test_the_line_says_what_the_run_was(run: Make, story: Make) -> None:
     )
 
 
-def test_the_page_is_whole_small_and_safe(run: Make, story: Make) -> None:
+def test_timeline_html_repr_is_well_formed_and_escapes_peer_names(run: Make, story: Make) -> None:
     page = run(list("abc"), 10.0).timeline._repr_html_()
     tags = Tags()
     tags.feed(page)
@@ -52,7 +52,7 @@ def test_the_page_is_whole_small_and_safe(run: Make, story: Make) -> None:
 
 
 @pytest.mark.slow
-def test_a_long_run_of_many_peers_stays_small(story: Make) -> None:
+def test_timeline_html_repr_stays_under_120_kb_for_60_peers_and_300_terms(story: Make) -> None:
     names = [f"n{i:03}" for i in range(1, 61)]
     s = story(names)
     for turn in range(300):

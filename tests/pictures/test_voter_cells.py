@@ -1,4 +1,4 @@
-"""In the logs, the cell of an entry that changes the voters shows the change."""
+"""Tests the labels of membership changes in the logs panel. The expected labels follow from the changes made."""
 
 import pytest
 
@@ -27,7 +27,7 @@ def log_after(story, peer, peers=5):
     return log
 
 
-def test_a_cell_names_the_peers_that_join_or_leave():
+def test_log_cell_of_a_membership_change_names_the_added_and_removed_voters():
     async def story(_, group):
         await group.add_voter("f")
         await group.execute(Counter.Increment(3))
@@ -37,7 +37,7 @@ def test_a_cell_names_the_peers_that_join_or_leave():
     assert [text for _, text, *_ in log_after(story, "c")["entries"][1:]] == ["+f", "+3", "−f", "+f −a", "new only"]
 
 
-def test_a_cell_counts_the_voters_if_the_page_lacks_the_earlier_entries():
+def test_log_cell_shows_the_number_of_voters_if_the_page_lacks_the_earlier_entries():
     async def story(_, group):
         await group.execute_many([Counter.Increment(1)] * (json_data.ENTRIES_SHOWN + 1))
         await group.add_voter("f")
@@ -46,7 +46,7 @@ def test_a_cell_counts_the_voters_if_the_page_lacks_the_earlier_entries():
     assert [text for _, text, *_ in log_after(story, "c")["entries"][-2:]] == ["6 voters", "−a"]
 
 
-def test_a_cell_shows_the_change_even_if_the_names_are_too_long_for_the_text_of_the_entry():
+def test_log_cell_shows_a_membership_change_even_if_the_peer_names_are_very_long():
     names = [f"server-in-a-far-datacentre-{number}" for number in range(7)]
 
     async def story(cluster, group):

@@ -1,4 +1,7 @@
-"""The order of the sentence and of the close-ups, and the bands of clients, in runs that are built by hand."""
+"""Tests how the summary sentence and the close-ups rank problems, and how stuck clients are reported.
+
+The recordings are written by hand, so the expected times and durations follow from each script.
+"""
 
 import random
 
@@ -39,7 +42,7 @@ def outage(seconds):
     return add
 
 
-# The worst first: what happens, how long after its start it is shown, and how its line begins.
+# Ordered from the worst problem down: (function that adds it, seconds until it is shown, text of its line).
 HARMS = [
     (revert, 200, "1 acknowledged write was lost at"),
     (violation, 0, "Election Safety was violated at"),
@@ -50,7 +53,7 @@ HARMS = [
 
 
 @pytest.mark.parametrize("chosen", range(1, 32))
-def test_the_sentence_and_the_close_ups_begin_with_the_worst_whenever_it_happened(chosen):
+def test_summary_and_close_ups_start_with_the_worst_problem_regardless_of_when_it_happened(chosen):
     harms = [harm for place, harm in enumerate(HARMS) if chosen >> place & 1]
     story, times = led(quorum="bonded"), {HARMS[2]: END - 3}
     for harm in random.Random(chosen).sample(harms, len(harms)):
@@ -82,7 +85,7 @@ def test_a_violation_during_an_outage_shares_its_close_up():
     assert near.start < 500 and near.end > 505
 
 
-def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after_a_shorter_one():
+def test_summary_ranks_an_ongoing_outage_first_and_a_stuck_client_after_a_shorter_outage():
     story = led().at(10)
     outage(2)(story)
     answer(call(story.at(20), 1, client=1).at(50), 1)
@@ -98,7 +101,7 @@ def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after
 
 
 @pytest.mark.parametrize("answered", [1, 2])
-def test_clients_whose_waits_overlap_have_a_band_each(answered):
+def test_clients_with_overlapping_waits_each_have_their_own_band(answered):
     story = call(call(led().at(10), 1, client=1).at(12), 2, client=2)
     timeline = answer(story.at(15), answered).at(20).timeline
     expected = [(10, 15, False), (12, 20, True)] if answered == 1 else [(10, 20, True), (12, 15, False)]
@@ -106,7 +109,7 @@ def test_clients_whose_waits_overlap_have_a_band_each(answered):
     assert health_of(timeline).level == "hurt"
 
 
-def test_a_look_at_the_past_has_the_health_of_a_band_only_from_its_start_to_its_end():
+def test_past_health_line_reports_a_stuck_client_only_during_its_wait():
     story = answer(call(led().at(10), 1, client=1).at(15), 1)
     timeline = call(story.at(20), 2, client=1).at(25).timeline
     healths = Page({**whole_run(timeline), "healths": [9.99, 10, 14.99, 15, 19.99, 20]}).healths
@@ -115,7 +118,7 @@ def test_a_look_at_the_past_has_the_health_of_a_band_only_from_its_start_to_its_
 
 
 @pytest.mark.parametrize("takes, word", [(0.04, "failing"), (0.2, "stuck")])
-def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
+def test_client_that_gets_immediate_errors_is_reported_as_failing_rather_than_stuck(takes, word):
     story = led(latency=(0.001, 0.005))
     for number in range(10):
         fail(call(story.at(10 + number / 2), number, client=1).at(story.t + takes), number)
@@ -127,7 +130,7 @@ def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
     assert lines(story.at(16).timeline)[0].startswith("A client is stuck"), "its newest call has no answer"
 
 
-def test_the_call_of_a_cell_is_stuck_only_until_its_error():
+def test_request_from_a_cell_is_reported_as_stuck_only_until_it_fails():
     story = call(led().at(10), 1).at(13)
     assert health_of(story.timeline).rests[-1] == "a request is stuck"
     timeline = fail(story, 1).at(13.5).timeline
@@ -136,7 +139,7 @@ def test_the_call_of_a_cell_is_stuck_only_until_its_error():
     )
 
 
-def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():
+def test_client_symbol_and_band_show_the_same_duration_for_a_wait_that_began_in_an_outage():
     story = call(led().at(10), 1, client=1)
     outage(2)(story)
     timeline = story.at(17).timeline
@@ -144,19 +147,19 @@ def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():
     assert live["waited"] == sign.waited == bands_of(timeline)[-1].duration == 7
 
 
-def test_after_a_violation_the_health_line_marks_the_present():
+def test_health_line_prefixes_the_current_state_with_now_after_a_violation():
     story = led()
     violation(story.at(5))
     health = health_of(story.at(9).timeline)
     assert (health.head, health.rests[-1]) == ("Election Safety was violated", "now: a leads term 1")
 
 
-def test_the_end_of_a_run_does_not_make_a_client_fail():
+def test_closing_the_cluster_does_not_mark_a_waiting_client_as_failing():
     story = call(led().at(10), 1, client=1).row("command", "b", 1, "unknown", ("closed",))
     assert [sign.text for sign in client_signs(story.at(10).timeline)] == ["client at b"]
 
 
-def test_the_sentence_of_an_excerpt_does_not_shorten_an_outage_that_began_before_it():
+def test_summary_of_an_excerpt_gives_a_lower_bound_for_an_outage_that_began_before_it():
     story = led().at(10).fault("isolate", "a")
     assert lines(story.at(20).timeline.last(2))[0].startswith("Outage for at least 2.0 s: ")
     story.at(21).fault("heal")
