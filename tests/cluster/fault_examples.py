@@ -13,7 +13,7 @@ EXAMPLES = {
     "peer": "a", "a": "a", "b": "b", "sides": ["a"], "rate": 2.0, "seconds": 0.25, "name": "loss", "value": 0.5,
     "latency": 0.02, "predicate": lambda message: False,
 }  # fmt: skip
-LASTING = [verb for verb in VERBS if undo(verb, "a")]  # tests/browser/test_stand_ins.py tests their live display
+LASTING = [verb for verb in VERBS if undo(verb, "a")]  # drawn in tests/browser/test_widget_rendering.py
 
 
 def cause(cluster, verb):
