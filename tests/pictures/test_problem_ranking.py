@@ -85,18 +85,32 @@ def test_a_violation_during_an_outage_shares_its_close_up():
     assert near.start < 500 and near.end > 505
 
 
-def test_summary_ranks_an_ongoing_outage_first_and_a_stuck_client_after_a_shorter_outage():
+def outage_then_stuck_client():
+    """Return a recording with an outage from 10 s to 12 s, and a client that waits from 20 s to 50 s."""
     story = led().at(10)
     outage(2)(story)
     answer(call(story.at(20), 1, client=1).at(50), 1)
+    return story
+
+
+def test_summary_ranks_a_short_outage_before_a_longer_wait_of_a_client():
+    story = outage_then_stuck_client()
     assert [line.split(":")[0] for line in lines(story.at(60).timeline)] == [
         "Outage of 2.0 s at 10 s",
         "A client was stuck for 30.0 s at 20 s",
     ]
+
+
+def test_summary_ranks_an_ongoing_outage_before_a_longer_earlier_one():
+    story = outage_then_stuck_client().at(60)
     assert [line.split(":")[0] for line in lines(story.state("a", "follower", 1).at(61).timeline)] == [
         "Outage for 1.0 s, since 60 s",
         "Earlier outage of 2.0 s at 10 s",
     ]
+
+
+def test_summary_of_an_excerpt_ignores_problems_before_and_after_it():
+    story = outage_then_stuck_client().at(60).state("a", "follower", 1).at(61)
     assert lines(story.at(59).timeline.until(19).last(3)) == ["No outage since 16 s"]
 
 

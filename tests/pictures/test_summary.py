@@ -27,23 +27,29 @@ class Tags(HTMLParser):
         assert self.open.pop() == tag
 
 
-def test_timeline_repr_summarises_peers_duration_terms_and_settings(run: Make, story: Make) -> None:
+def test_timeline_repr_summarises_peers_duration_terms_and_seed(run: Make) -> None:
     text = repr(run(list("abc"), 10.0).timeline)
     assert text.startswith("Timeline(3 peers, 0 to 10 s, 4 terms led by 3 peers, ")
     assert text.endswith("seed 7)")
+
+
+def test_timeline_repr_of_an_empty_run_shows_bonded_quorum_and_disabled_rules(story: Make) -> None:
     quiet = story("a", quorum="bonded", rules={"pre_vote": False}).timeline
     assert repr(quiet) == (
         "Timeline(1 peer, 0 to 0 s, no leader, 0 committed, 0 messages, seed 7, bonded quorum, rules off: pre_vote)"
     )
 
 
-def test_timeline_html_repr_is_well_formed_and_escapes_peer_names(run: Make, story: Make) -> None:
+def test_timeline_html_repr_is_well_formed_and_shows_the_term_without_scripts(run: Make) -> None:
     page = run(list("abc"), 10.0).timeline._repr_html_()
     tags = Tags()
     tags.feed(page)
     assert tags.open == []
     assert "script" not in tags.seen
     assert "term 1" in page
+
+
+def test_timeline_html_repr_escapes_peer_names(story: Make) -> None:
     evil = story(["<script>alert(1)</script>", '"><b>']).at(1.0)
     evil.everybody(1, "<script>alert(1)</script>").at(2.0)
     hurt = evil.timeline._repr_html_()
