@@ -68,7 +68,7 @@ def seen_and_expected(result: LinearizabilityResult, show: Show = short_repr, *,
 
 def expected_text(result: LinearizabilityResult, show: Show = short_repr) -> str:
     """Returns the results that would have been correct, such as "1 or 2", or "" if they are not known."""
-    outputs, is_complete = result._expected.outputs, result._expected.is_complete
+    outputs, is_complete = result._findings.expected.outputs, result._findings.expected.is_complete
     if not outputs:
         return ""
     lists_all = is_complete and len(outputs) <= MAX_VALUES_LISTED

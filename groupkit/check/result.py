@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import InitVar, dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Any
 
@@ -121,27 +121,24 @@ class LinearizabilityResult:
     incomplete: str = ""  # a message, if the beginning of the history is missing
     unread: bool = False  # whether the history has writes, but no response shows their effect
     other_start: tuple[Any, ...] = ()  # at most one initial value with which ``prefix`` would be linearizable
+    _expected: InitVar[Expected] = Expected()  # stored in ``_findings``; see the property below this class
     _unlisted = ("incomplete", "other_start", "unread")  # used for the explanation, and hidden from ``dir()``
 
-    def __post_init__(self) -> None:
-        self._set_findings(Findings())
+    def __post_init__(self, expected: Expected) -> None:
+        self._set_findings(Findings(expected))
 
     def _set_findings(self, findings: Findings) -> None:
         object.__setattr__(self, "_findings", findings)  # the class is frozen
 
     def __getstate__(self) -> dict[str, Any]:
         # The user's model may not be picklable, so the conflict is stored instead.
-        return {**vars(self), "_expected": self._expected, "_conflict": self._conflict}
+        return {**vars(self), "_expected": self._findings.expected, "_conflict": self._conflict}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         fields = dict(state)
         # Pickles up to 0.16.0 have neither of these entries, and those of 0.17.0 have only the first.
         self._set_findings(Findings(fields.pop("_expected", Expected()), conflict=fields.pop("_conflict", ())))
         vars(self).update(fields)
-
-    @property
-    def _expected(self) -> Expected:
-        return self._findings.expected
 
     @property
     def _conflict(self) -> tuple[int, ...]:
@@ -249,6 +246,10 @@ class LinearizabilityResult:
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__}: {self}>"
+
+
+# ``dataclasses.replace`` reads each argument of the constructor from the attribute with the same name.
+LinearizabilityResult._expected = property(lambda result: result._findings.expected)  # type: ignore[attr-defined]
 
 
 def _html(result: LinearizabilityResult) -> str:
