@@ -70,3 +70,8 @@ def test_saved_page_keeps_the_cards_of_the_longest_outages(monkeypatch):
         steps += start, kill_all, start + seconds_down, recover
     cards = card_data.saved_cards(story(*steps, end=42), since=0)
     assert sorted(card["start"] for card in cards) == [4, 20]
+
+
+def test_interval_without_an_outage_ends_where_the_latency_is_lowered():
+    timeline = story(8, lambda cluster: cluster.set_latency(0.001), clients=[{"every": 0.5}], end=12)
+    assert (timeline.explain(at=6).end, timeline.explain(at=10).start) == (8, 8)

@@ -82,7 +82,8 @@ def second_leader(analysis: Analysis) -> LeaderSpan | None:
 def steady_interval(evidence: Evidence, outages: Sequence[Outage], at: float | None) -> Interval:
     """Returns the interval that contains ``at``, or else the one with the slowest writes, preferably under a fault."""
     run = evidence.run
-    changes = {time for span in evidence.faults.touching(run.start, run.end) for time in (span.start, span.end)}
+    spans = evidence.faults.touching(run.start, run.end, with_benign=True)  # A lower latency changes the speed too.
+    changes = {time for span in spans for time in (span.start, span.end)}
     changes |= {time for outage in outages for time in (outage.start, outage.end)}
     changes |= {time for span in evidence.leaderships for time in (span.start, span.end)}
     starts = [run.start, *sorted(time for time in changes if run.start < time < run.end)]
