@@ -1,4 +1,4 @@
-"""Watches slow motion on a simulated wall clock."""
+"""Watches a dashboard's slow motion on a simulated wall clock, and checks its captions."""
 
 import asyncio
 from itertools import groupby
@@ -9,7 +9,7 @@ from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.widgets.dashboard.claims import false_claims, sentences_of
 
-LOOK = 0.25  # wall seconds between two looks
+LOOK = 0.25  # wall seconds between two readings of the caption
 WORDS_PER_SECOND = 4
 MAX_WORDS = 32
 MAX_SLOW_SECONDS = MAX_WORDS / WORDS_PER_SECOND
@@ -45,16 +45,16 @@ class Stopwatch:
 
 
 class Audience:
-    """Looks at the dashboard of a cluster that has a leader. Each sentence is compared with the live cluster."""
+    """Reads a dashboard's caption at regular intervals, and compares each sentence with the live cluster."""
 
     def __init__(self, size=5, seed=1, pace=1.0, **options):
         self.cluster = Cluster(size, seed=seed, pace=pace, **(options or RAFT))
-        self.were_true = []  # the sentences of the last look
+        self.were_true = []  # the sentences of the previous check
         self.checked = 0  # how many sentences it has checked
-        self.captions = set()  # all that it has seen
+        self.captions = set()  # every caption that it has checked
         self._stopwatch = Stopwatch()
         self._last_check = None  # the caption and the progress of the run at the last check
-        self._last_look = None  # its wall time
+        self._last_look = None  # the wall time at which the caption was last read
 
     async def begin(self, slow=True, after=6):
         await self.cluster.clock.advance(after)
@@ -70,7 +70,7 @@ class Audience:
         return run_of(self.widget._selection.network).pump.pace.rate
 
     def check(self, caption):
-        """Each sentence is true at each look, also one that stays after its scene."""
+        """Asserts that each sentence of the caption is true, even if its scene has already ended."""
         if self._last_check == (caption, self._progress()):
             return
         self._last_check = caption, self._progress()
@@ -85,12 +85,12 @@ class Audience:
         return run_of(self.cluster).world.events, self.cluster.recorder.count
 
     def interrupt(self):
-        """Does what a click on a request does: it ends the present series of calls, and the present notice."""
+        """Ends the current series of requests and the current notice, as a click that sends a request does."""
         slow_motion_of(self.cluster).end_series()
         self._stopwatch.interrupt()
 
     async def watch(self, seconds):
-        """Returns the sentences in their order, and the wall seconds for which the clock was slowed."""
+        """Watches for ``seconds``, and returns the captions in order and the wall seconds spent in slow motion."""
         cluster, sentences, slow = self.cluster, [], 0.0
         pace, loop = cluster.clock.pace, asyncio.get_running_loop()
         has_looked_away = self._last_look is not None and loop.time() > self._last_look + LOOK / 2

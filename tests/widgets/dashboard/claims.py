@@ -1,7 +1,8 @@
-"""Compares the sentences of slow motion with a cluster. It uses the live peers and the raw rows, and no scene.
+"""Checks the captions of slow motion against the live peers and the recorded rows, without using the scenes.
 
-Each sentence of a caption must match a pattern, so one that nobody checks counts as false. A sentence must hold at each
-look. Only one that tells of an event, such as "a replaced +3 with +8", stays true once it has been true.
+Each sentence of a caption must match a pattern here, so a sentence without a check is treated as false. A sentence must
+be true whenever the caption is read. The exception is a sentence that reports an event, such as "a replaced +3 with
++8", which stays true once it has been true.
 """
 
 import re
@@ -31,7 +32,7 @@ OF_AN_EVENT = re.compile(
 
 
 def false_claims(caption, cluster, were_true=()):
-    """Returns the sentences of ``caption`` that do not hold now. ``were_true`` has those of the look before."""
+    """Returns the sentences of ``caption`` that are false now. ``were_true`` lists those of the previous check."""
     sentences = [one for one in sentences_of(caption) if not (one in were_true and OF_AN_EVENT.search(one))]
     if not sentences:
         return []
@@ -64,7 +65,7 @@ def text_of(command):
 
 
 def describes(text, entries):
-    """Whether a text such as "+1 of term 2" or "3 entries" stands for exactly these (term, command) pairs."""
+    """Whether a text such as "+1 of term 2" or "3 entries" describes exactly these (term, command) pairs."""
     if not entries:
         return text == "nothing"
     commands, _, terms = text.partition(" of term")
@@ -79,7 +80,11 @@ def common(one, other):
 
 
 class Truth:
-    """The facts. In the patterns, @ is a list of peers."""
+    """The facts about a cluster against which a caption is checked.
+
+    Each ``of_*`` method returns a dict that maps the pattern of a sentence to a function that checks it. In a pattern,
+    @ matches a list of peers.
+    """
 
     def __init__(self, cluster, caption):
         view = cluster.view()
@@ -91,7 +96,7 @@ class Truth:
         self.leader = max(self.leaders, key=lambda name: self.peers[name]["term"], default=None)
         self.caption = caption
         first = re.search(rf"\b{PEERS}\b", caption)
-        self.subject = first and first[1]  # what "it" means
+        self.subject = first and first[1]  # the peers that "it" refers to
 
         first_voters = cluster.recorder.meta.get("voters") or list(self.peers)
         self.voters = {name: [set(first_voters)] for name in self.peers}  # two sets during a joint change
@@ -99,7 +104,7 @@ class Truth:
         self.committed_log = []
         self.identities = {}  # the request behind each entry, by (index, term)
         self.logs = {name: [] for name in self.peers}
-        self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
+        self.old_logs, self.since = dict(self.logs), 0  # as of the latest fault or election win
         self.frozen_logs = dict(self.logs)  # the same, but before thawed peers have read their waiting messages
         self.logs_before_crash, self.lost_writes = {}, set()  # Both describe the latest crash of each peer.
         self.latency = 0.0  # the highest latency in the latest call of ``set_latency``
@@ -126,7 +131,7 @@ class Truth:
                     self.logs[peer] = self.logs[peer][: first_index - 1] + new
                     for index, (term, _, identity) in enumerate(entries, first_index):
                         self.identities[index, term] = identity
-                    # A thawed peer reads its waiting messages at once, and an old leader may still append.
+                    # A thawed peer reads its waiting messages immediately, and an old leader may still append.
                     if time == self.since or (roles[peer] == "leader" and peer != self.leader):
                         self.old_logs[peer] = self.logs[peer]
 
@@ -169,7 +174,7 @@ class Truth:
         return any((leader, name) not in self.cut for leader in self.leaders - {name})
 
     def is_majority(self, name, needed, of):
-        """Whether ``name`` needs so many of so many voters: more than half of them, and no more than that."""
+        """Whether ``name`` counts ``of`` voters, and ``needed`` is the smallest majority of them."""
         return [int(of)] == [*map(len, self.voters[name])] and 2 * int(needed) - 2 <= int(of) < 2 * int(needed)
 
     def suffice(self, name, peers):
@@ -183,7 +188,7 @@ class Truth:
         return self.reach(name) & self.voters[name][-1]
 
     def needs(self, name, text):
-        """Whether a text such as "3 of the 5 voters" gives the majority of each set of voters that ``name`` counts."""
+        """Whether a text such as "3 of the 5 voters" states the majority of each set of voters that ``name`` counts."""
         return text == claims_of_calls.majorities(self.voters[name])
 
     def flying(self, kind, src=None, dst=None):
@@ -422,7 +427,7 @@ class Truth:
             return each(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
 
         def begins(text, entries):
-            """As ``describes``, but the leader may have taken further writes meanwhile."""
+            """Like ``describes``, but allows for entries that the leader has appended in the meantime."""
             later = max(0, len(model) - len(old[leader]))
             return any(describes(text, entries[: len(entries) - count]) for count in range(later + 1))
 

@@ -1,6 +1,7 @@
-"""The claims of slow motion about reads and planned changes. See ``claims.py``, whose ``Truth`` they get.
+"""Checks the sentences of slow motion about reads, leadership transfers and membership changes.
 
-In the patterns, @ is a list of peers. The machine is a ``Counter``, or the commands of a user's nodes are short.
+The checks use a ``Truth`` from ``claims.py``. In a pattern, @ matches a list of peers. The checks assume that the state
+machine is a ``Counter``, or that the commands of a user's nodes are short.
 """
 
 from groupkit_widgets.dashboard.machines import hosts_of
@@ -25,7 +26,7 @@ def counter_after(log):
 
 
 def of_reads(truth):
-    """A caption is about the last weak read, or about one of the last two strong ones, which may be of one moment."""
+    """Returns the checks for the latest weak or strong read, and for the previous one if they were simultaneous."""
     rows, consistency = truth.cluster.recorder.rows, "weak" if truth.caption.startswith("A weak") else "strong"
     places = [place for place, row in enumerate(rows) if row[1] == "query" and row[4] == consistency]
     recent = [place for place in places[-2:] if rows[places[-1]][0] - rows[place][0] < 0.001]
@@ -127,7 +128,7 @@ def of_changes(truth):
         return leader in truth.leaders and any(text.startswith("voters") for _, text in uncommitted)
 
     def is_asked(adds, removes):
-        """A peer may repeat an older request in the same moment, so each of the last two counts."""
+        """Whether one of the last two requests matches. A peer may repeat an older request at the same time."""
         texts = (adds, leader if removes == "itself" else removes)
         requests = [zip(texts, change[1:3]) for change in asked[-2:] if change[0] == leader]
         fits = (all(truth.exactly(who, names) if who else not names for who, names in pairs) for pairs in requests)

@@ -1,7 +1,8 @@
-"""The claims of slow motion about writes. See ``claims.py``, whose ``Truth`` they get.
+"""Checks the sentences of slow motion about writes.
 
-In the patterns, @ is a list of peers. The machine is a ``Counter``, or the commands of a user's nodes are short.
-An ending is compared with the logs, the messages, and the result that the client received.
+The checks use a ``Truth`` from ``claims.py``. In a pattern, @ matches a list of peers. The checks assume that the state
+machine is a ``Counter``, or that the commands of a user's nodes are short. A sentence about the outcome of a write is
+compared with the logs, the messages, and the result that the client received.
 """
 
 import re
@@ -22,7 +23,7 @@ def endings_in(captions):
 
 
 def of_writes(truth):
-    """A caption is about the last write whose command it names, or about the one before that has the same command."""
+    """Finds the latest command that the caption mentions, and returns the checks for its last two writes."""
     calls = [row for row in truth.cluster.recorder.rows if row[1] in ("command", "call") and row[4] == "submitted"]
     calls = [(time, at, number, command_text(commands[-1])) for time, _, at, number, _, (_, commands) in calls]
     for *_, text in reversed(calls):

@@ -2,7 +2,7 @@
 
 
 class CountedRows(list):
-    """Counts the rows that are read. The first row only gives the start of the run, and does not count."""
+    """Counts the rows that are read, except for ``rows[0]``, which is used to find the start of the run."""
 
     read = 0
 

@@ -44,7 +44,7 @@ async def audience_of(act, options=RAFT):
 
 
 def assert_story(sentences, story):
-    """Checks that the sentences, from the first one on, contain the parts of the story in order."""
+    """Checks that the n-th sentence contains the n-th part of ``story``, whose parts are separated by "|"."""
     parts = story.split("|")
     assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
 

@@ -1,4 +1,7 @@
-"""What a click does, and the line of Python that does the same."""
+"""Tests the effect of each click in a dashboard, and the line of Python that ``Actions.do`` returns for it.
+
+The expected lines are written by hand. Some tests also run the lines on a second cluster, and compare the faults.
+"""
 
 import pytest
 
@@ -10,7 +13,7 @@ from groupkit_widgets.dashboard.group_actions import VERBS
 from groupkit_widgets.dashboard.machines import MACHINES
 
 
-def on_five(what, **options):
+def run_on_five_peers(what, **options):
     async def main():
         cluster = Cluster(5, **{"machine": Counter, **options})
         await cluster.when().leader_elected()
@@ -29,7 +32,7 @@ def on_five(what, **options):
         ("partition", [["c", "a"]], "cluster.partition({'a', 'c'})"),
     ],
 )
-def test_a_verb_is_done_at_once_and_spelled_out(verb, args, line):
+def test_fault_click_returns_its_python_line_after_a_sleep_only_if_time_has_passed(verb, args, line):
     async def what(cluster, actions):
         reported = actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
         assert reported.splitlines()[-1] == line
@@ -37,10 +40,10 @@ def test_a_verb_is_done_at_once_and_spelled_out(verb, args, line):
         again = actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
         assert again == line  # no time has passed in between
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-def test_what_was_copied_does_the_same_again():
+def test_lines_copied_from_clicks_reproduce_the_same_faults_at_the_same_times():
     async def by_hand(cluster, actions):
         lines = []
         for verb, args in (("kill", ["a"]), ("cut", ["b", "c"]), ("restart", ["a"]), ("heal", [])):
@@ -55,22 +58,22 @@ def test_what_was_copied_does_the_same_again():
         await scope["main"]()
         return [row for row in cluster.recorder.rows if row[1] == "fault"]
 
-    script, rows = on_five(by_hand)
+    script, rows = run_on_five_peers(by_hand)
     again = run(by_script, seed=5)
     assert [row[1:] for row in rows] == [row[1:] for row in again]
     assert [row[0] for row in again] == pytest.approx([row[0] for row in rows], abs=0.003)
 
 
-def test_what_is_no_verb_is_refused():
+def test_click_cannot_call_a_cluster_method_that_is_not_an_allowed_verb():
     async def what(cluster, actions):
         with pytest.raises(ValueError, match="not 'close'"):
             actions.do(cluster, {"do": "verb", "verb": "close", "args": []})
 
-    on_five(what)
+    run_on_five_peers(what)
     assert "drop" not in VERBS and "at" not in VERBS
 
 
-def test_time_in_hands():
+def test_clicks_set_the_pace_and_pause_step_and_resume_the_clock():
     async def what(cluster, actions):
         actions.do(cluster, {"do": "pace", "pace": 0.1})
         assert cluster.clock.pace == 0.1
@@ -83,10 +86,10 @@ def test_time_in_hands():
         actions.do(cluster, {"do": "resume"})
         assert cluster.clock.pace == float("inf") and not cluster.clock.paused
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-def test_a_bond_is_slowed_and_as_before_again():
+def test_clicks_set_and_reset_the_latency_and_loss_of_a_link():
     async def what(cluster, actions):
         actions.do(cluster, {"do": "tune", "a": "a", "b": "b", "name": "latency", "value": [0.1, 0.2]})
         actions.do(cluster, {"do": "tune", "a": "a", "b": "b", "name": "loss", "value": 0.5})
@@ -95,24 +98,24 @@ def test_a_bond_is_slowed_and_as_before_again():
         assert cluster.link("b", "a").latency == pytest.approx((0.010, 0.015)) and cluster.link("a", "b").loss == 0
         assert cluster.view()["wires"] == {}
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
 @pytest.mark.parametrize("machine", [Counter, KeyValue, NoOp, Register])
-def test_every_ready_made_machine_can_be_written_to(machine):
+def test_write_click_commits_an_example_command_for_each_built_in_state_machine(machine):
     async def what(cluster, actions):
         actions.do(cluster, {"do": "write", "peer": None})
         actions.do(cluster, {"do": "write", "peer": "a"})
         await cluster["a"].group.when().committed().reaches(2)
         assert not cluster.violations
 
-    on_five(what, machine=machine)
+    run_on_five_peers(what, machine=machine)
     assert machine.__name__ in MACHINES
     command = example_command(MACHINES[machine.__name__], 4)
     assert eval(written(command), {"Counter": Counter, "KeyValue": KeyValue, "Register": Register}) == command
 
 
-def test_other_machines_are_not_guessed_at():
+def test_write_click_fails_without_an_example_command_or_if_every_peer_is_down():
     class Mine(StateMachine):
         def apply(self, command, ctx):
             pass
@@ -125,11 +128,11 @@ def test_other_machines_are_not_guessed_at():
         with pytest.raises(LookupError, match="every peer is down"):
             actions.do(cluster, {"do": "write", "peer": None})
 
-    on_five(what, machine=Mine)
+    run_on_five_peers(what, machine=Mine)
     assert "Mine" not in MACHINES
 
 
-def test_random_faults_are_a_switch_that_shows_its_seed():
+def test_clicks_start_random_faults_with_a_seed_and_end_them_with_a_full_recovery():
     async def what(cluster, actions):
         reported = actions.do(cluster, {"do": "verb", "verb": "random_faults", "args": [3]})
         assert reported.splitlines()[-1] == "cluster.random_faults(3)" and cluster.view()["random_faults"] == 3
@@ -140,10 +143,10 @@ def test_random_faults_are_a_switch_that_shows_its_seed():
         assert not cluster.view()["wires"] and not cluster.violations
         await cluster.when().converged()
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-def test_timers_and_the_latency_of_all_links():
+def test_clicks_align_the_election_timers_and_set_the_latency_of_all_links():
     async def what(cluster, actions):
         reported = [
             actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
@@ -159,11 +162,11 @@ def test_timers_and_the_latency_of_all_links():
         actions.do(cluster, {"do": "tune", "a": "a", "b": "b", "name": "plain", "value": None, "latency": [0.05, 0.08]})
         assert cluster.link("a", "b").latency == pytest.approx((0.05, 0.08)), "as the others are now"
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-async def meddle(cluster, actions):
-    """By hand: what befalls messages on their way, at odd moments, also while time stands still. Returns the lines."""
+async def click_message_faults(cluster, actions):
+    """Delays, duplicates and drops messages at irregular times while paused. Returns the generated lines."""
     lines = []
 
     def do(what, **more):
@@ -174,12 +177,12 @@ async def meddle(cluster, actions):
         await cluster.clock.sleep(0.3123456789)
         do("write", peer="c")
         await cluster.clock.sleep(0.0051)
-        cluster.clock.pause()  # as while the message is read
+        cluster.clock.pause()  # as when the user opens the message's menu
         do("verb", verb=verb, args=[cluster.in_flight()[-1].number, *more])
         cluster.clock.resume()
         do("pause")
         do("step")
-        await cluster.clock.step()  # by a cell, in between
+        await cluster.clock.step()  # A cell takes another step between the clicks.
         do("verb", verb="drop_message", args=[cluster.in_flight()[0].number])
         do("resume")
     return lines
@@ -189,10 +192,10 @@ def faults_of(cluster):
     return [row[1:] for row in cluster.recorder.rows if row[1] == "fault"]
 
 
-def test_the_lines_over_messages_name_the_same_messages_again():
+def test_lines_copied_from_message_faults_affect_the_same_messages_when_rerun():
     async def by_hand():
         cluster = Cluster(5, machine=Counter)
-        return await meddle(cluster, Actions()), faults_of(cluster)
+        return await click_message_faults(cluster, Actions()), faults_of(cluster)
 
     async def by_script():
         cluster = Cluster(5, machine=Counter)
@@ -209,28 +212,28 @@ def test_the_lines_over_messages_name_the_same_messages_again():
     assert len(rows) == 6
 
 
-def test_a_message_that_has_arrived_meanwhile_is_a_clear_word():
+def test_click_to_drop_a_message_that_has_already_arrived_raises_lookup_error():
     async def what(cluster, actions):
         number = cluster.recorder.messages[-1][0]
         await cluster.clock.sleep(0.1)
         with pytest.raises(LookupError, match=f"message {number} from . to . has arrived"):
             actions.do(cluster, {"do": "verb", "verb": "drop_message", "args": [number]})
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-def test_a_step_by_hand_stands_behind_a_pause_in_the_lines():
+def test_line_for_a_step_click_is_preceded_by_pause_if_a_cell_paused_the_clock():
     async def what(cluster, actions):
-        cluster.clock.pause()  # by a cell
+        cluster.clock.pause()  # A cell pauses the clock, rather than a click.
         reported = actions.do(cluster, {"do": "step"})
         assert reported.endswith("cluster.clock.pause()\nawait cluster.clock.step()")
-        await cluster.clock.advance(0)  # it ends after that step
+        await cluster.clock.advance(0)  # This returns once the step has been taken.
         assert actions.do(cluster, {"do": "step"}) == "await cluster.clock.step()", "no sleep where time stands still"
 
-    on_five(what)
+    run_on_five_peers(what)
 
 
-def test_members_are_changed_by_a_click():
+def test_clicks_add_a_peer_make_it_a_voter_and_transfer_the_leadership_to_it():
     async def what(cluster, actions):
         leader = str(cluster.leader())
         reported = actions.do(cluster, {"do": "add_peer"})
@@ -243,4 +246,4 @@ def test_members_are_changed_by_a_click():
         with pytest.raises(ValueError, match="a widget cannot call 'leave'"):
             actions.do(cluster, {"do": "members", "method": "leave", "peer": "f"})
 
-    on_five(what)
+    run_on_five_peers(what)

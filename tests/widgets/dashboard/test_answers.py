@@ -1,4 +1,8 @@
-"""What a page asks about: a message with all it carries, and the cell that builds such a group."""
+"""Tests two responses to a dashboard's page: the details of a message, and the cell that recreates the cluster.
+
+The expected texts are written by hand. The cell is also run, and its cluster's settings are compared with the
+original's.
+"""
 
 import sys
 
@@ -8,7 +12,7 @@ from groupkit import Cluster, ConsensusConfig, Counter, Rules, StateMachine, run
 from groupkit_widgets.dashboard import actions, answers
 
 
-def test_a_message_is_read_with_all_it_carries():
+def test_message_details_list_the_contents_and_whether_the_message_arrived():
     async def main():
         cluster = Cluster(3, machine=Counter)
         leader = await cluster.when().leader_elected()
@@ -58,7 +62,7 @@ class Mine(StateMachine):
         {"places": {"west": ["c", "a"], "east": ["b"]}, "latency": {("west", "east"): 0.04, ("a", "d"): (0.1, 0.2)}},
     ],
 )
-def test_the_cell_builds_such_a_group_again(options):
+def test_recipe_cell_creates_a_cluster_with_the_same_settings(options):
     async def main():
         given = {"peers": 4, "machine": Counter, "seed": 5, **options}
         cluster = Cluster(given.pop("peers"), **given)
@@ -91,7 +95,7 @@ def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
     run(main, seed=1)
 
 
-def test_the_cell_does_not_give_all_links_the_latency_of_one_slow_peer():
+def test_recipe_cell_ignores_a_latency_that_was_set_for_only_one_peer():
     async def main():
         cluster = Cluster(3, latency=(0.01, 0.02))
         cluster.set_latency(0.2, peer="c")

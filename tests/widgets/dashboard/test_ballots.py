@@ -1,4 +1,7 @@
-"""Looking back at an election: what each candidate had heard by then, whatever the recorder has let go of."""
+"""Tests the ballots (the votes that each candidate had received) that a rewound dashboard shows.
+
+The expected ballots are read from the live peers while the run is stepped one event at a time.
+"""
 
 import asyncio
 import json
@@ -12,24 +15,26 @@ from groupkit_widgets.dashboard import past
 from tests.widgets.dashboard.wire import wired
 
 
-async def stormy(quorum, seed):
-    """A run with many elections, event by event; and the ballots of each moment in which somebody stood."""
+async def run_with_elections(quorum, seed):
+    """Steps through a run with random faults. Returns the cluster, and the candidates' ballots by time."""
     cluster = Cluster(5, machine=Counter, quorum=quorum, latency=(0.05, 0.2))
     cluster.random_faults(seed)
     cluster.clock.pause()
-    truly, before = {}, 0.0
+    live_ballots, before = {}, 0.0
     for _ in range(2500):
         peers = cluster.view(wires=False)["peers"]
-        standing = {name: peer["ballot"] for name, peer in peers.items() if peer["role"] == "candidate"}
+        candidates = {name: peer["ballot"] for name, peer in peers.items() if peer["role"] == "candidate"}
         before = cluster.clock.now
         await cluster.clock.step()
-        if standing and cluster.clock.now > before:  # else more happens at this very instant
-            truly[before] = {name: [pre, list(ayes), list(noes)] for name, (pre, ayes, noes) in standing.items()}
-    return cluster, truly
+        if candidates and cluster.clock.now > before:  # Otherwise, more events follow at the same time.
+            live_ballots[before] = {
+                name: [pre, list(ayes), list(noes)] for name, (pre, ayes, noes) in candidates.items()
+            }
+    return cluster, live_ballots
 
 
 def reported(cluster, time, peers):
-    """As a page reads it: of each peer the last row up to the time."""
+    """Returns the ballots as a page reads them: for each peer, from its last row up to ``time``."""
     answer = past.ballots_around(cluster, time, peers)
     json.dumps(answer, allow_nan=False)
     assert answer["from"] <= time <= answer["to"]
@@ -41,26 +46,26 @@ def reported(cluster, time, peers):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
-def test_every_candidate_of_the_past_has_heard_what_it_had_heard_then(quorum, seed, monkeypatch):
+def test_past_ballots_match_the_votes_that_each_candidate_had_received_at_the_time(quorum, seed, monkeypatch):
     monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
-        cluster, truly = await stormy(quorum, seed)
-        assert len(truly) > 100
-        for time, ballots in truly.items():
-            then = round(time + 5e-7, 6)  # pages know times to the microsecond
+        cluster, live_ballots = await run_with_elections(quorum, seed)
+        assert len(live_ballots) > 100
+        for time, ballots in live_ballots.items():
+            then = round(time + 5e-7, 6)  # Pages round times to microseconds.
             assert reported(cluster, then, sorted(ballots)) == ballots, time
 
     run(main, seed=seed)
 
 
 @pytest.mark.slow
-def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
+def test_ballot_rows_of_a_rewound_dashboard_also_occur_in_the_replay_data():
     async def main():
-        cluster, truly = await stormy("members", 1)
+        cluster, live_ballots = await run_with_elections("members", 1)
         rows = [json.loads(json.dumps(row)) for row in whole_run(cluster.timeline)["rows"] if row[1] == "ballot"]
         found = {}
-        for moment, ballots in truly.items():
+        for moment, ballots in live_ballots.items():
             for row in past.ballots_around(cluster, round(moment + 5e-7, 6), sorted(ballots))["rows"]:
                 found[json.dumps(row)] = row
         assert len(found) > 60 and all(row in rows for row in found.values())
@@ -69,25 +74,25 @@ def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
 
 
 @pytest.mark.further
-def test_what_the_recorder_has_let_go_of_is_not_made_up(monkeypatch):
+def test_past_ballots_are_correct_or_unknown_after_the_recorder_drops_old_data(monkeypatch):
     monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
-        cluster, truly = await stormy("members", 2)
+        cluster, live_ballots = await run_with_elections("members", 2)
         recorder = cluster.recorder
         recorder.keep_messages = len(recorder.messages) - 10
         recorder.trim()
         first = recorder.messages[0][1]
         assert recorder.dropped_messages and not recorder.dropped_rows
         some = {None: 0, "all": 0}
-        for time, ballots in truly.items():
+        for time, ballots in live_ballots.items():
             for peer, heard in reported(cluster, round(time + 5e-7, 6), sorted(ballots)).items():
                 assert heard == ballots[peer] if time > first + 5 else heard in (None, ballots[peer])
                 some[None if heard is None else "all"] += 1
         assert min(some.values()) > 20
         recorder.keep_rows = len(recorder.rows) - 10
         recorder.trim()
-        for time, ballots in truly.items():
+        for time, ballots in live_ballots.items():
             if time >= recorder.rows[0][0]:
                 heard = reported(cluster, round(time + 5e-7, 6), sorted(ballots))
                 assert all(heard[peer] in (None, ballots[peer]) for peer in ballots)
@@ -96,7 +101,7 @@ def test_what_the_recorder_has_let_go_of_is_not_made_up(monkeypatch):
     run(main, seed=2)
 
 
-def test_without_a_candidate_no_message_is_read_for_votes(monkeypatch):
+def test_computing_ballots_reads_few_messages_if_the_run_has_few_elections(monkeypatch):
     class Messages(list):
         looked = 0
 
@@ -115,16 +120,16 @@ def test_without_a_candidate_no_message_is_read_for_votes(monkeypatch):
     run(main, seed=1)
 
 
-def test_votes_are_sent_only_when_a_page_asks_for_them():
+def test_ballots_request_gets_one_response_with_the_votes_of_the_candidate():
     async def main():
         cluster, _, wire = wired(pace=50.0)
         wire.ask(do="open", need=True)
         await cluster.when().leader_elected()
-        stood = next(row for row in cluster.recorder.rows if row[1] == "election")
-        wire.ask(do="ballots", time=stood[0], peers=[stood[2]], id=4)
+        election = next(row for row in cluster.recorder.rows if row[1] == "election")
+        wire.ask(do="ballots", time=election[0], peers=[election[2]], id=4)
         answer = await wire.until(lambda one: one["k"] == "ballots")
         assert (answer["page"], answer["id"]) == ("p", 4)
-        assert [round(stood[0], 6), "ballot", stood[2], [True, [stood[2]], []]] in answer["rows"]
+        assert [round(election[0], 6), "ballot", election[2], [True, [election[2]], []]] in answer["rows"]
         assert [one["k"] for one in wire.sent].count("ballots") == 1
         await cluster.close()
 

@@ -1,4 +1,7 @@
-"""The card of an outage in dashboards and plots, with their JavaScript in Node.js."""
+"""Tests the card that explains an outage in dashboards and plots. The widgets' JavaScript runs in Node.js.
+
+The card's expected text comes from ``Timeline.explain``.
+"""
 
 import asyncio
 import gc
@@ -45,7 +48,7 @@ async def without_majority():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
-def test_each_random_outage_has_the_card_of_explain_and_each_step_can_be_shown_and_watched(seed):
+def test_card_of_each_random_outage_matches_explain_and_each_step_can_be_shown_and_watched(seed):
     async def main(_):
         cluster = Cluster(3, machine=Counter, seed=seed, pace=1)
         cluster.clock.pause()
@@ -89,7 +92,7 @@ def test_a_click_in_a_plot_opens_one_card_whose_steps_move_both_widgets(host):
     in_wall_time(main)
 
 
-def test_a_stuck_client_has_a_card_that_leaves_the_time_of_the_plot_alone():
+def test_card_of_a_stuck_client_matches_explain_and_does_not_rewind_the_plot():
     async def main(_):
         cluster = await failover()
         cluster.recover()
@@ -113,7 +116,7 @@ def test_a_stuck_client_has_a_card_that_leaves_the_time_of_the_plot_alone():
     in_wall_time(main)
 
 
-def test_a_card_outlasts_the_cell_that_blocked_the_kernel_but_not_the_next_cell(shell):
+def test_card_stays_open_after_the_cell_that_blocked_the_kernel_and_closes_at_the_next_cell(shell):
     async def main(_):
         _, plot, tab = await linked()
         shell.execution_count += 1
@@ -169,7 +172,7 @@ def test_the_card_of_an_outage_in_progress_is_updated_until_it_can_no_longer_cha
     in_wall_time(main)
 
 
-def test_watch_stops_in_a_long_step_and_can_continue_with_the_following_one():
+def test_watch_stops_in_a_long_step_of_a_card_and_can_continue_with_the_next_step():
     async def main(_):
         cluster, killed = await without_majority()
         cluster.restart(killed)
@@ -189,7 +192,7 @@ def test_watch_stops_in_a_long_step_and_can_continue_with_the_following_one():
     in_wall_time(main)
 
 
-def test_stop_returns_to_the_current_step_and_a_fork_closes_the_card():
+def test_stopping_a_replay_returns_to_the_current_step_and_forking_closes_the_card():
     async def main(_):
         tab = Tab(dashboard=Dashboard(await failover()))
         act(tab, click="Explain")
@@ -202,7 +205,7 @@ def test_stop_returns_to_the_current_step_and_a_fork_closes_the_card():
     in_wall_time(main)
 
 
-def test_the_card_of_a_cluster_that_no_longer_exists_says_what_to_do():
+def test_card_suggests_a_rerun_if_the_cluster_no_longer_exists():
     async def main(_):
         cluster = await failover()
         tab = Tab(dashboard=Dashboard(cluster))
@@ -216,7 +219,7 @@ def test_the_card_of_a_cluster_that_no_longer_exists_says_what_to_do():
 
 
 @pytest.mark.parametrize("obstacle", [Cluster.close, lambda cluster: cluster.drop(lambda message: False)])
-def test_a_run_that_cannot_be_forked_has_a_card_without_watch(obstacle):
+def test_card_does_not_offer_watch_if_the_run_cannot_be_forked(obstacle):
     async def main(_):
         cluster = await failover()
         tab = Tab(dashboard=Dashboard(cluster))

@@ -1,4 +1,7 @@
-"""The signs of the clients: in live pages, in the past, in saved pages and in stills, compared with ``commands()``."""
+"""Tests the symbols that show clients in live pages, rewound pages, saved pages and static images.
+
+The expected waiting times are computed from ``Timeline.commands()``, and the expected labels are written by hand.
+"""
 
 import random
 from xml.etree import ElementTree
@@ -13,8 +16,8 @@ from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 
 
-def signs_now(cluster):
-    """The signs in words. A live page and a still picture must agree on them."""
+def current_labels(cluster):
+    """Returns the labels of the client symbols, after checking that a live page and a static image agree."""
     frame = FrameWriter(cluster, says=False, messages=False).full(cluster)
     [live], signs = Page({**frame, "signs": [frame["t"]]}).signs, client_signs(cluster.timeline)
     assert live == [pytest.approx(sign._asdict(), abs=1e-5) for sign in signs]
@@ -24,16 +27,16 @@ def signs_now(cluster):
 @pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed, options", [(0, {}), (1, {"rate": 7}), (2, {"node": textbook.Raft})])
-def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):
+def test_client_symbol_shows_the_peer_and_waiting_time_of_pending_requests(seed, options):
     async def main():
         cluster = Cluster(3, node=textbook.Raft) if "node" in options else Cluster(3, machine=Counter)
         writer = FrameWriter(cluster, says=False, messages=False)
-        live, luck = Page(writer.full(cluster)), random.Random(seed)
+        live, rng = Page(writer.full(cluster)), random.Random(seed)
         cluster.client(rate=options.get("rate"))
         cluster.random_faults(seed)
         times, expected = [], []
         for _ in range(20):
-            await cluster.clock.advance(0.1 + luck.random())
+            await cluster.clock.advance(0.1 + rng.random())
             live.take(writer.delta(cluster))
             times.append(cluster.clock.now)
         calls = cluster.timeline.commands()
@@ -44,7 +47,7 @@ def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):
             ended = begun.drop(waiting.index)
             works = ended.outcome.isin(["committed", "answered", "reverted"])
             failed = ended[~works & (ended.submitted >= max(ended.submitted[works], default=0))]
-            failing = time - min(failed.submitted, default=time)  # the whole wait has the calls that failed, too
+            failing = time - min(failed.submitted, default=time)  # The wait includes the failed requests.
             expected.append({peer: max(wait, failing) for peer, wait in (waits or {begun.origin.iloc[-1]: 0}).items()})
         assert any(max(waits.values()) > 0 for waits in expected)
         await cluster.clock.advance(0.001)
@@ -56,7 +59,7 @@ def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):
     run(main, seed=seed)
 
 
-def test_a_sign_has_no_old_news_and_goes_with_its_client():
+def test_client_symbol_stops_showing_failure_after_a_success_and_disappears_with_the_client():
     async def main():
         cluster = Cluster(5, machine=Counter)
         await cluster.clock.advance(10)
@@ -64,36 +67,36 @@ def test_a_sign_has_no_old_news_and_goes_with_its_client():
         await cluster.clock.advance(10)
         client = cluster.client(timeout=1.0)
         await cluster.clock.advance(2.3)
-        assert signs_now(cluster) == ["client at b: failing"]
+        assert current_labels(cluster) == ["client at b: failing"]
         await cluster.clock.advance(5.05)
-        assert signs_now(cluster) == ["client at c"]
+        assert current_labels(cluster) == ["client at c"]
         client.stop()
         await cluster.clock.advance(2)
-        assert signs_now(cluster) == []
+        assert current_labels(cluster) == []
 
     run(main, seed=1)
 
 
-def test_clients_at_one_peer_share_a_sign_and_a_cell_has_one_only_while_it_waits():
+def test_clients_at_one_peer_share_a_symbol_and_a_single_request_has_one_only_while_pending():
     async def main():
         cluster = Cluster(3, machine=Counter)
         leader = await cluster.when().leader_elected()
         await cluster[leader].group.execute(Counter.Increment(1))
-        assert signs_now(cluster) == []
+        assert current_labels(cluster) == []
         cluster.freeze(leader)
         cluster[leader].group.execute(Counter.Increment(1))
         await cluster.clock.advance(0.5)
-        assert signs_now(cluster) == [f"request at {leader}: waits 500 ms"]
+        assert current_labels(cluster) == [f"request at {leader}: waits 500 ms"]
         cluster.client(peer=leader, timeout=9)
         await cluster.clock.advance(0.7)
         picture = "".join(ElementTree.fromstring(static_image.picture(cluster, ("topology",))).itertext())
-        for text in (signs_now(cluster), static_image.text(cluster), picture):
+        for text in (current_labels(cluster), static_image.text(cluster), picture):
             assert f"2 clients at {leader}: wait 1.2 s" in text
 
     run(main, seed=1)
 
 
-def test_late_timeouts_do_not_hide_that_a_client_with_a_rate_succeeds_again():
+def test_client_symbol_shows_no_failure_if_old_requests_time_out_after_newer_ones_succeed():
     async def main():
         cluster = Cluster(3, machine=Counter)
         cluster.isolate("a")

@@ -1,4 +1,7 @@
-"""The cells that a dashboard writes give the run that its clicks gave, and keep the user's own classes."""
+"""Tests that the cells which a dashboard generates reproduce the clicks, the state machine and the settings.
+
+The cell for a series of random clicks is run on a second cluster, whose recording is compared with the original.
+"""
 
 import asyncio
 import math
@@ -17,8 +20,8 @@ from tests.seeds import seeds
 from tests.widgets.dashboard.wire import Wire, click, last_full
 
 
-def random_click(luck, cluster):
-    a, b = luck.sample("abc", 2)
+def random_click(rng, cluster):
+    a, b = rng.sample("abc", 2)
     verbs = [(verb, [a]) for verb in ("kill", "restart", "isolate", "freeze", "timeout_now")]
     verbs += [("cut", [a, b]), ("partition", [[a]]), ("random_faults", [1]), ("align_timers", [])]
     verbs += [("drop_message", [message.number]) for message in cluster.in_flight()[:2]]
@@ -29,42 +32,42 @@ def random_click(luck, cluster):
     clicks += [
         {"do": "hold"},
         {"do": "add_peer"},
-        {"do": "pace", "pace": luck.choice([0.5, 5, -1])},
+        {"do": "pace", "pace": rng.choice([0.5, 5, -1])},
         {"do": "keep_writing", "on": not cluster.clients},
         {"do": "tune", "name": "loss", "value": 0.3, "a": a, "b": b},
         {"do": "members", "method": "transfer_leadership", "peer": a},
     ]
-    return luck.choice(clicks)
+    return rng.choice(clicks)
 
 
-async def let_time_pass(luck, cluster, loop):
-    """What happens between two clicks. In some cases nothing does, so that both reach the kernel together."""
-    match luck.randrange(9):
+async def let_time_pass(rng, cluster, loop):
+    """Takes a random action between two clicks, or none, so that both clicks reach the kernel together."""
+    match rng.randrange(9):
         case 0 | 1 | 2:
-            await asyncio.sleep(luck.choice([0.001, 0.02, 1]) * luck.random())
+            await asyncio.sleep(rng.choice([0.001, 0.02, 1]) * rng.random())
         case 3:
-            await cluster.clock.advance(luck.choice([1, 2 * luck.random()]))
+            await cluster.clock.advance(rng.choice([1, 2 * rng.random()]))
         case 4:
             await asyncio.sleep(0.001)
             loop.block(0.2)
         case 5:
             await asyncio.sleep(0.001)
             cluster.clock.pause()
-            await cluster.clock.step(luck.randint(1, 5))
+            await cluster.clock.step(rng.randint(1, 5))
         case 6:
             await asyncio.sleep(0.001)
             loop.block(0.2)
-            luck.choice([cluster.clock.pause, cluster.clock.resume])()
+            rng.choice([cluster.clock.pause, cluster.clock.resume])()
             asyncio.ensure_future(cluster.clock.sleep(0.004)).add_done_callback(lambda wait: wait.exception())
 
 
 @pytest.mark.further
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("seed", seeds(60))
-def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
-    luck = random.Random(seed)
-    latency = luck.choice([0.01, (0.01, 0.015)])  # with the first, many events have the same time
-    options = {"machine": Counter, "seed": seed, "latency": latency, "pace": luck.choice([1, math.inf])}
+def test_copied_cell_reproduces_the_recorded_rows_of_random_clicks(seed):
+    rng = random.Random(seed)
+    latency = rng.choice([0.01, (0.01, 0.015)])  # A fixed latency makes many events simultaneous.
+    options = {"machine": Counter, "seed": seed, "latency": latency, "pace": rng.choice([1, math.inf])}
 
     async def rows_until(cluster, end):
         cluster.clock.pause()
@@ -77,8 +80,8 @@ def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
         wire = Wire(Dashboard(cluster))
         await cluster.when().leader_elected()
         for _ in range(25):
-            wire.ask(**random_click(luck, cluster))
-            await let_time_pass(luck, cluster, loop)
+            wire.ask(**random_click(rng, cluster))
+            await let_time_pass(rng, cluster, loop)
         await click(wire, "pause")
         cell, end = (await click(wire, "script"))["text"], cluster.clock.now + 1.2345
         assert cell == "\n".join(message["line"] for message in wire.sent if message.get("line")), "as a page has it"
@@ -94,7 +97,7 @@ def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
 
 
 @virtual
-async def test_a_click_between_two_steps_of_one_moment_runs_no_event():
+async def test_click_between_two_steps_at_the_same_virtual_time_runs_no_extra_event():
     cluster = Cluster(5, latency=0.01)
     wire, world = Wire(Dashboard(cluster)), run_of(cluster).world
     cluster.clock.pause()
@@ -109,7 +112,7 @@ async def test_a_click_between_two_steps_of_one_moment_runs_no_event():
 @pytest.mark.parametrize("name", ["Counter", "KeyValue", "NoOp", "Register"])
 @pytest.mark.parametrize("kind", ["own", "subclass", "factory"])
 @virtual
-async def test_a_machine_is_known_by_its_class_and_not_by_its_name(name, kind):
+async def test_dashboard_recognises_a_built_in_state_machine_by_its_class_and_not_its_name(name, kind):
     ready_made = getattr(groupkit, name)
     machine = {
         "own": type(name, (StateMachine,), {"apply": lambda self, command, ctx: command + 1}),
@@ -126,7 +129,7 @@ async def test_a_machine_is_known_by_its_class_and_not_by_its_name(name, kind):
 
 
 @virtual
-async def test_the_cell_with_other_times_has_the_settings_that_are_usually_off():
+async def test_recipe_cell_lists_bootstrap_delay_and_pipelining_only_if_they_are_set():
     assert not any(name in answers.recipe(Cluster(3)) for name in ("bootstrap_delay", "pipelining"))
     cluster = Cluster(3, config=ConsensusConfig(bootstrap_delay=3.0))
     cluster.recorder.meta["config"] = {**cluster.recorder.meta["config"], "pipelining": True}

@@ -1,4 +1,4 @@
-"""Captions give the real cause when disks lose writes, or when links are slow or lossy.
+"""Tests that captions report the real cause when disks lose writes, or when links are slow or lossy.
 
 ``Audience`` checks that every sentence is true. These tests also check that the important sentence appears.
 """
@@ -29,7 +29,7 @@ def captions_after(fault, seconds, seed=1, **options):
 
 
 @pytest.mark.parametrize("crashes", [1, 2])
-def test_lost_writes_are_reported_only_after_the_crash_that_lost_them(crashes):
+def test_caption_reports_lost_writes_only_after_the_crash_that_lost_them(crashes):
     async def power_cut(cluster):
         peer = followers(cluster)[0]
         await write_all(cluster, 1)
@@ -46,7 +46,7 @@ def test_lost_writes_are_reported_only_after_the_crash_that_lost_them(crashes):
     assert ("The disk kept the log" in text) == (crashes == 2)
 
 
-def test_a_round_trip_that_outlasts_the_election_timeout_is_named():
+def test_caption_reports_a_round_trip_that_is_longer_than_the_election_timeout():
     async def slow_links(cluster):
         cluster.set_latency(1.5)
         cluster.kill(cluster.leader())
@@ -54,7 +54,7 @@ def test_a_round_trip_that_outlasts_the_election_timeout_is_named():
     assert "A round trip takes up to 3 s, but a timer can expire after 2 s" in captions_after(slow_links, 60)
 
 
-def test_one_refusal_is_not_blamed_when_the_other_requests_were_lost():
+def test_caption_does_not_blame_one_refusal_if_the_other_vote_requests_were_lost():
     async def lossy_election(cluster):
         candidate, _, *others = followers(cluster)
         cluster.cut(cluster.leader(), candidate)
@@ -71,7 +71,7 @@ def test_one_refusal_is_not_blamed_when_the_other_requests_were_lost():
 @pytest.mark.parametrize(
     ("jitter", "outlook"), [(0.01, "differ by at most 10 ms, so the tie can repeat"), (0.5, "decide who tries next")]
 )
-def test_the_outlook_after_a_split_vote_depends_on_the_jitter(jitter, outlook):
+def test_caption_after_a_split_vote_warns_of_another_tie_only_if_the_jitter_is_small(jitter, outlook):
     async def tie(cluster):
         leader = await cluster.when().leader_elected()
         cluster.set_latency(0.02)
@@ -82,7 +82,7 @@ def test_the_outlook_after_a_split_vote_depends_on_the_jitter(jitter, outlook):
     assert outlook in captions_after(tie, 45, config=ConsensusConfig(election_timeout_jitter=jitter))
 
 
-def test_each_outage_says_only_once_that_nobody_leads():
+def test_nobody_leads_caption_appears_once_per_outage():
     async def main(_):
         audience = Audience()
         cluster = await audience.begin()

@@ -1,4 +1,7 @@
-"""*Watch* in the kernel: which part of a run is replayed, what the replay says, and what it leaves alone."""
+"""Tests the kernel's side of *Watch*: which part of a run is replayed, its captions, and what must stay unchanged.
+
+The expected captions and violations come from the original run. The expected causes follow from each test's faults.
+"""
 
 import asyncio
 import random
@@ -20,7 +23,7 @@ LONGEST_REPLAY = 300  # seconds on the simulated wall clock
 
 
 class Transcript:
-    """Notes the sentence of slow motion after every event, so that the result does not depend on the wall clock."""
+    """Records the sentence of slow motion after every event, so that the result does not depend on the wall clock."""
 
     polls_after_weak_query = True
 
@@ -66,7 +69,7 @@ CAUSES = {
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("cause", CAUSES)
-def test_a_replay_gives_the_sentences_of_the_live_run(cause, seed):
+def test_watch_replay_shows_the_same_captions_as_the_live_run(cause, seed):
     async def main(_):
         cluster = await paused_cluster(seed=seed, **({"node": textbook.Raft} if cause == "node" else {}))
         if cause != "node":
@@ -95,7 +98,7 @@ def test_a_replay_gives_the_sentences_of_the_live_run(cause, seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("cause", ["kill", "partition", "write"])
-def test_next_visits_every_caption_in_order_and_keeps_the_pause(cause):
+def test_next_button_visits_every_caption_of_a_replay_in_order_and_stays_paused(cause):
     async def main(_):
         cluster = await paused_cluster()
         CAUSES[cause](cluster)
@@ -142,7 +145,7 @@ def test_a_replay_shows_the_recorded_violations_without_calling_invariants(first
     in_wall_time(main)
 
 
-def test_the_chart_of_a_replay_has_none_of_the_marks_of_a_fork():
+def test_chart_of_a_watch_replay_is_not_marked_as_a_fork():
     async def main(_):
         cluster = await paused_cluster(size=3)
         for _ in range(20):
@@ -156,7 +159,7 @@ def test_the_chart_of_a_replay_has_none_of_the_marks_of_a_fork():
     in_wall_time(main)
 
 
-def test_the_replay_begins_at_the_cause_of_the_chosen_time():
+def test_watch_replay_begins_at_the_fault_request_or_election_behind_the_chosen_time():
     async def main(_):
         cluster = await paused_cluster(size=3)
         cluster.client(every=1)
@@ -183,7 +186,7 @@ def test_the_replay_begins_at_the_cause_of_the_chosen_time():
     in_wall_time(main)
 
 
-def test_a_fault_without_a_scene_is_named_and_the_replay_stops_before_the_next_one():
+def test_replay_describes_a_fault_without_a_scene_and_stops_before_the_next_fault():
     async def main(_):
         cluster = await paused_cluster()
         follower = follower_of(cluster)
@@ -202,7 +205,7 @@ def test_a_fault_without_a_scene_is_named_and_the_replay_stops_before_the_next_o
 
 @pytest.mark.parametrize("in_fork", [False, True])
 @pytest.mark.parametrize("slow", [False, True])
-def test_a_replay_leaves_the_cluster_the_fork_the_switch_and_the_still_alone(in_fork, slow):
+def test_replay_does_not_change_the_cluster_its_fork_slow_motion_or_the_static_image(in_fork, slow):
     async def main(_):
         cluster = await paused_cluster(size=3)
         cluster.kill(cluster.leader())
@@ -236,7 +239,7 @@ def test_a_replay_leaves_the_cluster_the_fork_the_switch_and_the_still_alone(in_
 
 
 @pytest.mark.parametrize("what", ["page", "widget", "cluster"])
-def test_the_replay_ends_when_something_is_closed(what):
+def test_replay_ends_when_the_page_widget_or_cluster_is_closed(what):
     async def main(_):
         cluster = await paused_cluster(size=3)
         cluster.kill(cluster.leader())
@@ -251,7 +254,7 @@ def test_the_replay_ends_when_something_is_closed(what):
     in_wall_time(main)
 
 
-def test_the_progress_of_the_preparation_is_sent(monkeypatch):
+def test_dashboard_sends_its_progress_while_it_prepares_a_replay(monkeypatch):
     monkeypatch.setattr("groupkit.cluster.replays.playback.SLICE", 10)
 
     async def main(_):

@@ -1,4 +1,7 @@
-"""The cost of a picture does not grow with the run."""
+"""Tests that a dashboard stays responsive in a long run, and after an update that was slow to build.
+
+The expected static image is drawn from scratch, from a copy of the timeline.
+"""
 
 import asyncio
 from itertools import count
@@ -16,7 +19,7 @@ from tests.widgets.dashboard.counted_rows import CountedRows
 
 
 @pytest.mark.slow
-def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
+def test_static_image_rereads_no_old_rows_and_equals_one_drawn_from_scratch():
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
             cluster.recorder.keep_rows = 1000
@@ -43,7 +46,7 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
     groupkit.run(main, seed=1)
 
 
-def test_one_slow_message_does_not_freeze_the_picture(monkeypatch):
+def test_one_slow_update_delays_the_next_dashboard_update_by_less_than_a_second(monkeypatch):
     monkeypatch.setattr(live_widget, "cpu_time", count(0, 10).__next__)
 
     async def main():

@@ -1,4 +1,8 @@
-"""Next change: it stops at each change, when the messages that follow can be seen, and changes no run."""
+"""Tests *Next change*, which runs the clock until the next election, commit, fault or violation.
+
+It pauses when the messages that follow the change are visible, and must not alter the run. The expected stops come from
+the timeline's DataFrames, or from the test's own schedule.
+"""
 
 import asyncio
 import math
@@ -14,7 +18,7 @@ from tests.helpers import virtual
 from tests.widgets.dashboard.wire import Wire, click
 
 
-async def stop_of(wire, cluster):
+async def click_next_change(wire, cluster):
     """Clicks on Next change. Returns the time of the pause, and its caption."""
     wire.sent.clear()
     await click(wire, "next_change")
@@ -25,22 +29,22 @@ async def stop_of(wire, cluster):
     return cluster.clock.now, frame["caption"]
 
 
-async def recorded(seed):
-    luck = random.Random(seed)
+async def run_with_failovers(seed):
+    rng = random.Random(seed)
     cluster = Cluster(3, machine=Counter, seed=seed, pace=math.inf)
     for _ in range(3):
         leader = await cluster.when().leader_elected()
-        await cluster.clock.sleep(luck.random())
-        await cluster[luck.choice("abc")].group.execute(Counter.Increment(7))
-        await cluster.clock.sleep(luck.random())
+        await cluster.clock.sleep(rng.random())
+        await cluster[rng.choice("abc")].group.execute(Counter.Increment(7))
+        await cluster.clock.sleep(rng.random())
         cluster.kill(leader)
-        cluster.at(luck.random(), "restart", leader)
+        cluster.at(rng.random(), "restart", leader)
         await cluster.clock.sleep(1)
     return cluster
 
 
 def changes_of(timeline):
-    """Time -> a part of the caption, from the frames."""
+    """Maps the time of each change to a part of its expected caption, using the timeline's DataFrames."""
     committed = timeline.committed().max(axis=1).cummax().dropna().drop_duplicates()
     return {
         **{one.start: f"{one.peer} starts an election" for one in timeline.elections().itertuples() if not one.pre},
@@ -52,12 +56,12 @@ def changes_of(timeline):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed, pace", [(0, 1000.0), (1, math.inf), (2, 1000.0)])
-def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
+def test_next_change_stops_at_every_change_and_nowhere_else(seed, pace):
     async def main():
-        async with await recorded(seed) as run, fork(run.timeline, 0.0, pace=pace) as cluster:
+        async with await run_with_failovers(seed) as run, fork(run.timeline, 0.0, pace=pace) as cluster:
             wire, messages = Wire(Dashboard(cluster)), run.timeline.messages()
             for time, words in sorted(changes_of(run.timeline).items()):
-                now, caption = await stop_of(wire, cluster)
+                now, caption = await click_next_change(wire, cluster)
                 sent = messages[messages.sent == time]
                 assert words in caption
                 assert now == pytest.approx(time + 0.4 * (sent.arrived - time).min() if len(sent) else time)
@@ -71,7 +75,7 @@ def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
 @pytest.mark.parametrize(
     "node, words", [(None, "no longer leads term 1: it did not hear"), (textbook.Raft, "no longer leads")]
 )
-def test_it_stops_once_where_a_leader_steps_down(node, words):
+def test_next_change_stops_once_when_a_leader_steps_down(node, words):
     async def main():
         async with Cluster(3, node=node, seed=1, pace=math.inf) as cluster:
             old = await cluster.when().leader_elected()
@@ -80,7 +84,7 @@ def test_it_stops_once_where_a_leader_steps_down(node, words):
             cluster.at(6.0, "heal")
             wire, captions = Wire(Dashboard(cluster)), []
             while cluster.clock.now < 20:
-                _, caption = await stop_of(wire, cluster)
+                _, caption = await click_next_change(wire, cluster)
                 captions += [(caption, cluster[old].node.role)] if "no longer leads" in caption else []
             [(caption, role)] = captions
             assert f"{old} {words}" in caption and role != "leader"
@@ -90,23 +94,23 @@ def test_it_stops_once_where_a_leader_steps_down(node, words):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed, node", [(0, None), (1, None), (2, textbook.Raft)])
-def test_with_a_client_it_stops_only_at_own_commits_and_at_the_first_after_an_outage(seed, node):
+def test_next_change_skips_the_commits_of_a_client_except_the_first_after_an_outage(seed, node):
     async def main():
         options = {"node": node} if node else {"machine": Counter}
         async with Cluster(3, seed=seed, pace=math.inf, **options) as cluster:
             leader = await cluster.when().leader_elected()
             await cluster.clock.sleep(1)
-            command = "x" if node else Counter.Increment(1)  # the client's command, too
+            command = "x" if node else Counter.Increment(1)  # The client sends the same command.
             cluster.client(every=0.2, **{"command": command} if node else {})
             await cluster.clock.sleep(1)
             wire, peer = Wire(Dashboard(cluster)), cluster[leader if node else "abc"[seed]]
             write = peer.request(command) if node else peer.group.execute(command)
-            now, caption = await stop_of(wire, cluster)
+            now, caption = await click_next_change(wire, cluster)
             assert write.done() and ("x" if node else "+1 is committed") in caption
             cluster.at(now + 3, "kill", leader)
             captions = []
             while cluster.clock.now < 60:
-                captions.append(await stop_of(wire, cluster))
+                captions.append(await click_next_change(wire, cluster))
             (outage,) = cluster.timeline.outages().itertuples()
             group = cluster.timeline.committed(corners=False).max(axis=1).cummax().drop_duplicates()
             first = group.index[group.index >= outage.end][0]
@@ -116,7 +120,7 @@ def test_with_a_client_it_stops_only_at_own_commits_and_at_the_first_after_an_ou
     asyncio.run(main())
 
 
-def test_it_stops_at_a_violation_at_once():
+def test_next_change_stops_at_the_exact_time_of_a_violation():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, pace=math.inf) as cluster:
             await cluster.when().leader_elected()
@@ -125,14 +129,14 @@ def test_it_stops_at_a_violation_at_once():
             world = run_of(cluster).world
             row = "violation", None, "invariant", ("invariant", "too late"), (), 0, 0
             cluster.client(every=1, peer=cluster.leader())
-            world.at(time, world.record, *row)  # at the moment at which the leader sends the client's first write
-            assert await stop_of(wire, cluster) == (time, "violation of invariant: too late")
+            world.at(time, world.record, *row)  # The leader sends the client's first write at the same time.
+            assert await click_next_change(wire, cluster) == (time, "violation of invariant: too late")
 
     asyncio.run(main())
 
 
 @pytest.mark.parametrize("calls", [["resume"], ["pause", "resume"]])
-def test_a_cell_that_resumes_the_clock_cancels_it(calls):
+def test_next_change_is_cancelled_when_a_cell_resumes_the_clock(calls):
     async def main():
         async with Cluster(3, machine=Counter, pace=1000.0) as cluster:
             leader = await cluster.when().leader_elected()
@@ -162,18 +166,18 @@ class Boss(Node):
             self.after(1.0, self.promote)
 
 
-def test_roles_of_other_protocols_are_changes_and_at_pace_inf_it_ends_without_one():
+def test_next_change_stops_at_role_changes_of_a_node_and_gives_up_after_60_s_at_infinite_pace():
     async def main():
         async with Cluster(2, node=Boss, pace=math.inf) as cluster:
             wire = Wire(Dashboard(cluster))
-            stops = [await stop_of(wire, cluster) for _ in range(3)]
+            stops = [await click_next_change(wire, cluster) for _ in range(3)]
             assert stops == [(1.0, "a is a candidate"), (2.0, "a leads"), (62.0, "")]
 
     asyncio.run(main())
 
 
 @pytest.mark.parametrize("action", ["pause", "resume", "step", "close", Dashboard])
-def test_another_control_of_the_clock_the_end_of_the_page_or_a_new_picture_cancels_it(action):
+def test_next_change_is_cancelled_by_a_clock_control_a_closed_page_or_a_new_dashboard(action):
     async def main():
         async with Cluster(3, pace=0.001) as cluster:
             wire = Wire(Dashboard(cluster))
@@ -192,7 +196,7 @@ def test_another_control_of_the_clock_the_end_of_the_page_or_a_new_picture_cance
 
 @pytest.mark.parametrize("size", [1, 2, 5])
 @virtual
-async def test_the_caption_of_a_commit_names_the_command_at_its_index(size):
+async def test_next_change_caption_of_a_commit_shows_the_command_at_the_committed_index(size):
     cluster = Cluster(3, machine=Counter, seed=size)
     leader = await cluster.when().leader_elected()
     await cluster.clock.sleep(1)

@@ -1,4 +1,7 @@
-"""The first caption of a replay describes the whole fault, and stays long enough to be read."""
+"""Tests that the first caption of a replay describes the whole fault, and stays long enough to be read.
+
+The expected texts are written by hand.
+"""
 
 import asyncio
 
@@ -23,7 +26,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("text", FAULTS)
-def test_the_cause_includes_every_fault_of_its_instant(text):
+def test_opening_caption_of_a_replay_includes_every_simultaneous_fault(text):
     async def main(_):
         cluster = await paused_cluster(seconds=3)
         cluster.drift("e", 1.01)  # An earlier fault is not a part of the cause.
@@ -70,7 +73,7 @@ def test_the_replay_opens_with_the_words_of_the_card_if_the_blamed_fault_is_old(
     in_wall_time(main)
 
 
-def test_the_opening_caption_stays_until_it_has_been_read():
+def test_opening_caption_of_a_replay_stays_long_enough_to_be_read():
     async def main(_):
         cluster = await paused_cluster()
         cluster.partition({cluster.leader()})

@@ -1,4 +1,7 @@
-"""The figure of a live page has the whole run, also after a reload, and its data does not grow with the run."""
+"""Tests that a live page plots the whole run, even after a reload, from an outline whose size is bounded.
+
+The expected commit indexes come from ``Timeline.committed()``.
+"""
 
 import json
 from itertools import groupby
@@ -13,9 +16,9 @@ from tests.page import Page
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
-def test_a_page_keeps_old_elections_and_true_indexes_at_a_bounded_cost(seed, monkeypatch):
+def test_page_keeps_old_elections_and_approximate_commit_indexes_in_an_outline_of_bounded_size(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 100)
-    monkeypatch.setattr(outline, "SAMPLES", 24)  # so that 120 s are as coarse as an hour
+    monkeypatch.setattr(outline, "SAMPLES", 24)  # Sample this 120 s run as coarsely as a run of an hour.
 
     async def main():
         async with Cluster(3, machine=Counter, seed=seed) as cluster:

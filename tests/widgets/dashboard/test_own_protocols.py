@@ -1,4 +1,7 @@
-"""Widgets of a cluster that runs a user's own protocol: what its class has is shown, and nothing else."""
+"""Tests that widgets show only the attributes that a user's own ``Node`` classes have.
+
+Most tests use a minimal commit protocol or ``textbook.Raft``. The expected texts are written by hand.
+"""
 
 import asyncio
 import json
@@ -39,21 +42,21 @@ class Worker(Node):
         self.send(sender, "vote", yes=True)
 
 
-def commit(**options):
+def commit_cluster(**options):
     return Cluster({"boss": Coordinator, "a": Worker, "b": Worker}, seed=1, **options)
 
 
-def full(cluster):
+def full_update(cluster):
     writer = FrameWriter(cluster, says=True, messages=True)
     frame = writer.full(cluster)
     json.dumps(frame, allow_nan=False)
     return writer, frame
 
 
-def test_frames_have_the_attributes_that_a_class_shows_and_nothing_of_raft():
+def test_updates_for_a_custom_protocol_contain_its_shown_attributes_and_no_raft_fields():
     async def main():
-        cluster = commit()
-        writer, frame = full(cluster)
+        cluster = commit_cluster()
+        writer, frame = full_update(cluster)
         assert frame["meta"]["has"] == ["role"] and not frame["meta"]["config"]
         assert not {"committed", "entries"} & frame["base"]["a"].keys() and frame["base"]["a"]["term"] is None
         values = {row[2]: row[3] for row in frame["rows"] if row[1] == "values"}
@@ -73,15 +76,15 @@ def test_frames_have_the_attributes_that_a_class_shows_and_nothing_of_raft():
         ]  # fmt: skip
         vote = next(message for message in news["msgs"] if message[5] == "vote")
         assert vote[6:9] == [None, True, 0], "no term, a yes, no log entries"
-        assert sorted(map(str, full(cluster)[1]["says"])) == sorted(map(str, frame["says"] + news["says"]))
+        assert sorted(map(str, full_update(cluster)[1]["says"])) == sorted(map(str, frame["says"] + news["says"]))
 
     run(main)
 
 
-def test_the_parts_of_raft_are_there_for_the_attributes_of_the_paper():
+def test_updates_for_textbook_raft_include_role_term_leader_log_and_commit_index():
     async def main():
         cluster = Cluster(3, node=textbook.Raft, seed=1)
-        _, frame = full(cluster)
+        _, frame = full_update(cluster)
         assert frame["meta"]["has"] == ["role", "term", "leader", "log", "committed"]
         assert frame["base"]["a"]["committed"] == frame["base"]["a"]["last"] == 0
 
@@ -91,19 +94,19 @@ def test_the_parts_of_raft_are_there_for_the_attributes_of_the_paper():
 @pytest.mark.parametrize(
     "attributes", [{"log": ["text"]}, {"log": {}, "term": 1}, {"committed": False}, {"committed": {"a"}}, {"leader": 5}]
 )
-def test_attributes_of_another_shape_make_no_panels(attributes):
+def test_node_attributes_with_raft_names_but_other_types_do_not_enable_raft_panels(attributes):
     class Odd(Node):
         def __init__(self):
             self.__dict__.update(attributes)
 
     async def main():
-        _, frame = full(Cluster(2, node=Odd))
+        _, frame = full_update(Cluster(2, node=Odd))
         assert not {"log", "committed", "leader"} & set(frame["meta"]["has"])
 
     run(main)
 
 
-def test_the_text_of_a_message_may_have_any_fields():
+def test_message_details_show_the_fields_of_a_custom_message_with_a_built_in_name():
     class Forwards(Node):
         def on_start(self):
             self.broadcast("forward", way=[1, 2])
@@ -119,9 +122,9 @@ def test_the_text_of_a_message_may_have_any_fields():
     run(main)
 
 
-def test_saved_notebooks_have_a_picture_and_a_text():
+def test_static_image_and_text_of_a_custom_protocol_show_its_attributes():
     async def main():
-        cluster = commit()
+        cluster = commit_cluster()
         cluster["boss"].request("pay")
         await cluster.when().holds(lambda nodes: nodes["a"].state == "prepared")
         cluster.kill("b")
@@ -137,9 +140,9 @@ def test_saved_notebooks_have_a_picture_and_a_text():
     run(main)
 
 
-def test_a_cluster_is_a_table_of_its_shown_attributes():
+def test_cluster_html_is_a_table_of_the_shown_attributes_of_its_nodes():
     async def main():
-        cluster = commit()
+        cluster = commit_cluster()
         cluster.kill("b")
         text = ElementTree.fromstring(cluster._repr_html_())
         rows = [[cell.text or "" for cell in row] for row in text.iter("tr")]
@@ -153,9 +156,9 @@ def test_a_cluster_is_a_table_of_its_shown_attributes():
     run(main)
 
 
-def test_a_raft_cluster_offers_to_write_and_another_does_not():
+def test_dashboard_offers_writes_for_a_counter_but_not_for_a_custom_commit_protocol():
     async def main():
-        for cluster, writes in ((Cluster(3, machine=Counter), True), (commit(), False)):
+        for cluster, writes in ((Cluster(3, machine=Counter), True), (commit_cluster(), False)):
             widget = Dashboard(cluster)
             sent = []
             widget.send = sent.append
@@ -166,14 +169,14 @@ def test_a_raft_cluster_offers_to_write_and_another_does_not():
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_arcs_of_a_textbook_raft_predict_the_next_candidate(seed):
+def test_timer_arcs_of_textbook_raft_predict_the_next_candidate(seed):
     async def main():
         async with Cluster(5, node=textbook.Raft, seed=seed, pace=math.inf) as cluster:
             leader = await cluster.when().leader_elected()
             await cluster.clock.sleep(1)
             cluster.kill(leader)
             await cluster.clock.sleep(0.05)
-            arcs = {peer: arc for _, kind, peer, arc, *_ in full(cluster)[1]["rows"] if kind == "timer"}
+            arcs = {peer: arc for _, kind, peer, arc, *_ in full_update(cluster)[1]["rows"] if kind == "timer"}
             assert arcs.keys() == set("abcde") - {leader} and {longest for _, _, longest in arcs.values()} == {0.3}
             due, first = min((due, peer) for peer, (_, due, _) in arcs.items())
             for seconds, role in [(due - cluster.clock.now - 0.0002, "follower"), (0.0004, "candidate")]:

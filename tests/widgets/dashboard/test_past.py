@@ -1,4 +1,7 @@
-"""Looking back further than a page holds: pieces of the past fit together with what is there."""
+"""Tests the older rows and messages that a page loads in chunks when the user rewinds beyond the data that it holds.
+
+The expected values come from the recorder, from the live cluster, or from loading the whole run.
+"""
 
 import asyncio
 import json
@@ -14,7 +17,7 @@ from tests.timeline.analysis.link_states import seen as links_seen
 from tests.widgets.dashboard.wire import wired
 
 
-async def a_run():
+async def run_with_faults():
     cluster = Cluster(5, machine=Counter)
     cluster.random_faults(2)
     for step in range(60):
@@ -23,8 +26,8 @@ async def a_run():
     return cluster
 
 
-def folded(first, rows):
-    """What a page knows that has begun with a piece and then read all the rows."""
+def peer_states(first, rows):
+    """Returns the peers' states in a page that starts from the chunk ``first`` and then reads ``rows``."""
     page = Page({"k": "full", "base": first["base"], "wires": first["wires"], "t": 0.0, "rows": []})
     page.take({"k": "delta", "t": 0.0, "rows": rows})
     return {
@@ -40,12 +43,12 @@ def oldest(cluster):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
-def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monkeypatch):
+def test_past_rows_loaded_from_any_time_give_the_same_peer_states_as_the_whole_run(wanted, monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 50)
     monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
     async def main():
-        cluster = await a_run()
+        cluster = await run_with_faults()
         until = 24.5
         pieces = list(past.past_rows(cluster, wanted, until))
         json.dumps(pieces, allow_nan=False)
@@ -54,15 +57,15 @@ def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monke
         rows = [row for piece in pieces for row in piece["rows"]]
         assert all(row[0] <= until for row in rows) and [r[0] for r in rows] == sorted(r[0] for r in rows)
         whole = list(past.past_rows(cluster, 0.0, until))
-        assert folded(pieces[0], rows) == folded(whole[0], [row for piece in whole for row in piece["rows"]])
+        assert peer_states(pieces[0], rows) == peer_states(whole[0], [row for piece in whole for row in piece["rows"]])
 
     run(main, seed=4)
 
 
 @pytest.mark.further
-def test_a_run_without_its_beginning_is_shown_from_its_first_row():
+def test_past_rows_begin_at_the_oldest_kept_row_after_the_recorder_is_trimmed():
     async def main():
-        cluster = await a_run()
+        cluster = await run_with_faults()
         whole = list(past.past_rows(cluster, 0.0, 30.0))
         recorder = cluster.recorder
         recorder.keep_rows = len(recorder.rows) - 10
@@ -70,14 +73,14 @@ def test_a_run_without_its_beginning_is_shown_from_its_first_row():
         assert recorder.dropped_rows and oldest(cluster) == recorder.rows[0][0] > 0
         pieces = list(past.past_rows(cluster, 0.0, 30.0))
         assert pieces[0]["since"] == oldest(cluster)
-        both = [folded(p[0], [row for piece in p for row in piece["rows"]]) for p in (pieces, whole)]
+        both = [peer_states(p[0], [row for piece in p for row in piece["rows"]]) for p in (pieces, whole)]
         assert both[0] == both[1]
 
     run(main, seed=4)
 
 
 @pytest.mark.further
-def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(monkeypatch):
+def test_page_shows_link_settings_after_the_rows_that_recorded_them_are_dropped(monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 1)
 
     async def main():
@@ -108,22 +111,22 @@ def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(
     run(main, seed=4)
 
 
-def test_timers_of_the_past_are_those_that_ran_then(monkeypatch):
+def test_past_rows_and_full_updates_contain_the_timers_that_were_running_at_the_time(monkeypatch):
     monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
     async def main():
-        cluster = await a_run()
-        truly = list(with_timers(cluster.recorder.rows, cluster.recorder, 0.0, 30.0))
+        cluster = await run_with_faults()
+        all_rows = list(with_timers(cluster.recorder.rows, cluster.recorder, 0.0, 30.0))
         until = cluster.recorder.rows[-100][0]
         reported = [row for piece in past.past_rows(cluster, 15.0, until) for row in piece["rows"] if row[1] == "timer"]
-        then = [row for row in truly if row[1] == "timer" and reported[6][0] - 1e-6 <= row[0] <= until]
+        then = [row for row in all_rows if row[1] == "timer" and reported[6][0] - 1e-6 <= row[0] <= until]
         assert len(then) > 20 and until < 29.0
         assert [row[2:] for row in reported[-len(then) :]] == [
             [row[2], [None, round(row[3][0], 4), round(row[3][1], 4)]] for row in then
         ]
         frame = FrameWriter(cluster, says=False, messages=False).full(cluster)
         fresh = [row for row in frame["rows"] if row[1] == "timer" and row[3] is not None and row[3][0] is None]
-        assert [row[:3] for row in fresh] == [[round(r[0], 6), *r[1:3]] for r in truly if r[1] == "timer"]
+        assert [row[:3] for row in fresh] == [[round(r[0], 6), *r[1:3]] for r in all_rows if r[1] == "timer"]
         monkeypatch.setattr(updates, "TIMERS_AT_START", 10)
         frame = FrameWriter(cluster, says=False, messages=False).full(cluster)
         assert 0 < len([row for row in frame["rows"] if row[1] == "timer" and row[3] and row[3][0] is None]) < 20
@@ -131,11 +134,11 @@ def test_timers_of_the_past_are_those_that_ran_then(monkeypatch):
     run(main, seed=4)
 
 
-def test_the_messages_about_a_moment(monkeypatch):
+def test_messages_around_returns_a_limited_chunk_of_messages_and_their_fates(monkeypatch):
     monkeypatch.setattr(past, "MESSAGES_A_PIECE", 60)
 
     async def main():
-        cluster = await a_run()
+        cluster = await run_with_faults()
         reported = past.messages_around(cluster, 12.0)
         json.dumps(reported, allow_nan=False)
         assert len(reported["msgs"]) == 60 and reported["from"] <= 12.0 <= reported["to"]
@@ -150,7 +153,7 @@ def test_the_messages_about_a_moment(monkeypatch):
     run(main, seed=4)
 
 
-def test_a_page_is_answered_in_pieces_and_others_need_not_listen(monkeypatch):
+def test_past_rows_are_sent_in_chunks_addressed_to_the_page_that_requested_them(monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 40)
 
     async def main():
@@ -171,7 +174,7 @@ def test_a_page_is_answered_in_pieces_and_others_need_not_listen(monkeypatch):
     asyncio.run(main())
 
 
-def test_a_fresh_page_has_what_was_on_its_way_before_and_knows_how_much_is_complete():
+def test_full_update_includes_an_old_message_in_flight_and_says_from_when_messages_are_complete():
     async def main():
         cluster = Cluster(5, machine=Counter, latency=0.05)
         await cluster.when().leader_elected()

@@ -1,4 +1,7 @@
-"""What the page alone decides in the live plots: steps or slopes, short names, totals, and the places of words."""
+"""Tests the drawing decisions of the live plots' JavaScript: steps or slopes, short names, totals and label positions.
+
+The JavaScript runs in Node.js. The expected values come from the live cluster and its timeline, or are written by hand.
+"""
 
 import random
 import re
@@ -22,7 +25,7 @@ def follower_of(cluster):
     return [peer.id for peer in cluster if peer.id != cluster.leader()][-1]
 
 
-async def writing(peers=3, seconds=6, every=0.25):
+async def cluster_with_client(peers=3, seconds=6, every=0.25):
     cluster = Cluster(peers, machine=Counter)
     cluster.client(every=every)
     await cluster.clock.advance(seconds)
@@ -30,11 +33,11 @@ async def writing(peers=3, seconds=6, every=0.25):
 
 
 @pytest.mark.parametrize("seed", seeds(2))
-def test_a_steady_client_has_steps_or_a_slope_but_never_both(seed):
+def test_commit_curve_of_a_steady_client_is_drawn_as_steps_or_a_slope_but_never_both(seed):
     draw = random.Random(seed)
 
     async def main():
-        return frame_of(await writing(seconds=24, every=draw.uniform(0.15, 0.3)))
+        return frame_of(await cluster_with_client(seconds=24, every=draw.uniform(0.15, 0.3)))
 
     frame, looks = run(main, seed=seed), set()
     for width in range(400, 1700, 130):
@@ -51,9 +54,9 @@ def test_a_steady_client_has_steps_or_a_slope_but_never_both(seed):
     assert looks == {"slope", "steps"}
 
 
-def test_the_words_of_an_old_leader_stand_on_its_bar():
+def test_label_of_an_old_leader_starts_no_earlier_than_its_bar():
     async def main():
-        cluster = await writing(seconds=12, every=1)
+        cluster = await cluster_with_client(seconds=12, every=1)
         old = cluster.leader()
         cluster.isolate(old)
         await cluster.clock.advance(1.5)
@@ -69,9 +72,9 @@ def test_the_words_of_an_old_leader_stand_on_its_bar():
     assert "still believes it leads" in words["text"]
 
 
-def test_a_total_that_is_not_of_now_has_its_time():
+def test_commit_total_states_its_time_if_the_plot_does_not_show_the_present():
     async def main():
-        cluster = await writing(seconds=8)
+        cluster = await cluster_with_client(seconds=8)
         then = committed(cluster, cluster.leader())
         await cluster.clock.advance(4)
         return then, committed(cluster, cluster.leader()), frame_of(cluster)
@@ -94,9 +97,9 @@ def test_a_total_that_is_not_of_now_has_its_time():
         (["aaaaaaxaaaaaa", "aaaaaayaaaaaa", "baaaaaxaaaaab"], ["#1", "#2", "#3"]),
     ],
 )
-def test_long_names_are_shortened_so_that_they_differ(names, expected):
+def test_long_peer_names_are_shortened_to_distinct_labels(names, expected):
     async def main():
-        cluster = await writing(names, seconds=4, every=1)
+        cluster = await cluster_with_client(names, seconds=4, every=1)
         return names.index(cluster.leader()), frame_of(cluster)
 
     leader, frame = run(main, seed=7)
@@ -145,7 +148,7 @@ def test_a_leader_without_a_term_has_the_same_colours_in_both_plots():
     assert colours(page.leadership) == colours(page.commit_plot)
 
 
-def test_both_peers_of_the_smaller_side_are_behind_until_it_commits():
+def test_lag_label_lists_both_peers_on_the_minority_side_of_a_partition():
     async def main():
         cluster = Cluster(5, machine=Counter, quorum="bonded", seed=115)
         cluster.client(every=0.2, peer="a")
@@ -159,9 +162,9 @@ def test_both_peers_of_the_smaller_side_are_behind_until_it_commits():
     assert re.match(r"d, e fell (up to )?2\d ", lag)
 
 
-def test_a_window_that_ends_in_an_outage_does_not_say_how_it_ends():
+def test_plot_window_that_ends_during_an_outage_does_not_describe_later_events():
     async def main():
-        cluster = await writing(5, seconds=4)
+        cluster = await cluster_with_client(5, seconds=4)
         cut_off(cluster, {"a", "b"} if cluster.leader() == "a" else {"a", cluster.leader()})  # The client begins at a.
         await cluster.clock.advance(14)
         return cluster.timeline.outages().iloc[0], cluster.timeline.outages(clients=True).iloc[-1], frame_of(cluster)
@@ -178,9 +181,9 @@ def test_a_window_that_ends_in_an_outage_does_not_say_how_it_ends():
     assert "no client write" in late and "then it" in late
 
 
-def test_a_crash_with_a_restart_at_once_has_a_bar_in_its_row():
+def test_crash_with_an_immediate_restart_is_drawn_as_a_bar_in_the_row_of_the_peer():
     async def main():
-        cluster = await writing(every=1)
+        cluster = await cluster_with_client(every=1)
         peer = follower_of(cluster)
         cluster.kill(peer)
         cluster.restart(peer)
@@ -198,9 +201,9 @@ def test_a_crash_with_a_restart_at_once_has_a_bar_in_its_row():
 
 
 @pytest.mark.slow
-def test_an_old_lag_keeps_its_size_when_the_page_has_only_samples_of_it():
+def test_label_of_an_old_lag_keeps_its_value_if_the_page_has_only_samples_of_it():
     async def main():
-        cluster = await writing(seconds=100)
+        cluster = await cluster_with_client(seconds=100)
         away = follower_of(cluster)
         cluster.isolate(away)
         await cluster.clock.advance(100)

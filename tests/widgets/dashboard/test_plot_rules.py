@@ -1,4 +1,4 @@
-"""Quick checks of the live plot's gestures and words. Its JavaScript runs in Node.js, without a browser."""
+"""Quick tests of the live plot's gestures and labels. Its JavaScript runs in Node.js, without a browser."""
 
 import asyncio
 import json
@@ -28,12 +28,12 @@ console.log(JSON.stringify(chosen));
 """
 
 
-def test_a_drag_selects_the_same_window_in_both_directions():
+def test_dragging_in_a_plot_selects_the_same_window_in_both_directions():
     command = [node().args[0], "--input-type=module", "-e", DRAGS.replace("$JS", JS.as_uri())]
     assert json.loads(subprocess.check_output(command)) == [[4, 12], [4, 12]]
 
 
-def test_a_reset_returns_to_the_whole_run_and_the_present():
+def test_resetting_a_plot_returns_to_the_whole_run_and_the_present():
     async def main():
         plot = TimelinePlot(await busy_cluster(10, size=3), window=(2, 8), time=5)
         [page] = open_pages(plot)
@@ -44,7 +44,7 @@ def test_a_reset_returns_to_the_whole_run_and_the_present():
     asyncio.run(main())
 
 
-def test_the_heading_names_the_longest_outage_of_the_window():
+def test_plot_heading_reports_the_longest_outage_in_the_window():
     async def main():
         cluster = await busy_cluster(5, size=3)
         for seconds in 3, 8, 3:

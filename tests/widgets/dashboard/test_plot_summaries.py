@@ -1,4 +1,7 @@
-"""Where a live plot sums up: an outage that begins before the window, and a row for several peers."""
+"""Tests two summaries in live plots: an outage that begins before the window, and a row shared by several peers.
+
+The expected values follow from the faults and latencies that each test sets.
+"""
 
 import re
 
@@ -11,7 +14,7 @@ from tests.widgets.dashboard.plot_shapes import page_of, texts_of
 
 @pytest.mark.parametrize("shown", [5, 12])
 @virtual
-async def test_in_all_is_the_whole_length_of_an_outage_that_began_before_the_window(shown):
+async def test_outage_label_shows_the_whole_duration_if_the_outage_began_before_the_window(shown):
     cluster, leader = await led()
     cluster.kill(*others(cluster, leader))
     await cluster.clock.advance(30)
@@ -22,7 +25,7 @@ async def test_in_all_is_the_whole_length_of_an_outage_that_began_before_the_win
 
 
 @virtual
-async def test_a_shared_row_follows_the_leader_when_most_of_its_peers_do():
+async def test_shared_row_is_drawn_as_following_once_most_of_its_peers_follow_the_leader():
     cluster = Cluster(12, latency=0.01)
     cluster.link("a", "l").latency = 0.2
     cluster.timeout_now("a")
@@ -31,4 +34,4 @@ async def test_a_shared_row_follows_the_leader_when_most_of_its_peers_do():
     (row,) = [row for row in page_of(cluster).rows if "l" in row["names"]]
     follows_since = [spell["start"] for spell in row["spells"] if spell["role"]["kind"] == "follows"]
     assert len(row["names"]) == 11 and len(follows_since) == 1
-    assert follows_since[0] < 0.1  # No message of a can reach l before 0.2 s.
+    assert follows_since[0] < 0.1  # No message from a can reach l before 0.2 s.

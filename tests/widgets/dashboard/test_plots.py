@@ -1,4 +1,7 @@
-"""``Leadership`` and ``CommitPlot``: what a page draws, compared with the live cluster."""
+"""Tests what a page draws for ``Leadership`` and ``CommitPlot``. The JavaScript runs in Node.js.
+
+The expected values come from the live cluster and the timeline's DataFrames. The expected labels are written by hand.
+"""
 
 import json
 import random
@@ -28,7 +31,7 @@ from tests.widgets.dashboard.plot_shapes import (
 )
 
 
-def still_texts(cluster, part):
+def static_image_texts(cluster, part):
     return list(ElementTree.fromstring(static_image.picture(cluster, (part,))).itertext())
 
 
@@ -64,7 +67,7 @@ def check_roles(roles, view, voters, frozen):
 
 
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))])
-def test_the_rows_agree_with_the_live_cluster_and_with_the_still_picture(seed):
+def test_leadership_rows_agree_with_the_live_cluster_and_the_static_image(seed):
     draw = random.Random(seed)
     size, options = [
         (3, {"rules": Rules(check_quorum=False)}),
@@ -100,7 +103,7 @@ def test_the_rows_agree_with_the_live_cluster_and_with_the_still_picture(seed):
     run(main, seed=seed)
 
 
-def test_peers_with_the_same_story_share_a_row():
+def test_peers_with_the_same_role_history_share_a_leadership_row():
     async def main():
         async with Cluster(14) as cluster:
             await cluster.clock.advance(5)
@@ -113,7 +116,7 @@ def test_peers_with_the_same_story_share_a_row():
 
             page = page_of(cluster)
             assert [row["names"] for row in page.rows] == [others[:4], [leader], [dead], [deaf], others[4:]]
-            assert "4 peers" in still_texts(cluster, "leadership")
+            assert "4 peers" in static_image_texts(cluster, "leadership")
             assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.leadership)
             assert {"4 were", "other 10", "cut off from the majority"} <= set(texts_of(page.leadership))
             assert "cut off, candidate" not in texts_of(page.leadership)
@@ -124,7 +127,7 @@ def test_peers_with_the_same_story_share_a_row():
 
 @pytest.mark.further
 @pytest.mark.parametrize("width", [400, 800])
-def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
+def test_commit_plot_labels_a_lagging_peer_with_its_lag_before_and_after_it_catches_up(width):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             await cluster.clock.advance(5)
@@ -154,7 +157,7 @@ def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_level_curve_after_an_outage_has_its_reason(seed):
+def test_commit_plot_explains_a_flat_curve_after_an_outage_with_the_stuck_client(seed):
     async def main():
         async with Cluster(5, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)
@@ -183,7 +186,7 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
-def test_a_wait_names_the_peers_that_the_client_has_called(seed):
+def test_label_of_a_client_wait_lists_the_peers_that_the_client_tried(seed):
     async def main():
         async with Cluster(5, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)
@@ -209,7 +212,7 @@ def test_a_wait_names_the_peers_that_the_client_has_called(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("overview", [None, 0])
-def test_both_plots_show_a_discarded_entry_in_a_close_up(overview):
+def test_both_plots_label_a_discarded_entry_when_zoomed_in(overview):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             await cluster.clock.advance(6)
@@ -231,7 +234,7 @@ def test_both_plots_show_a_discarded_entry_in_a_close_up(overview):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
-def test_each_fault_has_its_name_and_keeps_its_lane_while_the_chart_moves(seed):
+def test_each_fault_is_labelled_and_keeps_its_lane_while_the_commit_plot_scrolls(seed):
     draw = random.Random(seed)
 
     async def main():
@@ -258,7 +261,7 @@ def test_each_fault_has_its_name_and_keeps_its_lane_while_the_chart_moves(seed):
 
 
 @pytest.mark.further
-def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
+def test_commit_plot_groups_faults_by_kind_if_more_than_five_overlap():
     async def main():
         async with Cluster(15, machine=Counter) as cluster:
             for count, peer in enumerate("abcdef", 1):
@@ -274,7 +277,7 @@ def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))])
-def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
+def test_plot_summary_of_a_run_with_many_faults_agrees_with_the_dataframes(seed):
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
             await cluster.clock.advance(5)
@@ -308,7 +311,7 @@ def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
     run(main, seed=seed)
 
 
-def test_the_summary_counts_the_time_of_overlapping_faults_once():
+def test_plot_summary_counts_the_time_of_overlapping_faults_once():
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
             for delay, verb, peer in (10, "kill", "a"), (12, "kill", "b"), (14, "restart", "b"), (30, "restart", "a"):
@@ -320,7 +323,7 @@ def test_the_summary_counts_the_time_of_overlapping_faults_once():
 
 
 @pytest.mark.further
-def test_a_large_group_shows_who_follows_the_leader_of_the_smaller_side():
+def test_leadership_plot_of_a_large_group_shows_who_follows_the_minority_leader():
     async def main():
         async with Cluster(12, quorum="bonded") as cluster:
             await cluster.clock.advance(8)
@@ -334,7 +337,7 @@ def test_a_large_group_shows_who_follows_the_leader_of_the_smaller_side():
 
 
 @pytest.mark.further
-def test_the_summary_marks_lost_writes():
+def test_plot_summary_marks_writes_lost_in_a_split_brain():
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
             await cluster.clock.advance(8)
@@ -356,7 +359,7 @@ def test_the_summary_marks_lost_writes():
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
-def test_the_winner_times_out_and_the_others_wait(seed):
+def test_leadership_plot_labels_only_the_winner_as_timing_out_unless_the_vote_was_split(seed):
     async def main():
         async with Cluster(5) as cluster:
             await cluster.clock.advance(6)
@@ -377,7 +380,7 @@ def test_the_winner_times_out_and_the_others_wait(seed):
 
 
 @pytest.mark.parametrize("check_quorum", [False, True])
-def test_only_a_rival_of_the_new_leader_has_a_lane(check_quorum):
+def test_old_leader_lane_appears_only_if_the_isolated_leader_does_not_step_down(check_quorum):
     async def main():
         async with Cluster(5, machine=Counter, rules=Rules(check_quorum=check_quorum)) as cluster:
             await cluster.clock.advance(6)
@@ -391,7 +394,7 @@ def test_only_a_rival_of_the_new_leader_has_a_lane(check_quorum):
 
 
 @pytest.mark.parametrize("is_split", [False, True])
-def test_an_outage_names_the_term_without_a_winner(is_split):
+def test_outage_label_reports_a_term_without_a_winner_only_after_a_split_vote(is_split):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             await cluster.clock.advance(4)
@@ -407,7 +410,7 @@ def test_an_outage_names_the_term_without_a_winner(is_split):
 
 
 @pytest.mark.further
-def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
+def test_commit_curve_in_a_split_brain_has_the_colour_of_the_leader_that_commits():
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
             await cluster.clock.advance(8)
@@ -427,12 +430,12 @@ def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
 
 
 @pytest.mark.slow
-def test_a_node_has_its_own_roles_and_its_frames_do_not_grow():
+def test_leadership_plot_shows_the_custom_roles_of_a_node_and_limits_the_size_of_updates():
     async def main():
         async with Cluster(1, node=Restless) as cluster:
             await cluster.clock.advance(0.35)
             assert {"<idle>", "busy"} <= {*texts_of(page_of(cluster).leadership)} & {
-                *still_texts(cluster, "leadership")
+                *static_image_texts(cluster, "leadership")
             }
 
             await cluster.clock.advance(200)
@@ -448,7 +451,7 @@ def test_a_node_has_its_own_roles_and_its_frames_do_not_grow():
 
 
 @pytest.mark.slow
-def test_each_chart_that_leaves_out_the_start_says_so():
+def test_each_plot_says_so_if_it_omits_the_start_of_the_run():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             cluster.random_faults(1)
@@ -463,14 +466,14 @@ def test_each_chart_that_leaves_out_the_start_says_so():
                     longest = cluster.timeline.outages()["duration"].max()
                     assert f"longest outage, {longest:.1f} s" in texts_of(summaries[0])
                 for part in "timeline", "leadership":
-                    assert any("leaves out" in text for text in still_texts(cluster, part)) == is_cut
+                    assert any("leaves out" in text for text in static_image_texts(cluster, part)) == is_cut
 
     run(main, seed=1)
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
-def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
+def test_headline_lists_the_causes_of_two_outages_in_chronological_order(seed):
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
             faults = {
@@ -494,7 +497,7 @@ def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
-def test_a_client_on_the_smaller_side_of_a_split_is_explained(seed):
+def test_headline_and_plot_explain_a_client_stuck_on_the_minority_side_of_a_partition(seed):
     async def main():
         async with Cluster(7, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)

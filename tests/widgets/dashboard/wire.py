@@ -7,11 +7,11 @@ from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard import live_widget
 
-PATIENCE = 60  # seconds of wall time: a test that hangs fails
+PATIENCE = 60  # the timeout in wall seconds, so that a test fails instead of hanging
 
 
 class Wire:
-    """What a picture sends, in place of a front end."""
+    """Replaces a widget's front end: sends requests to the widget, and collects its messages in ``sent``."""
 
     def __init__(self, picture):
         self.picture = picture
@@ -34,7 +34,7 @@ class Wire:
         return next(one for one in self.sent if wanted(one))
 
     async def rest(self, cluster):
-        """Until the picture plans nothing more: on a slow computer its next turn may be far away."""
+        """Waits until the widget has no tick scheduled. On a slow computer, its next tick may be a long way off."""
         async with asyncio.timeout(PATIENCE):
             while self.picture._next_tick is not None:
                 await cluster.clock.sleep(0.1)
