@@ -115,7 +115,7 @@ def test_write_click_commits_an_example_command_for_each_built_in_state_machine(
     assert eval(written(command), {"Counter": Counter, "KeyValue": KeyValue, "Register": Register}) == command
 
 
-def test_write_click_fails_without_an_example_command_or_if_every_peer_is_down():
+def test_write_click_raises_type_error_if_the_state_machine_has_no_example_command():
     class Mine(StateMachine):
         def apply(self, command, ctx):
             pass
@@ -123,13 +123,19 @@ def test_write_click_fails_without_an_example_command_or_if_every_peer_is_down()
     async def what(cluster, actions):
         with pytest.raises(TypeError, match=r"no example command for Mine: call group\.execute\(command\)"):
             actions.do(cluster, {"do": "write", "peer": "a"})
+
+    run_on_five_peers(what, machine=Mine)
+    assert "Mine" not in MACHINES
+
+
+def test_write_click_raises_lookup_error_if_every_peer_is_down():
+    async def what(cluster, actions):
         for peer in cluster:
             cluster.kill(peer)
         with pytest.raises(LookupError, match="every peer is down"):
             actions.do(cluster, {"do": "write", "peer": None})
 
-    run_on_five_peers(what, machine=Mine)
-    assert "Mine" not in MACHINES
+    run_on_five_peers(what)
 
 
 def test_clicks_start_random_faults_with_a_seed_and_end_them_with_a_full_recovery():

@@ -12,7 +12,7 @@ from groupkit import Cluster, ConsensusConfig, Counter, Rules, StateMachine, run
 from groupkit_widgets.dashboard import actions, answers
 
 
-def test_message_details_list_the_contents_and_whether_the_message_arrived():
+def test_message_details_list_the_contents_and_then_the_arrival_time():
     async def main():
         cluster = Cluster(3, machine=Counter)
         leader = await cluster.when().leader_elected()
@@ -35,11 +35,27 @@ def test_message_details_list_the_contents_and_whether_the_message_arrived():
         await cluster.clock.advance(1)
         gone = answers.message(cluster, append["number"])
         assert gone["lines"][-1].startswith("has arrived, at ")
+
+    run(main, seed=1)
+
+
+def test_message_details_report_that_a_message_was_dropped():
+    async def main():
+        cluster = Cluster(3, machine=Counter)
+        await cluster.when().leader_elected()
         while not cluster.in_flight():
             await cluster.clock.advance(0.002)
         number = cluster.in_flight()[0].number
         cluster.drop_message(number)
         assert answers.message(cluster, number)["lines"][-1].startswith("did not arrive: dropped, at ")
+
+    run(main, seed=1)
+
+
+def test_message_details_say_so_if_the_recorder_does_not_have_the_message():
+    async def main():
+        cluster = Cluster(3, machine=Counter)
+        await cluster.when().leader_elected()
         assert answers.message(cluster, 10**9)["lines"] == ["the recorder no longer has this message"]
 
     run(main, seed=1)

@@ -41,12 +41,20 @@ def test_click_gets_an_error_response_if_the_event_loop_is_closed():
     assert [(sent["k"], sent["id"], sent["page"]) for sent in wire.sent] == [("error", 7, "p")]
 
 
-def test_click_from_another_thread_is_executed_and_an_unknown_peer_gets_an_error_response():
+def test_click_that_arrives_on_another_thread_is_executed():
     async def main():
         cluster, _, wire = wired()
         threading.Thread(target=wire.ask, kwargs={"do": "verb", "verb": "kill", "args": ["a"], "id": 1}).start()
         assert (await wire.until(is_kind("done")))["id"] == 1
         assert not cluster["a"].alive
+        await cluster.close()
+
+    asyncio.run(main())
+
+
+def test_click_on_an_unknown_peer_gets_an_error_response_that_lists_the_peers():
+    async def main():
+        cluster, _, wire = wired()
         wire.ask(do="verb", verb="kill", args=["nobody"], id=2)
         error = await wire.until(is_kind("error"))
         assert error["id"] == 2 and "the peers are: a, b, c" in error["text"]
