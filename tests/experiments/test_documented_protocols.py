@@ -70,7 +70,7 @@ def test_documented_paxos_chooses_a_single_value_in_storms_and_searches(place):
 
 
 @pytest.mark.slow
-def test_lesson_17_acceptor_passes_four_exercise_parts_and_needs_both_durable_attributes():
+def test_paxos_lesson_acceptor_passes_four_exercise_checks_and_must_persist_promised_and_accepted():
     names = definitions_in("17_paxos")
     assert [part.passed for part in exercises.paxos.check(names["Paxos"]).parts] == [False, *[True] * 4]
     names["two_clients"] = {"a": "x", "b": "y"}

@@ -29,7 +29,7 @@ def test_table_of_requests_masks_the_result_of_a_request_with_a_secret_key():
     assert str(PIN) not in evidence
 
 
-def test_contrast_of_a_storm_masks_the_results_of_a_query_with_a_secret_key():
+def test_storm_report_masks_the_differing_results_of_a_query_for_a_password():
     details = Details(headline="query('password') differs", contrast=(("a", str(PIN)), ("b", "None")))
     assert details.contrast == (("a", "***"), ("b", "***"))
 

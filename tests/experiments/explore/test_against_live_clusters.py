@@ -247,7 +247,7 @@ def test_invariant_that_uses_a_lock_can_collect_values_during_explore():
     assert seen == [None, 1, 2]
 
 
-def test_stepping_calls_each_collector_once_for_each_step(capsys):
+def test_manual_stepping_calls_an_invariant_that_only_collects_values_once_per_step(capsys):
     seen = []
 
     def collect(nodes):

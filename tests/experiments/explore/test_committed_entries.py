@@ -156,7 +156,7 @@ def test_custom_invariants_replace_the_committed_entry_check():
     assert explore(Editor, 1, invariants=[one_leader_a_term], requests=[("a", "pop"), ("a", "pop")], progress=False)
 
 
-def test_explore_warns_if_a_committed_entry_changed_within_the_steps_of_start():
+def test_explore_warns_if_a_committed_entry_changed_in_the_earlier_search_that_it_continues():
     def has_entries(nodes):
         return bool(nodes["a"].log)
 

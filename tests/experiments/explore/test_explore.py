@@ -438,7 +438,7 @@ def test_explore_finds_two_leaders_in_the_built_in_raft_without_votes_persisted(
     assert {"Term and Vote Kept", "Election Safety"} == {found.property for found in result.cluster.violations}
 
 
-def test_staged_search_finds_a_leader_that_lacks_a_committed_entry():
+def test_chained_explore_searches_find_a_leader_that_lacks_a_committed_entry():
     """Without ``log_up_to_date``, the violation is many steps deep, so each search starts where the last one ended."""
     rules = Rules().without("log_up_to_date", "pre_vote", "check_quorum")
 
@@ -459,7 +459,7 @@ def test_staged_search_finds_a_leader_that_lacks_a_committed_entry():
 
 
 @pytest.mark.slow
-def test_staged_search_finds_the_membership_change_bug_of_2015():
+def test_chained_explore_searches_find_the_raft_membership_change_bug_of_2015():
     """Section 4.1 of the dissertation lacks ``own_term_before_change``, so two leaders can make conflicting changes."""
     rules = Rules().without("own_term_before_change", "pre_vote", "check_quorum")
 
@@ -493,7 +493,7 @@ def test_a_new_leader_appends_an_entry_of_its_term_before_it_changes_the_voters(
     assert found.verdict == "broken" and found.cluster["a"].group.voters() == ("a", "b", "c")
 
 
-def test_state_encoding_matches_the_example_in_space_py():
+def test_explore_encodes_states_as_integers_as_in_the_documented_example():
     class Ping(Node):
         def on_start(self):
             if self.id == "a":

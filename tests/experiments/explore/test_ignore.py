@@ -25,7 +25,7 @@ class TalkingDiary(Diary):
 
 
 @pytest.mark.parametrize(("node", "advice"), [(Diary, "ignore='journal'"), (TalkingDiary, "a handler depends on it")])
-def test_ignore_is_suggested_only_if_the_attribute_has_had_no_effect(node, advice):
+def test_explore_suggests_ignoring_an_attribute_only_if_it_has_had_no_effect(node, advice):
     result = explore(node, 1, requests=[("a", n) for n in range(7)], invariants=[], most_states=300)
     (note,) = [note for note in result.notes if "self.journal" in note]
     assert advice in note
@@ -45,7 +45,7 @@ class Queueing(Node):
         self.answer(self.queue.pop(0), None)
 
 
-def test_ignoring_an_attribute_that_holds_requests_is_explained():
+def test_explore_raises_a_helpful_error_if_an_ignored_attribute_holds_client_requests():
     requests, invariants = [("a", ("read",)), ("a", ("write", 1))], [check.Linearizable(check.RegisterModel)]
     with pytest.raises(ValueError, match=r"because ignore=\['queue'\] merges .* do not ignore"):
         explore(Queueing, 1, requests=requests, invariants=invariants, timers=1, ignore="queue")
@@ -66,6 +66,6 @@ class Tally(Node):
         self.votes[value] += 1
 
 
-def test_a_key_error_that_ignore_has_caused_in_a_handler_is_explained():
+def test_explore_names_an_ignored_attribute_as_the_likely_cause_of_a_key_error_in_a_handler():
     result = explore(Tally, 2, requests={"a": 1}, invariants=[], ignore="votes")
     assert result.verdict == "gave up" and "A likely cause is ignore=('votes',)" in unwrapped(result)

@@ -20,13 +20,13 @@ def at_most_six(nodes):
     return a.greeted + b.greeted + c.greeted <= 6
 
 
-def test_explore_with_down_lists_an_invariant_that_unpacks_all_nodes_as_an_assumption():
+def test_explore_only_assumes_an_invariant_that_unpacks_all_nodes_while_a_peer_is_down():
     result = explore(Greeter, 3, invariants=[at_most_six], down=1, settled=lambda nodes: nodes[0].greeted > 0)
     assert result.verdict == "holds"
     assert any(text.startswith("at_most_six holds while a peer is down") for text in result.assumptions)
 
 
-def test_explore_with_down_lists_invariants_that_fail_on_a_missing_node_as_unchecked():
+def test_explore_lists_invariants_that_raise_while_a_peer_is_down_as_unchecked():
     def by_name(nodes):
         return {node.id: node for node in nodes}.get("a").greeted <= 1
 
@@ -41,7 +41,7 @@ def test_explore_with_down_lists_invariants_that_fail_on_a_missing_node_as_unche
     assert sum("this was not checked" in text for text in result.assumptions) == 3
 
 
-def test_explore_with_down_lists_an_invariant_that_looks_up_a_stopped_node_as_an_assumption():
+def test_explore_only_assumes_an_invariant_while_the_peer_that_it_looks_up_is_down():
     def at_most_two(nodes):
         return nodes["a"].greeted <= 2
 

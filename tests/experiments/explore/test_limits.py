@@ -196,7 +196,7 @@ def test_explore_warns_about_an_invariant_that_cannot_fail_unless_it_collects_va
     assert len(caught) == 1
 
 
-def test_staged_search_reports_that_it_began_after_the_steps_of_start():
+def test_explore_report_says_that_the_search_continued_from_an_earlier_result():
     def no_leader(nodes):
         return all(node.role != "leader" for node in nodes)
 

@@ -42,7 +42,7 @@ def search(node, situation, limits):
     return explore(subject, **limits, most_states=20_000, seconds=600, progress=False)
 
 
-def test_every_rule_in_schedules_has_a_planted_bug_or_a_reason_for_having_none():
+def test_every_raft_rule_has_a_planted_bug_for_explore_to_find_or_a_reason_for_having_none():
     assert sorted([*MISTAKES, *NOT_IN_THE_TEXTBOOK, *OF_MEMBERSHIP, *NOT_FOR_SAFETY]) == sorted(schedules.ALL)
 
 
@@ -69,7 +69,7 @@ def test_a_random_walk_finds_an_overwritten_entry():
 
 
 @pytest.mark.slow
-def test_staged_search_finds_a_leader_that_counts_a_stale_acknowledgement():
+def test_chained_explore_searches_find_a_leader_that_counts_a_stale_acknowledgement():
     """As in the schedule ``stale_ignored``, c's reply from term 3 arrives when a leads again with a different log."""
 
     def keeps_its_log(nodes, messages):

@@ -69,7 +69,7 @@ def test_counterexample_steps_show_the_random_values_that_were_drawn():
     assert result.steps == ["a client asks a for 1; a draws 'heads'", "a client asks b for 1; b draws 'tails'"]
 
 
-def test_seeded_draws_agree_between_peers_in_explore_and_sampled_floats_differ():
+def test_peers_in_explore_draw_equal_random_numbers_with_the_same_seed_and_different_floats_without():
     assert explore(deciding(lambda node: node.random.seed(7) or node.flip(5)), requests=AB, invariants=[agreed])
     differ = [lambda nodes: nodes[0].decided is None or nodes[0].decided != nodes[1].decided]
     with pytest.warns(RuntimeWarning, match="only samples of random"):

@@ -403,7 +403,7 @@ def test_sequence_diagram_handles_class_defaults_cycles_and_many_changed_keys():
     assert re.search(r" a: .* b: .* c, d, e, f, g: .*decided=None", text)  # a and b differ in a key that is not listed
 
 
-def test_last_step_of_a_sequence_diagram_shows_a_changed_attribute_that_is_not_in_shows():
+def test_last_step_of_a_sequence_diagram_shows_a_changed_attribute_not_selected_for_display():
     play = Stepping(Election, requests={"a": 1})
     play.take("a client")
     assert "asked=True" in " ".join(image_of(play)[1])

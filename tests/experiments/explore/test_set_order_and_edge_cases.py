@@ -86,7 +86,7 @@ class Greets(Node):
         pass
 
 
-def test_an_invariant_sees_each_set_of_messages_while_a_peer_is_down():
+def test_explore_checks_invariants_on_each_set_of_in_flight_messages_while_a_peer_is_down():
     def busy_without_c(nodes, messages):
         return "c" in nodes or len(messages) > 0
 

@@ -87,7 +87,7 @@ def test_unreachable_goal_is_reported_with_its_steps_and_the_waiting_peers():
 
 
 @pytest.mark.slow
-def test_staged_search_checks_a_goal_and_keeps_a_stopped_peer_down():
+def test_explore_continued_from_an_earlier_result_checks_a_goal_and_keeps_a_stopped_peer_down():
     prepared = explore(course.TwoPhase, requests=A, invariants=[nobody_blocked])
     assert explore(start=prepared, settled=nobody_blocked, timers=0)
     assert explore(start=prepared, settled=nobody_blocked, losses=1).steps[:2] == prepared.steps

@@ -81,7 +81,7 @@ def test_explore_rejects_a_failing_invariant_that_keeps_state_in_a_global():
         verdict(First, never_changes)
 
 
-def test_collecting_invariant_sees_each_state_once_and_may_keep_the_nodes():
+def test_explore_passes_each_state_once_to_an_invariant_that_collects_values_or_stores_the_nodes():
     values, kept = [], []
 
     def collects(nodes):

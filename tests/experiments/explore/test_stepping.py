@@ -17,7 +17,7 @@ from tests.experiments.explore.small_protocols import BLOCKS, BROKEN, TWICE, Coi
 pytestmark = pytest.mark.further
 
 
-def test_stepping_has_the_same_parameters_as_explore():
+def test_stepping_class_has_the_same_parameters_as_the_explore_function():
     assert list(signature(Stepping).parameters) == list(signature(explore).parameters)
 
 
@@ -34,7 +34,7 @@ def test_stepping_hints_lead_to_a_violation_that_the_generated_cell_reproduces(g
 
 @pytest.mark.sampled(5)
 @pytest.mark.parametrize("given", BROKEN)
-def test_stepping_redo_follows_the_steps_of_an_explore_result(given):
+def test_redo_in_manual_stepping_follows_the_counterexample_that_explore_found(given):
     result = explore(**given)
     play = Stepping(result)
     assert play.steps == []
@@ -44,7 +44,7 @@ def test_stepping_redo_follows_the_steps_of_an_explore_result(given):
     exec(play.as_cell(), {})
 
 
-def test_stepping_replays_a_staged_search_and_accepts_start():
+def test_manual_stepping_replays_chained_explore_searches_and_can_start_from_a_search_result():
     first = explore(course.TwoPhase, requests={"a": 1}, invariants=[course.nobody_blocked])
     second = explore(start=first, losses=1, settled=course.nobody_blocked)
     play = Stepping(second)
@@ -67,7 +67,7 @@ def test_stepping_undo_restores_the_state_and_a_new_step_discards_the_redo_histo
     assert len(play.steps) == 2 and play.hint().steps is None and "Undo a step" in play.hint().text
 
 
-def test_stepping_hint_admits_a_possible_violation_if_its_search_gives_up():
+def test_manual_stepping_hint_says_a_violation_may_exist_if_its_search_hits_the_state_limit():
     assert "there may be one" in Stepping(course.Ring, requests={"a": 1}, most_states=2).hint().text
 
 
@@ -127,7 +127,7 @@ def test_stepping_hints_are_as_short_as_those_of_the_reference_search():
 
 
 @pytest.mark.parametrize("most_states", [0, 100])
-def test_stepping_hint_does_not_check_the_current_state_again(most_states):
+def test_manual_stepping_hint_does_not_rerun_invariants_on_the_current_state(most_states):
     class Ticks(Node):
         def on_start(self):
             self.after(1, self.on_start)
@@ -164,7 +164,7 @@ class Lease(Node):
         ({"node": Lease}, "the timer expires('runs out') of b expires", "the timer expires('runs out') of b runs out"),
     ],
 )
-def test_take_accepts_expires_for_a_timer_that_runs_out(options, step, choice):
+def test_manual_stepping_accepts_expires_as_a_synonym_for_runs_out_in_a_timer_step(options, step, choice):
     reworded, exact = Stepping(timers=1, **options), Stepping(timers=1, **options)
     reworded.take(step)
     exact.take(choice)

@@ -51,7 +51,7 @@ class Obeys(Node):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_stepping_effects_list_exactly_what_the_handler_did(seed):
+def test_manual_stepping_lists_exactly_what_the_handler_did_in_the_last_step(seed):
     random = Random(seed)
     orders = random.sample(["print", "send", "timer", random.choice(["answer", "refuse"])], random.randint(1, 4))
     play = Stepping(Obeys, requests={"a": tuple(orders)})
@@ -68,7 +68,7 @@ def test_stepping_effects_show_an_exception_and_its_line_after_the_printed_outpu
 
 
 @pytest.mark.parametrize(("order", "verb"), [("timer", "restarts"), ("cancel", "cancels")])
-def test_stepping_effects_say_when_a_running_timer_is_restarted_or_cancelled(order, verb):
+def test_manual_stepping_reports_that_a_running_timer_was_restarted_or_cancelled(order, verb):
     play = Stepping(Obeys, requests=[("a", ("timer",)), ("a", (order,))])
     for _ in range(2):
         play.take(play.choices[0])
@@ -77,7 +77,7 @@ def test_stepping_effects_say_when_a_running_timer_is_restarted_or_cancelled(ord
 
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(40))
-def test_stepping_effects_report_each_committed_or_lost_raft_request(seed):
+def test_manual_stepping_reports_each_committed_or_lost_raft_request(seed):
     random, requests, said = Random(seed), {"a": "x", "b": "y"}, []
     play = Stepping(rules=SHORT, timers=1 + seed % 2, requests=requests)
     play.take(*A_LEADS)
@@ -94,17 +94,17 @@ def test_stepping_effects_report_each_committed_or_lost_raft_request(seed):
     assert len(gone) - len(removed) <= sum("is lost" in text for text in said) <= len(requests) - len(answered)
 
 
-def test_stepping_cell_names_the_rules_that_are_switched_off():
+def test_code_generated_by_manual_stepping_names_the_disabled_raft_rules():
     assert 'Rules().without("one_vote_a_term")' in Stepping(rules=Rules(one_vote_a_term=False)).as_cell()
 
 
-def test_stepping_accepts_the_step_texts_of_version_0_3():
+def test_manual_stepping_accepts_step_descriptions_written_by_release_0_3():
     play = Stepping(rules=SHORT, timers=1, requests={"a": "x"})
     play.take(*A_LEADS, "a client", "a -> b", "a -> b: 1 entries after index 0 (term 0), committed 0, term 1")
     assert len(play.nodes["b"].log) == 1
 
 
-def test_vote_effect_says_that_logs_were_not_compared_without_log_up_to_date():
+def test_manual_stepping_says_a_vote_compared_no_logs_if_the_up_to_date_rule_is_disabled():
     play = Stepping(rules=SHORT.without("log_up_to_date"), timers=1)
     play.take("the election timeout runs out at a", "a -> b")
     assert "b sends to a: vote granted, term 1: the logs were not compared" in play.effects

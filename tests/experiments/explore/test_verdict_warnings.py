@@ -40,7 +40,7 @@ def test_explore_warns_if_the_goal_looks_up_a_peer_that_is_down():
         explore(Asks, peers=2, down=1, settled=lambda nodes: all([nodes["a"].done, nodes["b"].done]))
 
 
-def test_stepping_mentions_sampling_if_sampled_random_numbers_miss_the_goal():
+def test_manual_stepping_mentions_sampling_if_sampled_random_numbers_miss_the_goal():
     class Rare(Asks):
         def on_ask(self, sender):
             self.done = 0.4 < self.random.random() < 0.4001
@@ -143,7 +143,7 @@ def in_stages(values, stages):
 
 
 @pytest.mark.slow
-def test_stateful_invariants_remember_the_steps_of_start_in_a_staged_search():
+def test_stateful_invariants_keep_their_state_across_chained_explore_searches():
     for seed in range(30):
         draw = random.Random(seed)
         values = (*draw.sample(range(9), 4), *draw.choices(range(9), k=2))

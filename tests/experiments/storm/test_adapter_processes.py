@@ -70,7 +70,9 @@ def processes_of_report(result, monkeypatch):
     "arguments",
     [{"node": Wrapped, "shrink": True}, {"node": make_wrapped}, {"peers": {"a": Plain, "b": Wrapped, "c": Plain}}],
 )
-def test_storm_report_of_an_adapter_starts_no_process_and_shows_a_known_hash_seed(arguments, own, monkeypatch):
+def test_storm_report_for_a_library_adapter_starts_no_subprocess_and_shows_the_hash_seed_if_known(
+    arguments, own, monkeypatch
+):
     monkeypatch.setattr(hash_seeds, "own_hash_seed", lambda: own)
     monkeypatch.setattr(sys.modules["groupkit.experiments.storm.play"], "own_hash_seed", lambda: own)
     result = failed_storm(**arguments)
@@ -80,7 +82,7 @@ def test_storm_report_of_an_adapter_starts_no_process_and_shows_a_known_hash_see
     assert "hash_seed=" not in unwrapped(result)  # That call would run in a new process.
 
 
-def test_storm_report_of_a_plain_node_tries_another_hash_seed(monkeypatch):
+def test_storm_report_for_a_node_subclass_reruns_the_failure_with_another_hash_seed(monkeypatch):
     assert processes_of_report(failed_storm(node=Plain), monkeypatch) == [0]
 
 
@@ -149,7 +151,7 @@ SWEEP = "print(sweep(scenario, {}, 1, executor='processes'))"
     ],
     ids=["print", "pytest", "command", "imported module", "init", "script"],
 )
-def test_patch_of_a_transport_takes_effect_in_the_places_that_the_manual_lists(
+def test_monkeypatched_library_transport_is_used_by_a_storm_only_if_patched_where_documented(
     place, last_line, command, says, is_patched, tmp_path
 ):
     (tmp_path / "library.py").write_text(LIBRARY, encoding="utf-8")
@@ -194,7 +196,7 @@ def test_storm_command_removes_the_temporary_folders_of_adapters(tmp_path, tempo
 
 
 @pytest.mark.slow
-def test_a_sweep_removes_the_folders_of_adapters_and_keeps_those_of_the_user(temporary):
+def test_sweep_removes_the_temporary_folders_of_library_adapters_but_not_those_of_the_user(temporary):
     class Server(Adapter):
         def on_start(self):
             (self.folder / "log").write_bytes(b"x")

@@ -45,7 +45,7 @@ def protocol(base, sends=True, answers=True, leads=True, start=0.01, roles=("fol
 
 
 @pytest.mark.parametrize(("entries", "count"), list(product([0, 1], repeat=2)))
-def test_storm_warns_if_an_adapter_answers_requests_but_exposes_no_committed_entry(entries, count):
+def test_storm_warns_if_a_wrapped_raft_library_answers_requests_but_exposes_no_committed_entry(entries, count):
     class Server(protocol(Adapter)):
         log, committed = property(lambda self: [(1, "x")] * entries), property(lambda self: count)
 
@@ -64,7 +64,9 @@ def warnings_of(**arguments):
 
 @pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
 @pytest.mark.sampled(2)
-def test_storm_warns_about_an_idle_adapter_but_only_logs_a_note_for_an_idle_node(sends, answers, leads, caplog):
+def test_storm_warns_about_an_idle_wrapped_library_but_only_logs_a_note_for_an_idle_node_subclass(
+    sends, answers, leads, caplog
+):
     texts = {"no message was sent": sends, "no request was answered": answers, "no peer became the leader": leads}
     expected = [text for text, happens in texts.items() if not happens]
     assert warnings_of(node=protocol(Adapter, sends, answers, leads))[0] == expected
@@ -90,12 +92,12 @@ def test_storm_warns_about_an_idle_adapter_but_only_logs_a_note_for_an_idle_node
     ],
 )
 @pytest.mark.sampled(1)
-def test_storm_does_not_warn_about_an_adapter_that_does_all_that_the_checks_require(arguments):
+def test_storm_does_not_warn_about_a_wrapped_library_that_is_active_enough_to_be_checked(arguments):
     assert warnings_of(**arguments)[0] == []
 
 
 @pytest.mark.parametrize("requests", [None, lambda random: 1])
-def test_storm_suggests_more_seconds_for_an_adapter_with_long_timeouts_and_that_suffices(requests):
+def test_storm_suggests_a_sufficient_duration_for_a_wrapped_library_with_long_timeouts(requests):
     slow = protocol(Adapter, start=40)
     _, result = warnings_of(node=slow, requests=requests)
     assert result.doubt.count("such as seconds=120") == 1
@@ -168,7 +170,7 @@ def test_storm_report_shows_properties_dotted_durable_paths_and_differing_log_en
 
 
 @pytest.mark.slow
-def test_adapter_failure_is_reproduced_by_its_script_and_in_another_process(tmp_path, capsys):
+def test_storm_failure_of_a_wrapped_library_is_reproduced_by_its_script_and_in_another_process(tmp_path, capsys):
     result = storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2)
     assert storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2, hash_seed=77).harm == result.harm
     (tmp_path / "script.py").write_text(result.script, encoding="utf-8")
@@ -205,7 +207,7 @@ def test_tcp_faults_preserve_message_order_and_include_partitions_freezes_drift_
     assert {kind for result in tcp for kind in result.plan.kinds} >= {"partition", "freeze", "drift", "restarts"}
 
 
-def test_tcp_faults_combine_with_other_kinds_and_appear_in_the_replay_line():
+def test_tcp_faults_combine_with_other_faults_and_appear_in_the_call_that_reproduces_the_storm():
     result = storm(1, node=textbook.Raft, seconds=1, invariants=[], faults=iter(["slow disk", "tcp"]))
     assert "faults=['tcp', 'slow disk']" in result.replay_line
     assert result.note == ""

@@ -135,7 +135,7 @@ def test_storm_cell_performs_each_action_on_time_and_shows_the_state_of_each_pee
 
 
 @pytest.mark.parametrize("wrong", range(3))
-def test_storm_cell_ends_with_the_failed_query(wrong):
+def test_cell_generated_by_a_storm_ends_with_the_query_that_failed(wrong):
     queries = [(1 + place / 10, "query", "a", "text" if place == wrong else place, "weak") for place in range(3)]
     found = play(plan_of(queries, machine=Sums, last=1))
     assert found.cell.count("answer = ") == 1
@@ -158,7 +158,7 @@ def test_storm_cell_raises_the_error_of_the_state_machine(setup, shrunk):
 
 
 @pytest.mark.parametrize(("kinds", "own"), [((), {"machine": Sums, "last": 1}), (("members",), {})])
-def test_storm_cell_isolates_the_same_peers_as_the_storm(kinds, own):
+def test_cell_generated_by_a_storm_isolates_the_same_peers_as_the_storm(kinds, own):
     plan = plan_of([], kinds=kinds, **own)
     _, cluster = shown_by(cell := raft_code(plan, isolate=True).cell)
     assert ("KeyValue.Get" in cell) == (not own)  # the storm has read each key before
@@ -187,7 +187,7 @@ def with_a_failing_app(cluster):
 
 @pytest.mark.parametrize("protocol", [{}, {"node": Node}], ids=["raft", "nodes"])
 @pytest.mark.parametrize(("setup", "error"), [(with_a_failing_check, AssertionError), (with_a_failing_app, AppFailed)])
-def test_storm_cell_raises_the_error_of_the_failed_app_or_check(protocol, setup, error):
+def test_cell_generated_by_a_storm_raises_the_error_of_the_users_application_or_final_check(protocol, setup, error):
     found = storm(0, **protocol, peers=1, seconds=1, faults=[], setup=setup, shrink=False)
     with pytest.raises(error, match="too late"):
         shown_by(found.cell)
@@ -212,13 +212,13 @@ def never(nodes):
     return False
 
 
-def test_storm_cell_runs_until_a_violation_that_occurs_after_the_last_fault():
+def test_cell_generated_by_a_storm_runs_until_a_violation_that_occurs_after_the_last_fault():
     found = storm(0, node=Late, peers=1, seconds=1, faults=[], invariants=[is_early], shrink=False)
     shown, _ = shown_by(found.cell)
     assert "is_early" in shown
 
 
-def test_storm_cell_times_out_if_the_nodes_do_not_settle():
+def test_cell_generated_by_a_storm_times_out_if_the_nodes_never_reach_the_liveness_goal():
     found = storm(0, node=Late, peers=1, seconds=1, faults=[], settled=never, shrink=False)
     with pytest.raises(TimeoutError, match="never"):
         shown_by(found.cell)
@@ -277,7 +277,7 @@ def test_storm_cell_imports_exactly_the_names_it_uses_and_has_no_empty_arguments
 
 
 @pytest.mark.parametrize("until", [0.5 - 1e-9, 0.5, 0.75, 1.23456])
-def test_storm_cell_for_a_machine_error_stops_just_after_the_error_and_skips_later_actions(until):
+def test_cell_generated_by_a_storm_stops_just_after_a_state_machine_error_and_skips_later_faults(until):
     actions = [(0.5, "freeze", "b"), (1.0, "kill", "c"), (1.5, "thaw", "b")]
     code = raft_code(plan_of(actions), stopped="a", until=until)
     _, cluster = shown_by(code._replace(lines=code.lines[:-1]).cell)
@@ -285,7 +285,7 @@ def test_storm_cell_for_a_machine_error_stops_just_after_the_error_and_skips_lat
     assert [verb for _, _, verb, *_ in faults_of(cluster)] == ["freeze", "kill"][: 1 + (until > 1)]
 
 
-def test_storm_cell_ends_the_faults_immediately_if_its_last_action_is_after_their_end():
+def test_cell_generated_by_a_storm_injects_the_same_faults_if_one_comes_after_the_fault_period():
     plan = plan_of([(0.5, "freeze", "b"), (2.5, "kill", "c")], peers=3, setup=with_an_app, only_apps=True)
     _, cluster = shown_by(raft_code(plan).cell)
     assert faults_of(cluster) == faults_of(play(plan).cluster)
@@ -297,12 +297,12 @@ def with_an_app_that_writes_a_text(cluster):
         group.feed("text")
 
 
-def test_storm_cell_ends_with_the_failing_command_even_if_only_an_app_sent_it():
+def test_cell_generated_by_a_storm_ends_with_the_failing_command_even_if_application_code_sent_it():
     found = play(plan_of([], peers=1, machine=Sums, setup=with_an_app_that_writes_a_text, only_apps=True))
     assert found.stopped and "execute('text'" in found.cell.splitlines()[-1]
 
 
-def test_storm_cell_with_apps_ends_with_the_failed_query():
+def test_cell_generated_by_a_storm_with_application_code_ends_with_the_query_that_failed():
     found = play(plan_of([(1, "query", "a", "text", "weak")], peers=1, machine=Sums, last=1, setup=with_an_app))
     assert "check_end" not in found.cell and "one.stop()" in found.cell
     with pytest.raises(QueryError, match="TypeError"):
@@ -327,7 +327,7 @@ def with_draws(cluster):
     ("app_time", "seeded"),
     [(None, [False, True, False]), (VirtualTime(), [False, True, True]), (VirtualTime(time=0), [True, True, True])],
 )
-def test_setup_app_and_check_see_the_same_simulated_random_in_a_storm_and_its_cell(app_time, seeded):
+def test_application_code_draws_the_same_seeded_random_numbers_in_a_storm_and_its_generated_cell(app_time, seeded):
     found = play(plan_of([], peers=1, setup=with_draws, only_apps=True, app_time=app_time))
     with pytest.raises(ValueError) as raised:
         shown_by(found.cell)

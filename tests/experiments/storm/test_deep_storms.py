@@ -108,7 +108,7 @@ def test_deep_storm_adapts_to_the_timeouts_of_the_protocol(factor):
     assert int(re.search(r"Leader changes: +(\d+)", str(result))[1]) >= 6
 
 
-def test_deep_storm_without_a_model_sends_requests_in_the_order_they_were_generated():
+def test_deep_storm_without_a_linearizability_model_sends_requests_in_the_generated_order():
     numbers = count()
     plan = deep(0, node=Server, requests=lambda random: next(numbers), invariants=[], seconds=1).plan
     sent = [value for action in plan.requests for value in action.sent_values]
@@ -132,7 +132,7 @@ class Queue:
         return result == items[:1], items[1:] if call[0] == "take" else items
 
 
-def test_deep_storm_limits_the_unanswered_writes_of_a_custom_model_and_adds_further_runs():
+def test_deep_storm_limits_unanswered_writes_when_checking_a_custom_linearizability_model():
     clusters = set()
 
     class Mute(Node):
@@ -161,7 +161,7 @@ def test_deep_storm_limits_the_unanswered_writes_of_a_custom_model_and_adds_furt
     assert before > 3  # the first run, the short storm and the run without faults are three
 
 
-def test_report_of_a_passed_deep_storm_counts_the_requests_of_its_further_runs():
+def test_report_of_a_passed_deep_storm_counts_the_answered_requests_of_its_additional_runs():
     answered = Counter()
 
     class Tired(Node):
@@ -178,12 +178,12 @@ def test_report_of_a_passed_deep_storm_counts_the_requests_of_its_further_runs()
     assert len(counts) > 2 and f"Requests answered: {sum(counts)} of" in unwrapped(result)
 
 
-def test_deep_storm_limits_its_requests_if_no_round_needs_a_failover():
+def test_deep_storm_limits_its_requests_if_the_protocol_never_needs_a_failover():
     result = deep(2, node=Server, invariants=[], seconds=2)
     assert result and result.plan.length >= 2 and 20 < len(result.plan.requests) < 400
 
 
-def test_deep_must_be_a_boolean_and_requires_a_custom_protocol_or_machine():
+def test_deep_option_of_storm_must_be_a_boolean_and_requires_a_custom_protocol_or_state_machine():
     with pytest.raises(TypeError, match="deep=True requires your own protocol or state machine: pass node="):
         storm(0, deep=True)
     with pytest.raises(TypeError, match="deep"):

@@ -51,7 +51,7 @@ def test_storm_report_shows_when_a_delayed_message_was_sent():
 
 
 @pytest.mark.parametrize("name", [name for name in STORMS if name not in ("violation", "replicas", "unknown")])
-def test_the_shrunk_run_has_the_same_evidence_as_a_new_run_of_its_plan(name):
+def test_shrunk_storm_failure_reports_the_same_events_and_states_when_it_is_run_again(name):
     result = storm(**STORMS[name])
     shown, again = result.shown, result.shrunk()
     assert type(shown) is Storm

@@ -82,7 +82,7 @@ def test_storm_omits_ring_and_bridge_faults_if_there_are_too_few_peers(kind):
         check_effect(kind, "node", peers)
 
 
-def test_storm_over_a_machine_reports_the_kinds_of_fault_that_it_cannot_use():
+def test_storm_with_a_custom_state_machine_reports_the_kinds_of_fault_that_it_cannot_inject():
     check_effect("old entries", "machine", 3)
     result = storm(0, peers=2, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
     assert "some faults were left out: 'old entries' cannot be used with commands of your own" in unwrapped(result)

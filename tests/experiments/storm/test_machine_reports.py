@@ -93,13 +93,13 @@ def test_machines_equal_violation_shows_the_part_where_long_strings_differ():
     assert f"Holder.names[0][380:] is '{'x' * 20}bob' on" in live.text
 
 
-def test_storm_report_omits_guesses_if_it_knows_why_the_machines_differ():
+def test_storm_report_lists_no_possible_causes_if_it_knows_why_the_state_machines_differ():
     result = storm(2, machine=Unequal, peers=2, **SMALL)
     assert "Machines Equal" in result.harm and "differ even without a restart" in result.harm
     assert GUESS not in unwrapped(result)
 
 
-def test_storm_gives_advice_if_a_query_changes_the_snapshot():
+def test_storm_report_advises_against_a_query_that_modifies_the_state_machine():
     class Cached(Names):
         def query(self, name):
             self.last_query = name
@@ -110,7 +110,7 @@ def test_storm_gives_advice_if_a_query_changes_the_snapshot():
 
 
 @pytest.mark.parametrize("is_plain_data", [False, True])
-def test_storm_skips_the_search_for_a_cause_if_the_machine_holds_an_external_service(is_plain_data):
+def test_storm_does_not_rerun_commands_for_diagnosis_if_the_state_machine_holds_an_external_service(is_plain_data):
     class Service:
         def append(self, name):
             sent.append(name)
@@ -146,7 +146,7 @@ def test_storm_report_shows_the_first_difference_between_long_results(deep):
 
 
 @pytest.mark.slow
-def test_deep_storm_shows_the_position_and_advice_if_only_the_snapshots_of_twins_differ():
+def test_deep_storm_shows_where_snapshots_differ_if_state_machine_copies_otherwise_agree():
     class Counting(Names):
         restores = 0
 
@@ -164,13 +164,13 @@ def test_deep_storm_shows_the_position_and_advice_if_only_the_snapshots_of_twins
 @pytest.mark.parametrize(
     "wrap", [list, "".join, lambda order: {"queue": list(order)}, lambda order: [(1, Ticket(tuple(order)))]]
 )
-def test_equal_answers_in_order_detects_a_different_order_at_any_depth(wrap):
+def test_order_sensitive_comparison_of_query_results_detects_reordering_at_any_depth(wrap):
     assert equal_answers(wrap("ab"), wrap("ba"))
     assert equal_answers(wrap("ab"), wrap("ab"), in_order=True)
     assert not equal_answers(wrap("ab"), wrap("ba"), in_order=True)
 
 
-def test_equal_answers_in_order_ignores_rounding_errors_and_the_order_of_sets():
+def test_order_sensitive_comparison_of_query_results_ignores_rounding_errors_and_set_order():
     assert equal_answers([0.1 + 0.2, {1.0, 2.0}], [0.3, {2.0, 1.0}], in_order=True)
 
 
@@ -191,7 +191,7 @@ def test_passed_deep_storm_reports_that_the_order_inside_a_dict_differed():
 
 
 @pytest.mark.parametrize("reads_the_date", [False, True])
-def test_warning_about_clocks_in_apply_calls_only_a_stopwatch_harmless(reads_the_date):
+def test_warning_about_a_real_clock_in_apply_says_it_may_be_harmless_only_for_a_stopwatch(reads_the_date):
     class Timed(Names):
         def apply(self, name, ctx):
             time.perf_counter()

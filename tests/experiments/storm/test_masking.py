@@ -41,17 +41,17 @@ def displayed(result):
         ("'a' has the password ', 5", "'a' has the password ', 5"),
     ],
 )
-def test_a_value_is_masked_by_the_name_of_its_own_key(text, expected):
+def test_failure_report_masks_only_the_value_whose_own_key_looks_like_a_password(text, expected):
     assert masked(text) == expected
 
 
-def test_only_the_values_under_a_secret_name_are_collected():
+def test_password_masking_treats_only_values_under_a_password_like_name_as_secrets():
     texts = ["{'passwords': {'alice': 'hunter2', 'carol': 'abc'}}", "{'key': 'secret', 'op': 'write', 'to': 'tiger'}"]
     assert secret_strings([*texts, "('put', 'name', 'alice')"]) == {"hunter2", "tiger"}
 
 
 @pytest.mark.parametrize("seed", seeds(1))
-def test_no_part_of_a_password_survives_however_it_was_shortened(seed):
+def test_password_masking_hides_every_fragment_of_a_truncated_password(seed):
     random = Random(seed)
     for _ in range(300):
         password = "".join(random.choices("QWXZ\\\n ", [9, 9, 9, 9, 1, 1, 1], k=random.randint(4, 90)))
@@ -172,7 +172,7 @@ def secret_is_not_shared(nodes):
 
 
 @pytest.mark.parametrize("tool", ["storm", "explore"])
-def test_the_names_of_peers_and_invariants_stay_readable_if_they_are_also_secret_values(tool):
+def test_password_masking_keeps_the_names_of_peers_and_invariants_readable_in_reports(tool):
     request, peers = ("put", "password", PASSWORD), ["node1", "node2"]
     options = {"peers": peers, "invariants": [secret_is_not_shared]}
     if tool == "storm":

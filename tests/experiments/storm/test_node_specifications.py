@@ -47,7 +47,7 @@ def test_isolated_leader_fault_finds_the_leader_however_its_role_is_spelled(role
     assert result and "isolate" in set(result.cluster.timeline.faults()["verb"])
 
 
-def test_adding_isolated_leader_changes_no_other_action_in_a_storm_with_a_client_node():
+def test_adding_the_isolated_leader_fault_changes_no_other_action_in_a_storm_with_a_client_node():
     plans = []
     for seed, faults in product(range(3), [["crash", "slow"], ["crash", "slow", "isolated leader"]]):
         plans.append(quick(seed, **layouts(textbook.Raft)[1], faults=faults, seconds=0.1).plan)
@@ -78,7 +78,7 @@ def test_storm_warns_if_it_does_not_recognise_the_role_of_the_leader():
     assert quick(0, node=type("Named", (Boss,), {"LEADER": "boss"}), invariants=RAFT_SAFETY, faults=["isolated leader"])
 
 
-def test_storm_warns_if_all_peers_lead_under_an_unrecognised_role():
+def test_storm_warns_if_every_peer_claims_leadership_with_an_unrecognised_role_name():
     role = Enum("Role", "LEADING").LEADING
 
     class Leading(Boss):
@@ -101,7 +101,7 @@ class Jobs(StateMachine):
 
 
 @pytest.mark.parametrize(("quorum", "takes"), list(product(["members", "bonded"], [False, True])))
-def test_a_storm_with_only_apps_compares_the_machines_at_its_end(quorum, takes):
+def test_storm_driven_only_by_application_code_compares_the_state_machines_at_its_end(quorum, takes):
     async def work(group):
         try:
             await group.execute("job")
@@ -113,7 +113,7 @@ def test_a_storm_with_only_apps_compares_the_machines_at_its_end(quorum, takes):
     assert bool(result) == (len({len(peer.node.machine.jobs) for peer in result.cluster}) == 1) == (not takes)
 
 
-def test_storm_detects_unequal_machines_even_if_the_next_command_would_overwrite_the_difference():
+def test_storm_detects_diverged_state_machines_even_if_the_next_command_would_hide_the_difference():
     class Replaced(Jobs):
         def apply(self, command, ctx):
             self.jobs = list(command)

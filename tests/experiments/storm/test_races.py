@@ -103,7 +103,7 @@ def unwrapped(text):
 
 @pytest.mark.parametrize("faults", [ALL_FAULTS, ("crash", "reorder", "slow")])
 @pytest.mark.parametrize("seed", seeds(4))
-def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults, monkeypatch):
+def test_replaying_a_message_race_run_gives_the_same_events_in_the_same_order(seed, faults, monkeypatch):
     monkeypatch.setattr("groupkit.experiments.storm.races.race.DUPLICATE_CHANCES", [0.3])
     plan, end, in_race = run_race(Chatty, seed, faults)
 
@@ -113,7 +113,7 @@ def test_the_plan_of_a_race_repeats_its_events_in_the_same_order(seed, faults, m
     assert sum(map(len, in_race)) > 30
 
 
-def test_node_in_a_race_sees_a_latency_of_one_millisecond_from_its_start():
+def test_node_in_a_message_race_run_sees_a_latency_of_one_millisecond_from_its_start():
     _, _, events = run_race(Chatty, seed=1)
 
     assert [peer_events[0] for peer_events in events] == [(0, "start", (0.001, 0.001))] * 3
@@ -128,7 +128,7 @@ def test_node_in_a_race_sees_a_latency_of_one_millisecond_from_its_start():
         (("loss", "duplicate", "reorder", "slow"), {"drop_message", "duplicate_message"}),
     ],
 )
-def test_races_use_only_the_faults_that_are_allowed(faults, verbs):
+def test_message_race_runs_inject_only_the_requested_kinds_of_fault(faults, verbs):
     plans = [run_race(Echo, 1, faults, number)[0] for number in range(1, 13)]
 
     assert {action.verb for plan in plans for action in plan.actions} == {"request", "delay_message", *verbs}
@@ -136,14 +136,14 @@ def test_races_use_only_the_faults_that_are_allowed(faults, verbs):
 
 
 @pytest.mark.further
-def test_some_races_duplicate_no_message_and_some_duplicate_many():
+def test_some_message_race_runs_duplicate_no_message_and_some_duplicate_many():
     counts = [Counter(action.verb for action in run_race(Chatty, seed)[0].actions) for seed in range(30)]
     shares = [count["duplicate_message"] / count["delay_message"] for count in counts]
 
     assert min(shares) == 0 and max(shares) > 0.3
 
 
-def test_passed_storm_reports_the_number_of_races_and_that_settled_is_not_checked():
+def test_passed_message_race_storm_reports_its_number_of_runs_and_that_liveness_was_not_checked():
     result = storm(1, node=Quorums, races=True, settled=lambda nodes: False, **STORE)
 
     report = unwrapped(result)
@@ -156,14 +156,14 @@ def test_passed_storm_reports_the_number_of_races_and_that_settled_is_not_checke
 @pytest.mark.further
 @pytest.mark.parametrize("node", [Quorums, Invalidation])
 @pytest.mark.parametrize("seed", seeds(2))
-def test_correct_protocol_passes_races(node, seed):
+def test_correct_protocol_passes_a_message_race_storm(node, seed):
     assert storm(seed, node=node, races=True, **STORE)
 
 
 @pytest.mark.slow
 @pytest.mark.in_ci
 @pytest.mark.parametrize("node", [NoWriteBack, LastArrivalWins, CountsAcksTwice])
-def test_race_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
+def test_message_race_failure_is_shrunk_and_reproduced_by_the_generated_call_and_cell(node):
     result = first_failure(node)
     assert result.repeats and len(result.smallest.actions) < len(result.plan.actions)
 
@@ -178,7 +178,7 @@ def test_race_failure_is_shrunk_and_its_call_and_cell_reproduce_it(node):
 
 
 @pytest.mark.further
-def test_an_adapter_runs_in_races_with_its_simulated_clock():
+def test_wrapped_library_sees_the_simulated_clock_in_a_message_race_storm():
     class Wrapper(Adapter):
         def on_client_request(self, request, value):
             self.broadcast("stamp", sent=time.monotonic())
@@ -192,7 +192,7 @@ def test_an_adapter_runs_in_races_with_its_simulated_clock():
     assert not result and result.repeats and "late" in result.harm
 
 
-def test_exception_in_a_handler_fails_a_storm_of_races():
+def test_exception_in_a_handler_fails_a_message_race_storm():
     class Divides(Echo):
         def on_copy(self, sender):
             return 1 / 0
@@ -202,7 +202,7 @@ def test_exception_in_a_handler_fails_a_storm_of_races():
     assert not result and "Divides.on_copy raised ZeroDivisionError" in result.harm and result.repeats
 
 
-def test_race_failure_that_does_not_recur_is_still_reported():
+def test_message_race_storm_reports_a_failure_even_if_it_is_not_reproducible():
     calls = []
 
     class FailsOnce(Echo):
@@ -217,7 +217,7 @@ def test_race_failure_that_does_not_recur_is_still_reported():
 
 
 @pytest.mark.further
-def test_race_whose_history_is_too_hard_to_check_gives_no_verdict():
+def test_message_race_storm_is_inconclusive_if_the_linearizability_check_exceeds_its_budget():
     # The checker needs its budget only for a history without an obvious order, so the protocol must have a bug.
     options = {**STORE, "invariants": [check.Linearizable(check.KeyValueModel, budget=1)]}
 
@@ -227,7 +227,7 @@ def test_race_whose_history_is_too_hard_to_check_gives_no_verdict():
 
 
 @pytest.mark.further
-def test_requests_and_invariants_in_a_race_see_the_same_simulated_time():
+def test_requests_and_invariants_in_a_message_race_storm_see_the_same_simulated_time():
     class Stamps(Node):
         def on_client_request(self, request, value):
             self.sent_at, self.received = value, self.now
@@ -241,7 +241,7 @@ def test_requests_and_invariants_in_a_race_see_the_same_simulated_time():
 
 
 @pytest.mark.further
-def test_most_races_use_one_key_if_the_model_has_keys():
+def test_most_message_race_runs_send_all_requests_to_one_key_of_a_key_value_store():
     keys_of_races = []
 
     def note_cluster():
@@ -279,13 +279,13 @@ def test_most_races_use_one_key_if_the_model_has_keys():
         ({"races": "yes"}, TypeError, "races"),
     ],
 )
-def test_arguments_that_races_cannot_honour_are_refused(options, error, text):
+def test_message_race_storm_rejects_unsupported_arguments(options, error, text):
     with pytest.raises(error, match=text):
         storm(1, **{"node": Echo, "requests": digit, "races": True, **options})
 
 
 @pytest.mark.parametrize("verdict", [True, False])
-def test_races_refuse_an_invariant_with_state_outside_the_run_whatever_its_verdict(verdict):
+def test_message_race_storm_rejects_an_invariant_that_keeps_state_between_runs(verdict):
     seen = []
 
     def remembers(nodes):
@@ -297,13 +297,13 @@ def test_races_refuse_an_invariant_with_state_outside_the_run_whatever_its_verdi
 
 
 @pytest.mark.further
-def test_races_warn_if_settled_is_the_only_check():
+def test_message_race_storm_warns_if_it_has_a_liveness_goal_but_no_invariant():
     with pytest.warns(StormWarning, match="no invariant was checked"):
         storm(1, node=Echo, requests=digit, settled=lambda nodes: True, races=True)
 
 
 @pytest.mark.further
-def test_passed_storm_names_the_requested_faults_that_races_do_not_use():
+def test_passed_message_race_storm_names_the_requested_faults_that_it_cannot_inject():
     result = storm(1, node=Echo, requests=digit, invariants=[], faults=("slow", "reorder", "partition"), races=True)
 
     assert "'partition' cannot be used in races" in result.note
@@ -311,7 +311,7 @@ def test_passed_storm_names_the_requested_faults_that_races_do_not_use():
 
 @pytest.mark.further
 @pytest.mark.parametrize("deep", [False, True])
-def test_ordinary_and_deep_storms_of_a_protocol_suggest_races(deep):
+def test_reports_of_ordinary_and_deep_storms_suggest_also_testing_message_races(deep):
     assert "races=True" in str(storm(1, node=Echo, requests=digit, invariants=[], seconds=1, deep=deep))
 
 
@@ -325,7 +325,7 @@ invariants = [check.Linearizable(check.KeyValueModel)]
 
 
 @pytest.mark.slow
-def test_storm_command_counts_the_races_and_repeats_the_races_option_after_a_failure(tmp_path, capsys):
+def test_storm_cli_counts_message_race_runs_and_keeps_the_races_flag_in_the_rerun_command(tmp_path, capsys):
     file = tmp_path / "racing_store.py"
     file.write_text(STORE_FILE, encoding="utf-8")
 

@@ -203,7 +203,9 @@ class Crowded(Node):
 
 
 @pytest.mark.parametrize("enough", [2, 3])
-def test_shrinking_keeps_the_peers_that_a_failure_needs_and_the_cell_runs_long_enough(enough, monkeypatch):
+def test_shrunk_storm_keeps_the_peers_that_its_failure_needs_and_its_generated_cell_runs_long_enough(
+    enough, monkeypatch
+):
     monkeypatch.setattr(Crowded, "enough", enough)
     found = storm(0, node=Crowded, peers=4, seconds=2, faults=[], invariants=[])
     assert found.smallest.peers == enough and f" on {enough} peers." in str(found)
@@ -322,14 +324,14 @@ def test_storm_report_locates_a_class_without_a_source_file_by_its_first_method(
 
 
 @pytest.mark.parametrize("at_end", [False, True])
-def test_last_events_returns_the_last_rows_unless_the_failure_showed_at_the_end(at_end):
+def test_storm_report_lists_the_last_events_unless_the_failure_was_found_only_at_the_end(at_end):
     rows = [(float(time), "state", "a", "candidate", time, None) for time in range(20)]
     times = [float(event.split()[0]) for event in last_events(rows, at_end)]
     assert times == ([] if at_end else [*range(20 - LAST_EVENTS, 20)])
 
 
 @virtual
-async def test_last_arrivals_includes_messages_lost_at_time_zero():
+async def test_storm_reports_list_of_recent_messages_includes_those_lost_at_time_zero():
     cluster = Cluster(2, node=Gossip, seed=0)
     await cluster.clock.advance(0)
     cluster.isolate("a")

@@ -54,7 +54,7 @@ def test_report_of_an_undecided_storm_begins_with_no_verdict():
     assert str(storm(**STORMS["unknown"])).startswith("NO VERDICT: too hard to check\n\nagain: ")
 
 
-def test_storm_result_without_details_prints_its_stored_text():
+def test_storm_result_without_report_sections_still_prints_its_failure_events_and_states():
     result = replace(storm(**STORMS["invariant"], shrink=False), details=None)
     for text in (result.harm, *result.events, *result.states):
         assert unwrapped(text) in unwrapped(result)
@@ -254,7 +254,7 @@ def test_storm_report_masks_passwords_in_commands_results_and_steps(options):
         ("no key 'secret', so it failed", "no key 'secret', so it failed"),
     ],
 )
-def test_only_the_values_of_a_secret_key_are_masked(text, expected):
+def test_failure_report_masks_only_the_values_of_a_password_like_key(text, expected):
     assert masked(text) == masked(expected) == expected
 
 
@@ -280,6 +280,6 @@ def test_storm_report_suggests_explore_only_for_a_protocol_without_leader_electi
     assert ("no leader was seen" in report) == elects != ("explore" in report)
 
 
-def test_a_deep_storm_is_not_suggested_where_it_would_be_refused():
+def test_storm_report_does_not_suggest_deep_mode_if_the_arguments_do_not_support_it():
     assert "deep" not in str(storm(1, peers=1, **CALM))
     assert "deep" not in str(storm(1, machine=lambda: Sum(), commands=one, peers=1, **CALM))

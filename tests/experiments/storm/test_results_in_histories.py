@@ -138,7 +138,7 @@ def numbering(random):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", [32, 54, 89, 106])
-def test_correct_queue_is_checked_within_a_budget_of_one_despite_overlapping_requests(seed):
+def test_linearizability_check_of_a_correct_queue_needs_only_a_minimal_budget_in_a_storm(seed):
     invariants = [check.Linearizable(QueueModel, budget=1)]
     assert storm(seed, machine=Queue, commands=numbering, queries=looking, invariants=invariants, shrink=False)
 
@@ -150,7 +150,7 @@ def test_storm_has_no_verdict_if_the_linearizability_budget_is_exhausted():
 
 
 @pytest.mark.slow
-def test_likely_order_of_a_history_never_changes_the_linearizability_verdict():
+def test_hint_about_the_order_of_operations_never_changes_the_linearizability_verdict():
     verdicts = []
     for draw in map(Random, range(1_500)):
         history = OrderedHistory()
@@ -209,7 +209,7 @@ async def test_a_stale_read_after_a_compare_and_set_is_not_linearizable():
 
 @pytest.mark.filterwarnings("ignore::groupkit.RowsLetGo")
 @virtual
-async def test_recorder_drops_command_results_together_with_their_rows():
+async def test_trimming_a_recording_also_drops_the_results_of_the_dropped_commands():
     cluster, leader = await led(machine=Echo)
     for number in range(50):
         await cluster[leader].group.execute(number)

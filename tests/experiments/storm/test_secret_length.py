@@ -6,6 +6,6 @@ from groupkit.experiments.storm.secrets import masked, secret_strings
 
 
 @pytest.mark.parametrize(("password", "shown"), [("xyz", "xyz"), ("wxyz", "***"), ("vwxyz", "***")])
-def test_secret_without_its_name_is_masked_if_it_has_at_least_four_characters(password, shown):
+def test_password_is_masked_wherever_it_appears_if_it_has_at_least_four_characters(password, shown):
     secrets = secret_strings([f"Login(password='{password}')"])
     assert masked(f"the command returned '{password}'", secrets) == f"the command returned '{shown}'"

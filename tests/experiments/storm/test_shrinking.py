@@ -61,7 +61,7 @@ def test_shrinking_keeps_exactly_the_actions_that_the_failure_needs(seed, shrunk
     assert shrunk(lambda received: needed <= received, 30)[0] == needed
 
 
-def test_shrinking_removes_a_pair_of_interdependent_actions_and_the_action_they_needed(shrunk):
+def test_shrinking_removes_two_interdependent_actions_and_then_their_prerequisite(shrunk):
     needed, pair, for_pair = {0, 2, 4, 5}, {1, 6}, {3}
 
     def fails(received):
@@ -88,7 +88,7 @@ def with_an_app(cluster):
 
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
-def test_shrinking_limits_the_duration_of_an_attempt_only_if_the_storm_has_apps(setup, shrunk):
+def test_shrinking_cuts_reruns_short_only_if_the_storm_runs_application_code(setup, shrunk):
     _, tries = shrunk(lambda received: 3 in received, 6, setup=setup)
     assert min(until for _, until in tries) == (2 + shrink.MAX_LATER_SECONDS if setup else math.inf)
 
@@ -152,7 +152,7 @@ def test_shrinking_ends_the_faults_right_after_the_last_action_if_the_failure_al
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
 @pytest.mark.parametrize("latency", [(0.0001, 0.0002), (0.3, 0.4)])
-def test_shrinking_resets_the_latency_to_the_default_only_if_the_storm_has_apps(setup, latency):
+def test_shrinking_resets_the_latency_to_the_default_only_if_the_storm_runs_application_code(setup, latency):
     best, _ = smallest(lambda plan: True, [], setup=setup, latency=latency)
     assert best.plan.latency == (DEFAULT_LATENCY if setup else latency)
 
@@ -165,7 +165,7 @@ def test_shrinking_removes_actions_without_effect_before_its_first_attempt():
 
 
 @pytest.mark.parametrize("setup", [None, with_an_app])
-def test_shrinking_with_apps_keeps_enough_peers_to_pass_without_the_fault(setup):
+def test_shrinking_a_storm_of_application_code_keeps_enough_peers_to_pass_without_the_fault(setup):
     def fails(plan):  # too few peers are another reason to fail
         return plan.peers < 3 or bool(plan.actions)
 

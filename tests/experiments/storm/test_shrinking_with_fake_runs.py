@@ -153,19 +153,19 @@ def test_shrinking_removes_groups_of_actions_that_can_only_be_removed_together(g
     assert set(best.plan.actions) == needed
 
 
-def test_shrinking_an_unsettled_storm_keeps_enough_peers_to_settle_without_the_fault():
+def test_shrinking_a_liveness_failure_keeps_enough_peers_to_pass_without_the_fault():
     first = failed([(0.1, "freeze", "a")], peers=5, fields={"unsettled": True})
     best, _ = shrunk(first, lambda plan: plan.peers < 3 or bool(plan.actions))
     assert best.plan.peers == 3 and best.plan.actions
 
 
-def test_shrinking_keeps_requests_to_a_node_named_like_a_peer_that_joins_in_raft_storms():
+def test_shrinking_keeps_requests_to_a_node_whose_name_is_also_used_for_newly_added_raft_peers():
     needed = (0.5, "request", NEW_PEERS[0], 1)
     first = failed([*requests(2), needed], peers={"a": Quiet, NEW_PEERS[0]: Quiet})
     assert shrunk(first, lambda plan: needed in plan.actions)[0].plan.actions == (needed,)
 
 
-def test_shrinking_keeps_a_fault_without_effect_only_if_it_delays_the_repairs():
+def test_shrinking_keeps_a_no_op_fault_only_if_it_prolongs_the_fault_period():
     for times in [[0.5], [1.0], [1.5], [1.2, 1.5]]:  # the faults end at 1.0
         actions = [(0.1, "request", "a", 1), *[(time, "restart", "a") for time in times]]
         first = replace(play(replace(real_run().plan, actions=actions)), time=END)
@@ -176,7 +176,7 @@ def test_shrinking_keeps_a_fault_without_effect_only_if_it_delays_the_repairs():
         assert again.clock.now == pytest.approx(first.cluster.clock.now)
 
 
-def test_shrinking_keeps_a_fault_whose_row_the_recorder_has_dropped():
+def test_shrinking_keeps_a_fault_whose_effect_is_unknown_because_the_recording_was_trimmed():
     first = replace(play(replace(real_run().plan, actions=drifts("a" * 9))), time=END)
     first.cluster.recorder.keep_rows = 2
     first.cluster.recorder.trim()
@@ -197,7 +197,7 @@ def test_shrinking_to_one_action_takes_a_logarithmic_number_of_attempts(needed):
     "count", [shrink.LONG_PLAN_ACTIONS - 1, shrink.LONG_PLAN_ACTIONS, shrink.LONG_PLAN_ACTIONS + 1]
 )
 @pytest.mark.parametrize("tries_are", ["as long", "longer", "refused"])
-def test_shrinking_limit_is_measured_in_longest_runs_and_is_higher_for_a_long_plan(count, tries_are, monkeypatch):
+def test_shrinking_budget_scales_with_the_longest_run_and_is_higher_for_many_actions(count, tries_are, monkeypatch):
     def fails_at(plan):
         if tries_are == "refused":
             raise WrongSetup
@@ -215,7 +215,7 @@ def test_client_requests_count_towards_the_work_limit_of_shrinking(monkeypatch):
 
 
 @pytest.mark.parametrize(("time", "at_end"), [(0.5, False), (4, False), (4, True)])
-def test_shrinking_attempt_with_apps_runs_past_the_failure_or_to_the_end_for_a_failed_check(time, at_end):
+def test_shrinking_reruns_application_code_past_the_failure_or_to_the_end_if_the_final_check_failed(time, at_end):
     culprit = UserCodeFailure("check", "", line="assert check_end()") if at_end else None
     first, untils = failed(requests(2), time, setup=no_apps, length=1, fields={"culprit": culprit}), []
     shrink.smallest_run(first, lambda plan, until: untils.append(until) or fake_result(plan, False))

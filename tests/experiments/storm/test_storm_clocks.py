@@ -112,7 +112,7 @@ async def idle(group):
 
 
 @pytest.mark.parametrize("kind", ["plain", "async", "in a task"])
-def test_final_check_of_a_storm_and_its_cell_use_the_same_clock_as_the_apps(kind):
+def test_final_check_of_a_storm_and_of_its_generated_cell_shares_the_clock_of_the_application_code(kind):
     def setup(cluster):
         began = []
 
@@ -229,7 +229,7 @@ def test_storm_warns_about_each_way_of_reading_a_real_clock(how, where):
 
 
 @pytest.mark.parametrize("where", ["app", "invariant"])
-def test_a_storm_does_not_change_a_partial_of_a_clock(where):
+def test_storm_does_not_patch_a_functools_partial_that_wraps_datetime_now(where):
     utc_now = partial(dt.datetime.now, dt.UTC)
 
     def work():

@@ -208,7 +208,7 @@ def test_interrupted_shrinking_returns_the_smallest_failure_so_far():
 NAMES, TABLE = frozenset("ab"), {"pick": lambda names: set(names).pop()}
 
 
-def test_hash_seed_check_detects_sets_in_globals_tables_and_partial_arguments():
+def test_storm_detects_hash_order_dependent_sets_in_globals_dispatch_tables_and_partial_arguments():
     def has_sets(setup):
         return hash_seeds._has_sets({"setup": setup, "invariants": ()})
 
@@ -353,21 +353,21 @@ def test_empty_invariants_list_is_respected_when_the_storm_runs_in_another_proce
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("given", [{}, {"invariants": []}])
-def test_the_replay_line_checks_the_same_invariants(given):
+def test_printed_call_that_reproduces_a_storm_checks_the_same_invariants(given):
     first = storm(1, node=textbook.Raft, seconds=1, **given)
     again = eval(first.replay_line.removeprefix("groupkit."), {"storm": storm, "Raft": textbook.Raft})
     assert len(again.plan.invariants) == len(first.plan.invariants)
 
 
 @pytest.mark.slow
-def test_replay_line_includes_the_hash_seed_that_was_passed(tmp_path):
+def test_printed_call_that_reproduces_a_storm_includes_the_hash_seed_that_was_passed(tmp_path):
     unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
     report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
     assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in unwrapped(report)
 
 
 @pytest.mark.parametrize("wrapped", [len, partial(pow, 2), Decimal])
-def test_a_class_without_source_is_located_even_if_it_wraps_a_callable_without_code(wrapped):
+def test_storm_report_locates_a_notebook_class_even_if_a_method_wraps_a_callable_without_code(wrapped):
     @wraps(wrapped)
     def helper(self, value):
         return wrapped(value)

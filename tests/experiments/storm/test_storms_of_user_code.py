@@ -220,7 +220,7 @@ def test_exception_in_a_handler_fails_the_storm_and_its_script(capsys: pytest.Ca
 
 
 @pytest.mark.slow
-def test_the_same_seed_gives_the_same_storm_over_a_protocol() -> None:
+def test_storm_of_a_custom_protocol_is_deterministic_for_the_same_seed() -> None:
     one, other = raft_storm(4, Register), raft_storm(4, Register)
     assert one.cluster.timeline.digest() == other.cluster.timeline.digest() and str(one) == str(other)
 

@@ -43,7 +43,7 @@ CASES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(5, first=5), marks=pytest.mark.long)], ids=str)
-def test_storm_finds_the_bug_in_an_app_and_its_cell_and_script_reproduce_it(case, seeds):
+def test_storm_finds_a_bug_in_application_code_and_the_generated_cell_and_script_reproduce_it(case, seeds):
     setup, given = CASES[case]
     assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)
     failed = [seed for seed in seeds if not storm(seed, setup=setup, shrink=False, **given)]
@@ -101,7 +101,7 @@ async def keeps(group):
         (checked_by(lambda cluster: monotonic() > 0), r"uses time\.monotonic"),
     ],
 )
-def test_storm_warns_about_a_setup_that_checks_nothing_or_is_not_deterministic(setup, text):
+def test_storm_warns_about_application_code_that_checks_nothing_or_is_not_deterministic(setup, text):
     with pytest.warns(RuntimeWarning, match=text):
         storm(0, setup=setup, peers=1, seconds=1)
 
@@ -116,7 +116,7 @@ async def usual(group):
 
 
 @pytest.mark.slow
-def test_storm_does_not_warn_about_an_app_that_uses_logging_retries_threads_and_uuids():
+def test_storm_does_not_warn_about_application_code_that_uses_logging_retries_threads_and_uuids():
     assert storm(0, setup=each_second(usual), peers=3, seconds=3)
 
 
@@ -138,7 +138,7 @@ def divide(cluster):
 
 
 @pytest.mark.slow
-def test_storm_and_its_script_fail_if_a_command_from_an_app_crashes_the_machine():
+def test_storm_and_its_generated_script_fail_if_an_applications_command_crashes_the_state_machine():
     found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
     assert "ZeroDivisionError" in found.harm
     with pytest.raises(Exception, match="ZeroDivisionError"):
@@ -219,7 +219,7 @@ def test_storm_failure_includes_the_message_from_a_task_group_or_pytest_fail(set
 
 @pytest.mark.slow
 @pytest.mark.parametrize("style", ["assert", "return", "and"])
-def test_shrinking_keeps_the_part_of_the_check_that_originally_failed(style):
+def test_shrinking_preserves_which_condition_of_the_users_final_check_fails(style):
     def setup(cluster):
         in_order, started = jobs.reports(cluster), set()
 
@@ -239,7 +239,7 @@ def test_shrinking_keeps_the_part_of_the_check_that_originally_failed(style):
     assert found.smallest.peers == 3 and "freeze" in found.cell
 
 
-def test_storm_lets_apps_run_without_faults_before_the_final_check():
+def test_storm_lets_application_code_run_without_faults_before_the_final_check():
     def setup(cluster):
         @cluster.on_each_peer
         async def app(group):
@@ -250,7 +250,7 @@ def test_storm_lets_apps_run_without_faults_before_the_final_check():
     assert storm(0, setup=setup, peers=1, seconds=1, shrink=False)
 
 
-def test_an_app_that_fails_while_the_check_runs_fails_the_storm():
+def test_storm_fails_if_application_code_raises_during_the_final_check():
     def setup(cluster):
         checking = asyncio.Event()
 
@@ -298,7 +298,7 @@ def never_reads(cluster):
         await asyncio.sleep(1000)
 
 
-def test_an_exception_that_is_unread_at_the_end_fails_the_storm_and_its_script():
+def test_unretrieved_task_exception_fails_the_storm_and_its_generated_script():
     found = storm(0, setup=never_reads, peers=1, seconds=1, faults=["drift"])
     assert "KeyError: 'lost'" in found.harm and "has not read it" in found.harm
     with pytest.raises(AppFailed, match="has not read it"):
@@ -306,7 +306,7 @@ def test_an_exception_that_is_unread_at_the_end_fails_the_storm_and_its_script()
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_storm_passes_if_an_app_reads_the_exception_of_its_task_later(seed):
+def test_storm_passes_if_application_code_retrieves_the_exception_of_its_task_later(seed):
     async def reads_late(group):
         task = asyncio.create_task(raises_soon())
         await asyncio.sleep(7)
@@ -321,7 +321,7 @@ async def exits(group=None):
 
 
 @pytest.mark.parametrize("setup", [each_second(exits), checked_by(sys.exit), checked_by(exits)])
-def test_sys_exit_fails_the_storm(setup):
+def test_sys_exit_in_application_code_fails_the_storm(setup):
     assert "SystemExit" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
 
 
@@ -335,7 +335,7 @@ def test_storm_command_reports_sys_exit_in_an_app_or_setup_as_a_failure(setup, s
 
 
 @pytest.mark.slow
-def test_report_of_a_failed_check_lists_faults_and_log_lines_and_logs_only_one_run(caplog):
+def test_storm_report_of_a_failed_final_check_lists_faults_and_log_lines_and_only_one_run_is_logged(caplog):
     def setup(cluster):
         @cluster.on_leader
         async def hello(group):

@@ -83,7 +83,7 @@ def test_deep_storm_names_the_bug_of_a_machine_and_reproduces_it_in_a_short_cell
 
 
 @pytest.mark.parametrize("queries", [None, names])
-def test_deep_storm_detects_a_merging_restore_from_the_snapshot_if_queries_hide_it(queries):
+def test_deep_storm_detects_a_restore_that_keeps_old_state_even_if_queries_do_not_reveal_it(queries):
     class Mute(machines.Merging):
         def query(self, name):
             return "ok"
@@ -91,7 +91,7 @@ def test_deep_storm_detects_a_merging_restore_from_the_snapshot_if_queries_hide_
     assert "Mute.snapshot() returns" in deep(Mute, queries=queries).harm
 
 
-def test_deep_storm_fails_if_a_query_raises_on_the_original_but_not_on_its_twin():
+def test_deep_storm_fails_if_a_query_raises_on_only_one_of_two_state_machine_copies():
     class Exhausted(Present):
         def apply(self, name, ctx):
             self.count += 1
@@ -122,7 +122,7 @@ def test_passed_deep_storm_reports_whether_the_order_within_answers_differed():
     assert "Not compared: the order of items within answers" in str(deep(Reversing))
 
 
-def test_deep_storm_over_a_machine_adds_200_commands_to_the_ordinary_storm():
+def test_deep_storm_of_a_state_machine_adds_200_commands_to_the_ordinary_storm():
     def run(**options):
         made = []
 
@@ -140,7 +140,7 @@ def test_deep_storm_over_a_machine_adds_200_commands_to_the_ordinary_storm():
     assert "Not compared: answers, since queries= was not passed. Not compared: other hash seeds" in unwrapped(result)
 
 
-def test_deep_storm_tolerates_exhausted_and_refused_commands():
+def test_deep_storm_tolerates_an_exhausted_command_generator_and_rejected_commands():
     class Picky(Present):
         def check_command(self, name):
             assert name < 70
@@ -155,7 +155,7 @@ def test_deep_storm_tolerates_exhausted_and_refused_commands():
 
 
 @pytest.mark.slow
-def test_deep_storm_applies_the_commands_of_apps_to_the_twins():
+def test_deep_storm_compares_state_machine_copies_on_the_commands_that_application_code_sent():
     def setup(cluster):
         @cluster.on_leader
         async def job(group):
@@ -166,14 +166,14 @@ def test_deep_storm_applies_the_commands_of_apps_to_the_twins():
     assert "the results of 110 commands" in str(deep(Present, commands=None, queries=None, setup=setup))
 
 
-def test_twin_comparison_rejects_a_lambda_machine_and_an_unknown_step():
+def test_comparison_of_state_machine_copies_rejects_a_lambda_factory_and_an_unknown_step():
     with pytest.raises(TypeError, match=r"machine= must be a class.*If you only need to pass settings"):
         deep(lambda: Present())
     with pytest.raises(ValueError, match="the step 'restrat' is not valid"):
         compare_twins(Present, [("restrat",)])
 
 
-def test_equal_answers_ignores_order_but_not_different_values():
+def test_comparison_of_query_results_ignores_order_but_not_different_values():
     def answer(rows, random):
         rows = random.sample(rows, len(rows))
         return {"rows": [machines.Reply({"key": key, "values": random.sample(row, 3)}) for key, row in rows]}
@@ -189,7 +189,7 @@ def test_equal_answers_ignores_order_but_not_different_values():
     assert not equal_answers(1.8e9, 1.8e9 + 0.01)
 
 
-def test_interrupt_while_shrinking_a_twin_failure_keeps_the_failure(monkeypatch):
+def test_interrupt_while_shrinking_a_difference_between_state_machine_copies_keeps_the_failure(monkeypatch):
     monkeypatch.setattr(check, "_similar_difference", lambda *_: signal.raise_signal(signal.SIGINT))
     result = deep(machines.Tickets, queries=None)
     assert "self.count" in result.harm and "interrupted" in result.note
@@ -216,13 +216,13 @@ def test_deep_storm_finds_a_dependence_on_hash_that_only_a_query_reveals():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("machine", [machines.Buckets, machines.AnyName])
-def test_deep_storm_passes_if_only_the_state_or_only_a_query_depends_on_the_hash_seed(machine):
+def test_deep_storm_passes_if_only_the_internal_state_or_only_a_query_depends_on_the_hash_seed(machine):
     result = deep(machine, seed=0)
     assert result and "hash seeds: the results, and the answers" in unwrapped(result)
 
 
 @pytest.mark.slow
-def test_monkeypatch_and_sets_in_results_cause_no_difference_between_twin_processes(monkeypatch):
+def test_state_machines_compared_across_processes_agree_despite_a_monkeypatch_and_sets_in_results(monkeypatch):
     monkeypatch.setattr(machines.Unordered, "apply", lambda self, name, ctx: "patched")
     assert "Compared between processes" in str(deep(machines.Unordered, seed=0, queries=None))
 
@@ -296,7 +296,7 @@ def test_storm_command_runs_deep_storms_over_a_state_machine(tmp_path, capsys):
 # -- ordinary storms and clusters
 
 
-def test_ordinary_storm_distinguishes_an_attribute_lost_in_a_snapshot_from_randomness():
+def test_storm_report_tells_an_incomplete_snapshot_from_randomness_as_the_cause_of_divergence():
     assert storm(NO_SNAPSHOTS, machine=machines.Tickets, **SMALL).harm.endswith("comes from self.count")
     harm = storm(NO_SNAPSHOTS, machine=machines.Lucky, **SMALL).harm
     assert "random numbers" in harm and "snapshot" not in harm
@@ -315,7 +315,7 @@ def test_machines_equal_failure_names_the_attribute_that_the_snapshot_loses():
 
 
 @pytest.mark.parametrize("invariants, lines", [([], 1), ([lambda nodes: False], 0)])
-def test_cluster_logs_differing_machines_only_if_that_is_its_first_violation(invariants, lines, caplog):
+def test_cluster_logs_diverged_state_machines_only_if_that_is_its_first_violation(invariants, lines, caplog):
     async def run():
         cluster = Cluster(3, machine=machines.Lucky, invariants=invariants)
         for name in range(3):

@@ -90,7 +90,7 @@ def verified(nodes: Any) -> None:
         ({"faults": ["full disk", "isolated leader"]}, "this storm had no faults: 'isolated leader', 'full disk'"),
     ],
 )
-def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) -> None:
+def test_storm_warns_if_it_passes_without_having_checked_enough(given: dict[str, Any], text: str) -> None:
     usual: dict[str, Any] = {"node": OneServer, "requests": requests, "invariants": invariants}
     with pytest.warns(RuntimeWarning, match=text) as caught:
         assert storm(0, **usual | given)
@@ -116,7 +116,7 @@ def test_storm_command_fails_if_no_read_is_answered(capsys: pytest.CaptureFixtur
     assert "error: no 'get' request was answered" in capsys.readouterr().err
 
 
-def test_storm_warns_if_a_machine_checked_for_linearizability_gets_only_writes() -> None:
+def test_storm_warns_if_a_state_machine_checked_for_linearizability_gets_only_writes() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
     with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
         storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
@@ -264,7 +264,7 @@ def test_a_storm_without_invariants_gets_no_warning_if_it_has_another_check(chec
     assert storm(0, node=OneServer, requests=requests, peers=1, seconds=1, faults=[], **check_by)
 
 
-def test_only_writes_check_is_skipped_if_the_recorder_has_dropped_rows() -> None:
+def test_storm_warning_about_a_write_only_workload_is_skipped_if_the_recording_was_trimmed() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
     with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
         found = storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)

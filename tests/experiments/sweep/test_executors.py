@@ -61,7 +61,7 @@ def test_sweep_records_an_error_only_for_the_run_that_killed_the_worker():
     assert frame["sum"].drop(index=3).equals(quiet(drawn, {}, 8)["sum"].drop(index=3))
 
 
-def test_every_task_that_a_sweep_submits_has_a_unique_ticket():
+def test_sweep_submits_distinct_tasks_so_that_an_executor_cannot_reuse_earlier_results():
     """Dask treats equal tasks as one, and would return the outcome of an earlier sweep."""
     executor = Blaming(None)
     quiet(drawn, {}, 8, executor)

@@ -215,7 +215,7 @@ def test_cdf_title_counts_included_failed_runs_and_an_unknown_errors_option_is_r
         plot.cdf(FAILED, "took", errors="ignore")
 
 
-def test_legend_labels_rules_by_the_ones_that_are_switched_off():
+def test_plot_legend_labels_each_raft_configuration_by_its_disabled_rules():
     names = ("pre_vote", "check_quorum", "timers_randomised")
     frame = pd.DataFrame({"rules": [Rules(), *(Rules().without(name) for name in names)], "seconds": 1.0})
     _, labels = plot.cdf(frame, "seconds", by="rules").get_legend_handles_labels()
