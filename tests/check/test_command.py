@@ -123,7 +123,9 @@ def test_check_command_prints_the_verdict_or_the_input_error_and_sets_the_exit_s
 
 
 @pytest.mark.parametrize("calls", [["read>5"], ["value>5"], ["get x>5", "delete x>ok", "get x>", "get y>5"]])
-def test_initial_option_sets_the_starting_value_of_the_model(calls: list[str], check: Check) -> None:
+def test_check_command_takes_the_starting_value_of_the_model_from_the_initial_option(
+    calls: list[str], check: Check
+) -> None:
     assert (check(table(*calls))[0], check(table(*calls), "--initial", "5")[0]) == (1, 0)
 
 
@@ -144,7 +146,7 @@ def test_check_command_rejects_a_file_larger_than_max_bytes(check: Check) -> Non
     assert status == 2 and "has more than 100 bytes" in printed
 
 
-def test_seconds_option_ends_the_search_without_a_verdict_and_must_be_positive(check: Check) -> None:
+def test_check_command_time_limit_ends_the_search_without_a_verdict_and_must_be_positive(check: Check) -> None:
     text = table(*[f"inc {2**n}>timeout" for n in range(40)], "value>-1")  # None of the 2**40 possible sums is -1.
     assert check(text, "--seconds", "0.01")[0] == 3
     assert "seconds is above 0, not -1.0" in check(text, "--seconds", "-1")[1]

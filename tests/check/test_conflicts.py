@@ -46,7 +46,7 @@ def random_history(draw):
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("model", [RegisterModel, OwnRegister])
-def test_the_marked_requests_contradict_the_failed_response_and_each_is_needed(model, seed):
+def test_linearizability_report_marks_a_minimal_set_of_requests_that_contradict_the_failed_response(model, seed):
     draw, sizes = random.Random(seed), set()
     for _ in range(300):
         result = linearizable(list(random_history(draw)), model)
@@ -66,13 +66,13 @@ def test_the_marked_requests_contradict_the_failed_response_and_each_is_needed(m
     assert sizes >= {0, 1, 2}
 
 
-def test_the_table_includes_the_conflict_however_many_requests_follow_it():
+def test_linearizability_report_lists_the_conflicting_requests_however_many_requests_follow_them():
     result = linearizable(STALE_READ, RegisterModel)
     assert marked_numbers(result) == [1, 2]
     assert str(result).count("(pending)") == 4 and result._repr_html_().count("conflicts with 3") == 2
 
 
-def test_the_plot_and_the_html_outline_the_conflict_in_red():
+def test_linearizability_plot_and_html_outline_the_conflicting_requests_in_red():
     result = linearizable(STALE_READ, RegisterModel)
     ax = result.plot(Figure().subplots(), limit=5)
     assert [bar.get_x() for bar in ax.patches if to_hex(bar.get_edgecolor()) == RED] == [0, 2, 4]
@@ -81,7 +81,7 @@ def test_the_plot_and_the_html_outline_the_conflict_in_red():
     assert "red outline" in ax.get_xlabel() and "red outline" in result._repr_html_()
 
 
-def test_a_copy_keeps_the_conflict_even_if_the_model_cannot_be_pickled():
+def test_copied_linearizability_result_keeps_the_conflicting_requests_even_with_an_unpicklable_model():
     class Local(OwnRegister):
         pass
 
@@ -89,19 +89,19 @@ def test_a_copy_keeps_the_conflict_even_if_the_model_cannot_be_pickled():
         assert marked_numbers(make_copy(linearizable(STALE_READ[:4], Local))) == [1, 2]
 
 
-def test_the_last_responses_are_shown_if_the_search_for_the_conflict_reaches_its_limit(monkeypatch):
+def test_linearizability_report_shows_the_last_responses_if_finding_the_conflict_takes_too_many_steps(monkeypatch):
     monkeypatch.setattr(conflict, "MAX_STEPS", 10)
     result = linearizable(STALE_READ, RegisterModel)
     assert not marked_numbers(result) and "early 39" in str(result)
 
 
-def test_no_request_is_marked_if_the_contradiction_needs_all_of_a_long_history():
+def test_linearizability_report_marks_no_request_if_the_contradiction_needs_all_of_a_long_history():
     increments = [Operation("a", 2 * n, 2 * n + 1, ("inc", 1)) for n in range(25)]
     result = linearizable([*increments, Operation("a", 50, 51, ("value",), 24)], CounterModel)
     assert not marked_numbers(result) and "expected 25" in str(result)
 
 
-def test_a_failure_is_reported_if_the_model_cannot_handle_a_missing_response():
+def test_linearizability_violation_is_reported_even_if_the_model_cannot_handle_a_missing_response():
     class Lengths:
         init = 0
 

@@ -6,7 +6,7 @@ from groupkit import check
 from groupkit.check import Operation
 
 
-def test_replace_keeps_the_expected_values_that_vars_and_asdict_omit():
+def test_linearizability_result_keeps_expected_values_after_replace_but_omits_them_from_vars_and_asdict():
     history = [Operation("a", 0, 1, ("write", 7), None), Operation("b", 2, 3, ("read",), 8)]
     result = check.linearizable(history, check.RegisterModel)
     assert "expected 7" in str(replace(result))

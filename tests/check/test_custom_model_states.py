@@ -107,7 +107,7 @@ def test_search_does_not_merge_states_that_the_model_can_distinguish(kind):
     assert verdicts == {True, False}
 
 
-def test_inputs_that_differ_only_in_the_order_of_a_dict_are_treated_as_different():
+def test_linearizable_distinguishes_inputs_that_differ_only_in_the_order_of_dict_keys():
     class First:
         init = None
 

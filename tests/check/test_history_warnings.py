@@ -116,7 +116,7 @@ STYLES: list[Any] = [  # (model, write to key k, read of key k, result of a read
 
 
 @pytest.mark.parametrize(("model", "write", "read", "answer"), STYLES)
-def test_passing_result_reports_a_doubt_exactly_if_no_write_is_followed_by_a_read_of_its_key(
+def test_linearizability_pass_has_a_caveat_exactly_if_no_write_is_followed_by_a_read_of_its_key(
     model, write, read, answer
 ) -> None:
     for seed in range(60):
@@ -134,7 +134,7 @@ def test_passing_result_reports_a_doubt_exactly_if_no_write_is_followed_by_a_rea
         assert found.linearizable and ("No answer has shown the state" in str(found)) == (bool(written) and not shown)
 
 
-def test_no_warning_if_an_update_returns_the_state_or_a_read_overlaps_the_write() -> None:
+def test_linearizability_pass_does_not_warn_if_an_update_returns_the_state_or_a_read_overlaps_a_write() -> None:
     assert linearizable([Operation("a", 0, 1, ("inc", 1), 1)], CounterModel)
     assert linearizable([Operation("a", 1, 3, ("write", 1)), Operation("b", 0, 2, ("read",))], RegisterModel)
 
@@ -196,7 +196,7 @@ def test_check_command_suggests_the_initial_option_only_if_an_initial_value_expl
     assert not option or main([str(tmp_path / "h.csv"), *shlex.split(option)]) == 0
 
 
-def test_failed_result_suggests_a_model_with_the_initial_value_that_the_first_read_returned() -> None:
+def test_linearizability_report_suggests_the_value_of_the_first_read_as_the_initial_value() -> None:
     found = linearizable([Operation("a", 0, 1, ("read",), 5)], RegisterModel)
     assert "If the value was 5 before the history began, check with RegisterModel(5)." in str(found)
 
@@ -210,7 +210,7 @@ def test_incomplete_history_raises_undecided_instead_of_giving_a_verdict(calls: 
         Linearizable(RegisterModel)((), history)
 
 
-def test_register_history_equals_plain_operations_but_its_cas_treats_true_as_equal_to_1() -> None:
+def test_recorded_register_history_equals_a_handwritten_one_but_its_cas_treats_true_as_equal_to_1() -> None:
     """``Register`` compares with ``==``, whereas ``RegisterModel`` normally distinguishes ``True`` from 1."""
 
     async def swaps() -> list[Operation]:

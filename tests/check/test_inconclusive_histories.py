@@ -23,7 +23,7 @@ def doubt_about(calls):
     return result.doubt
 
 
-def test_result_has_a_doubt_if_a_long_history_has_no_writes_or_only_repeats_one_write():
+def test_linearizability_result_has_a_caveat_if_a_long_history_has_no_writes_or_repeats_one_write():
     same = [("put", "x", 1), ("get", "x")] * 6
     assert "All writes are the same" in doubt_about(same)
     assert "No call writes" in doubt_about([("get", "x")] * 12)
@@ -41,7 +41,7 @@ async def test_passing_a_cluster_or_a_timeline_to_linearizable_suggests_calling_
         check.linearizable(cluster.timeline, check.RegisterModel)
 
 
-def test_doubt_about_identical_writes_is_reported_only_if_all_written_values_are_equal():
+def test_linearizability_caveat_about_identical_writes_appears_only_if_all_written_values_are_equal():
     for values in product((1, 2), repeat=5):
         calls = [call for value in values for call in (("put", "x", value), ("get", "x"))]
         assert bool(doubt_about(calls)) == (len(set(values)) == 1), values

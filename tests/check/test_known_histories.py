@@ -238,7 +238,7 @@ def test_shortest_failing_prefix_ends_at_the_earliest_failure_among_all_keys() -
     assert result.prefix == (history[2], history[3])
 
 
-def test_failing_prefix_omits_later_calls_and_later_responses() -> None:
+def test_non_linearizable_prefix_of_a_history_omits_calls_and_responses_after_the_violation() -> None:
     history = [
         op("a", 0, 1, "write", 1),
         op("b", 2, 9, "read", gives=1),

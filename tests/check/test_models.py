@@ -151,7 +151,7 @@ def test_exception_in_step_gets_a_note_with_the_operation_and_the_state() -> Non
     assert caught.value.__notes__ == ["while SimpleNamespace checked a: 'ask' -> 1 (called 0, returned 1) in state 0"]
 
 
-def test_step_that_changes_the_state_although_is_read_is_true_raises_value_error() -> None:
+def test_linearizable_raises_value_error_if_the_model_changes_its_state_in_a_declared_read() -> None:
     model = custom_model(lambda state, input, output: (True, state + 1), is_read=lambda input, output: True)
     with pytest.raises(ValueError, match="is_read promises that nothing changes, but step does"):
         linearizable(ASK, model)

@@ -24,7 +24,7 @@ LOST_WRITE = [
 ]
 
 
-def test_report_of_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests():
+def test_linearizability_report_shows_the_verdict_then_the_expected_result_then_the_requests():
     assert str(linearizable(LOST_WRITE, RegisterModel)).splitlines() == [
         "Not linearizable: 5 operations, RegisterModel.",
         "Request 5 (read) returned 1; expected 9.",
@@ -83,7 +83,7 @@ def test_expected_results_agree_with_trying_every_result_in_every_order(model, s
     assert completeness == {True, False}
 
 
-def test_request_table_marks_omitted_requests_before_and_after_a_slow_request():
+def test_linearizability_report_counts_the_requests_it_omits_before_and_after_a_slow_request():
     writes = [Operation("a", 2 * n, 2 * n + 1, ("write", n)) for n in range(30)]
     lines = request_table(linearizable([*writes, Operation("b", 5, 99, ("read",), -1)], RegisterModel))
     assert lines[1].strip() == "... 3 requests omitted" and lines[3].strip() == "... 16 requests omitted"
@@ -104,20 +104,20 @@ def test_custom_value_formatter_masks_the_values_in_the_report(model):
     assert "***" in text and "pin" not in text
 
 
-def test_undecided_has_the_unwrapped_explanation_as_its_message():
+def test_undecided_exception_has_the_results_explanation_without_line_wrapping_as_its_message():
     result = linearizable(busy("register", 50, 5), RegisterModel, budget=5)
     assert max(map(len, str(result).splitlines())) <= 80 < len(result.explanation)
     with pytest.raises(Undecided, match=f"^{re.escape(result.explanation)}$"):
         bool(result)
 
 
-def test_a_result_from_an_older_pickle_shows_the_state_that_it_stored():
+def test_linearizability_result_pickled_by_an_old_release_shows_its_stored_model_state():
     result = linearizable(LOST_WRITE, RegisterModel)
     result.__setstate__(vars(result))  # what 0.16.0 stored
     assert "state must be 9." in seen_and_expected(result) and "write 9" in str(result)
 
 
-def test_a_pickle_of_0_17_keeps_its_expected_result_but_not_as_an_attribute():
+def test_linearizability_result_pickled_by_release_0_17_shows_its_expected_value_but_omits_it_from_vars():
     result = linearizable(LOST_WRITE, RegisterModel)
     result.__setstate__({**vars(result), "_expected": Expected((7,), is_complete=True)})
     assert "expected 7." in seen_and_expected(result) and "_expected" not in vars(result)

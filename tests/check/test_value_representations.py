@@ -308,7 +308,7 @@ def test_csv_read_with_three_decimals_is_accepted_if_a_write_also_has_three_deci
 
 
 @pytest.mark.parametrize("word", ["done", "ok", "success", "ack", "yes"])
-def test_acknowledgement_of_an_append_is_not_mistaken_for_the_new_value(word, tmp_path):
+def test_history_file_acknowledgement_of_an_append_is_not_mistaken_for_the_keys_new_value(word, tmp_path):
     for read, expected in ((f"x{word[-1]}", True), (word, False)):
         rows = [["a", "append k x", 0, 1, word], ["a", f"append k {word[-1]}", 2, 3, word], ["b", "get k", 4, 5, read]]
         assert verdict(read_history(table(tmp_path, rows, ",")), KeyValueModel) == expected

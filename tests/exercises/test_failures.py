@@ -128,7 +128,7 @@ def graded(run, solution, **options):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
-def test_solution_that_hangs_raises_or_floods_fails_only_its_part_in_each_style_of_run(run):
+def test_solution_that_hangs_raises_or_floods_the_network_fails_only_the_affected_exercise_part(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10
     waiting = "was answered" if run is storms else "waited for"
     flood = "messages and timers"
@@ -163,7 +163,7 @@ def test_exception_in_a_solution_during_explore_is_reported_with_its_line_number
     assert "(line " in grade.parts[0].text
 
 
-def test_exception_in_the_exercises_own_run_propagates_instead_of_producing_a_grade():
+def test_exception_in_the_exercise_authors_scenario_propagates_instead_of_producing_a_grade():
     async def misspelt(run):
         async with asyncio.TaskGroup():
             run.strat()
@@ -172,7 +172,7 @@ def test_exception_in_the_exercises_own_run_propagates_instead_of_producing_a_gr
         graded(misspelt, Right)
 
 
-def test_points_raises_not_graded_if_a_run_never_reaches_its_scenario():
+def test_grade_points_raises_not_graded_if_the_simulation_never_reaches_the_required_situation():
     async def never(run):
         run.start()
         await run.reach("a miracle", lambda nodes: False)

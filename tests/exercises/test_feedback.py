@@ -20,7 +20,7 @@ from groupkit.textbook import Raft
 
 @pytest.mark.further
 @pytest.mark.parametrize(("search", "method"), [(votes, "grants_vote"), (appends, "fits"), (commits, "can_commit")])
-def test_a_student_who_copies_the_state_and_the_call_gets_the_reported_results(search, method):
+def test_state_and_call_copied_from_grader_feedback_reproduce_the_reported_results(search, method):
     def sometimes_wrong(self, *arguments, **named):
         """Ignores the state for some arguments."""
         draw = Random(repr((self.log[:1], *arguments, *named.values()))).random()
@@ -51,18 +51,18 @@ def part_with_facts(value="x"):
     return with_feedback(Part("rule", False, ""), Feedback("stored", (facts,), value, value))
 
 
-def test_equality_of_parts_ignores_their_feedback_facts():
+def test_equality_of_exercise_part_results_ignores_their_structured_feedback():
     assert {part_with_facts()} == {Part("rule", False, "stored")}
 
 
-def test_part_shows_its_plain_text_if_the_text_was_replaced_or_the_facts_are_missing():
+def test_exercise_part_shows_its_plain_text_if_that_was_replaced_or_structured_feedback_is_missing():
     part = part_with_facts()
     assert str(replace(part, text="See me.")) == "FAILED  rule\n        See me."
     object.__delattr__(part, "_feedback")  # as in an older pickle
     assert str(part) == "FAILED  rule\n        stored"
 
 
-def test_html_of_a_grade_escapes_every_feedback_fact():
+def test_html_of_a_grade_escapes_every_field_of_the_feedback():
     assert Grade("mine", (part_with_facts("<i>"),))._repr_html_().count("&lt;i&gt;") == 7
 
 
@@ -72,7 +72,7 @@ def test_grade_with_several_failed_parts_suggests_fixing_the_first_one_first():
     assert "One bug" not in str(Grade("raft", (log, replace(disk, missed=("a crash",)))))
 
 
-def test_part_text_uses_the_explanation_of_a_returned_linearizability_result():
+def test_exercise_feedback_includes_the_explanation_of_a_failed_linearizability_check():
     class Mine(Node):
         pass
 
@@ -81,14 +81,14 @@ def test_part_text_uses_the_explanation_of_a_returned_linearizability_result():
     assert result.explanation[:150] in exercise.check(Mine).parts[0].text
 
 
-def test_a_part_is_exported_with_only_its_documented_attributes():
+def test_vars_and_asdict_of_an_exercise_part_contain_only_its_documented_attributes():
     part = part_with_facts()
     assert list(vars(part)) == list(asdict(part)) == ["name", "passed", "text", "cluster", "missed"]
     assert Part(*astuple(part)) == part
 
 
 @pytest.mark.parametrize("protocol", [0, pickle.HIGHEST_PROTOCOL])
-def test_a_pickled_part_keeps_its_facts(protocol):
+def test_pickled_exercise_part_keeps_its_structured_feedback(protocol):
     part = part_with_facts()
     loaded = pickle.loads(pickle.dumps(part, protocol))
     assert vars(loaded) == vars(part)

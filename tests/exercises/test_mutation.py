@@ -28,7 +28,7 @@ def test_each_documented_surviving_mutant_exists_and_has_a_reason(exercise):
 
 @pytest.mark.long
 @pytest.mark.parametrize("exercise", RIGHT)
-def test_sampled_mutants_lose_marks_get_a_warning_or_are_known_to_be_harmless(exercise, tmp_path):
+def test_sampled_mutants_of_correct_solutions_lose_marks_get_a_warning_or_are_known_to_be_harmless(exercise, tmp_path):
     survey = command.Survey(exercise, command.Results(tmp_path / "results"), effort=1)
     right = RIGHT[exercise][0]
     for mutant in command.shuffled(exercise, right, seed=1)[:5]:
@@ -45,7 +45,7 @@ def test_sampled_mutants_lose_marks_get_a_warning_or_are_known_to_be_harmless(ex
         ("raft", "('term', 'vote', 'log') -> ('term', 'vote')"),
     ],
 )
-def test_incorrect_mutant_is_caught_by_both_the_grader_and_the_independent_judge(exercise, change):
+def test_buggy_mutant_of_a_solution_is_caught_by_both_the_grader_and_an_independent_checker(exercise, change):
     right = RIGHT[exercise][0]
     (solution,) = (one.applied(right) for one in mutants(right[0]) if one.change.endswith(change))
     assert judges.broken(exercise, solution, effort=1)

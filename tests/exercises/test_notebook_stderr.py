@@ -72,7 +72,7 @@ def test_captured_stderr_is_escaped_and_pickled_but_is_not_a_field_of_the_grade(
 
 
 @pytest.mark.slow
-def test_warning_filters_and_recorders_still_see_groupkits_warnings(front):
+def test_warning_filters_and_recorders_still_see_groupkits_warnings_during_grading(front):
     recorded = "with warnings.catch_warnings(record=True) as caught: exercise.check(Mine)\nprint(caught[0].category)"
     assert "RepeatabilityWarning" in check(front, "time.time()", recorded)[0]
     strict = "with warnings.catch_warnings(action='error', category=groupkit.GroupkitWarning):\n"
@@ -81,7 +81,7 @@ def test_warning_filters_and_recorders_still_see_groupkits_warnings(front):
 
 
 @pytest.mark.slow
-def test_text_reaches_stderr_after_the_check_and_if_there_is_no_grade(front):
+def test_stderr_output_is_not_captured_after_grading_and_is_not_lost_if_grading_raises(front):
     assert check(front, "pass", "exercise.check(Mine)\nprint('later', file=sys.stderr)")[1] == "later\n"
     never_awaited = "print('kept', file=sys.stderr); __import__('asyncio').sleep(0)"
     _, stderr, errors = check(front, never_awaited)

@@ -208,7 +208,7 @@ def test_unreached_scenario_or_incomplete_search_leaves_a_submission_without_a_s
     assert grade["score"] is None and words in grade["error"]
 
 
-def test_may_miss_reports_an_unreached_scenario_and_passes_the_part_only_if_another_run_completes():
+def test_exercise_that_allows_unreached_scenarios_reports_them_and_needs_one_completed_run_to_pass():
     lenient, idle = type("Lenient", (Trial,), {"may_miss": True}), type("Idle", (Node,), {})
     parts = [Section("some", "", [Trial.check, never]), Section("all", "", [never])]
     grade = Exercise("one", "", "", lenient, parts).check(idle)
@@ -233,7 +233,7 @@ def test_new_command_explains_errors_in_the_definition_of_a_custom_exercise(name
     assert words in capsys.readouterr().err
 
 
-def test_invariant_without_a_return_and_check_without_an_await_are_reported_to_the_author():
+def test_exercise_author_is_told_about_an_invariant_without_return_and_a_check_without_await():
     def forgets_await(run):
         run.start()
         assert run.until(lambda nodes: False)

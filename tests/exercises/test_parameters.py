@@ -62,7 +62,7 @@ STYLES = [
 
 
 @pytest.mark.parametrize("base", [exercises.vote.Start, Raft])
-def test_adapted_method_receives_the_right_arguments_with_any_style_of_signature(base):
+def test_solution_method_receives_the_right_arguments_with_any_style_of_signature(base):
     for parameters, values in STYLES:
         method = eval(f"lambda self, {parameters}: [{values}]")
         solution = adapted(type("Mine", (base,), {"grants_vote": method}), ["grants_vote"])
@@ -98,7 +98,7 @@ def test_method_with_the_wrong_number_of_parameters_fails_and_shows_the_required
 
 
 @pytest.mark.slow
-def test_method_may_have_any_signature_if_the_solution_also_overrides_its_caller():
+def test_solution_method_may_have_any_signature_if_the_solution_also_overrides_its_caller():
     class Mine(exercises.commit.Start):
         def find_committed(self):
             for index in range(self.committed + 1, len(self.log) + 1):

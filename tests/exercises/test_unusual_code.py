@@ -36,7 +36,7 @@ def asserted(run):
 
 @pytest.mark.parametrize("steps", [in_a_task, in_a_gather, asserted])
 @pytest.mark.parametrize("number", [0, 1])
-def test_assertions_in_tasks_and_on_storm_or_explore_results_decide_the_grade(steps, number):
+def test_assertions_in_asyncio_tasks_and_on_fault_storm_or_explore_results_decide_the_grade(steps, number):
     class Mine(Node):
         def __init__(self):
             self.number = number
@@ -75,11 +75,11 @@ def test_type_error_in_a_background_task_of_a_run_propagates_from_check():
         grade_with_task(compares)
 
 
-def test_scenario_that_a_background_task_never_reaches_sets_the_doubt_of_the_grade():
+def test_grade_is_inconclusive_if_a_background_task_never_reaches_its_scenario():
     assert "never reached: a leader" in grade_with_task(lambda run: run.reach("a leader", lambda nodes: False)).doubt
 
 
-def test_request_timeout_in_a_background_task_does_not_fail_the_part():
+def test_request_timeout_in_a_background_task_does_not_fail_the_exercise():
     async def only_asks(run):
         await run.cluster["a"].request(0, timeout=1)
 

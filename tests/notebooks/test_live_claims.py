@@ -59,7 +59,7 @@ async def step_to_commit(cluster):
 
 @each_pause
 @virtual
-async def test_lesson_01_e_wins_the_first_election_and_the_leader_applies_a_write_before_its_followers(pause):
+async def test_lesson_01_peer_e_is_elected_first_and_the_leader_applies_a_write_before_its_followers(pause):
     reader, cluster = await start_lesson(1, pause)
     reader.reads("`e` has the shortest arc", "so no follower starts another election", "e leads term 1")
     assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
@@ -126,7 +126,7 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
 @pytest.mark.in_ci
 @pytest.mark.parametrize("pause", [0, 0.01, 0.03, 0.1])
 @virtual
-async def test_lesson_01_followers_commit_index_rises_while_the_old_leader_is_down_under_run_all(pause):
+async def test_lesson_01_run_all_cells_shows_a_followers_commit_index_rising_while_the_old_leader_is_down(pause):
     reader, cluster = await start_lesson(1, pause)
     reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
     for cell in reader.cells[4:]:
@@ -140,7 +140,7 @@ async def test_lesson_01_followers_commit_index_rises_while_the_old_leader_is_do
 
 @each_pause
 @virtual
-async def test_lesson_01_three_of_five_peers_commit_a_write_and_the_health_line_warns(pause):
+async def test_lesson_01_three_of_five_peers_commit_a_write_and_the_dashboard_warns_about_one_more_failure(pause):
     reader, cluster = await start_lesson(1, pause)
     reader.reads("Any two peers may fail now", "warns you that the next failure would stop the cluster")
     await reader.run("leader_elected()")
@@ -340,7 +340,7 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
 
 @each_pause
 @virtual
-async def test_lesson_03_quick_shop_loses_a_confirmed_order_and_the_waits_print_what_the_text_says(pause):
+async def test_lesson_03_shop_that_confirms_an_order_before_it_commits_loses_it_and_outputs_match_the_text(pause):
     reader, cluster = await start_lesson(3, pause)
     for _ in TWICE:
         await reader.run("when().online()")
@@ -431,7 +431,7 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
 
 
 @virtual
-async def test_lesson_02_check_quorum_alone_has_fewer_but_longer_outages_than_neither_rule():
+async def test_lesson_02_check_quorum_without_pre_vote_has_fewer_but_longer_outages_than_with_both_disabled():
     reader = SlowReader(2)
     await reader.run("async def repair")
     await reader.run("runs = {}")

@@ -42,7 +42,7 @@ async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_d
 
 @quick_or_slow
 @virtual
-async def test_lesson_07_runs_with_the_students_pair_and_a_cut_link_gives_two_primaries(reading):
+async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_link_gives_two_primaries(reading):
     says(7, "Both get the same number", "repair the link: both servers remain primaries")
     student = Student(7, reading)
     del student.names["Careful"], student.names["pair"]
@@ -64,7 +64,7 @@ async def test_lesson_07_runs_with_the_students_pair_and_a_cut_link_gives_two_pr
 
 
 @virtual
-async def test_lesson_08_plot_of_the_stale_weak_read_has_wide_bars_and_all_labels():
+async def test_lesson_08_history_plot_of_a_stale_read_draws_operations_wide_enough_and_labels_them_all():
     student = Student(8, reading=60)
     for _ in range(2):
         await student.run("machine=Register")
@@ -189,7 +189,7 @@ async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_elect
 
 @pytest.mark.slow
 @virtual
-async def test_lesson_11_shrunk_storm_shows_a_vote_for_a_candidate_with_an_older_last_term():
+async def test_lesson_11_minimized_fault_storm_shows_a_vote_for_a_candidate_with_an_older_last_term():
     says(11, "`b` has the committed entry, yet it voted for `a`, whose last entry is from an older term")
     student = Student(11)
     student.names["grade"] = True

@@ -8,7 +8,7 @@ from tests.notebooks.student import Student, says
 
 @pytest.mark.further
 @virtual
-async def test_lesson_10_log_repair_advances_one_reply_per_run_of_the_cell_and_matches_the_solution():
+async def test_lesson_10_log_repair_cell_advances_one_reply_per_run_and_prints_the_stated_next_and_match_index():
     says(10, "Run it three times", "`matchIndex` is 4 for both followers", "It is still 0")
     student = Student(10)
     await student.run("pace = 0.003", "pace = float('inf')")

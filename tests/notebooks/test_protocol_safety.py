@@ -131,7 +131,9 @@ PAIRS = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", PAIRS)
-def test_lesson_07_search_finds_violations_in_exactly_the_unsafe_primary_backup_variants(name, goes_alone, is_right):
+def test_lesson_07_model_checking_finds_violations_in_exactly_the_unsafe_primary_backup_variants(
+    name, goes_alone, is_right
+):
     adds = client("ab", [ADD], last=2, pause=1)
     peers = group(without_heartbeats(pair(name, goes_alone)), "ab", ann=adds, bob=adds)
     assert search(peers, timers=3 if len(goes_alone) == 2 else 2, duplicates=1).verdict == verdict(is_right)
@@ -139,7 +141,9 @@ def test_lesson_07_search_finds_violations_in_exactly_the_unsafe_primary_backup_
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", [case for case in PAIRS if "WithoutVersions" not in case])
-def test_lesson_07_storms_find_violations_in_exactly_the_unsafe_primary_backup_variants(name, goes_alone, is_right):
+def test_lesson_07_fault_storms_find_violations_in_exactly_the_unsafe_primary_backup_variants(
+    name, goes_alone, is_right
+):
     """``WithoutVersions`` is omitted: only the search swaps the last two copies before a failover."""
     adds = client("aab", [ADD])
     assert survives_storms(group(pair(name, goes_alone), "ab", ann=adds, bob=adds)) == is_right
@@ -148,7 +152,7 @@ def test_lesson_07_storms_find_violations_in_exactly_the_unsafe_primary_backup_v
 @pytest.mark.parametrize("dead", "ab")
 @pytest.mark.parametrize("name, goes_on", [("Careful", True), ("Patient", False)])
 @virtual
-async def test_lesson_07_careful_pair_continues_after_one_crash_but_patient_pair_stops(name, goes_on, dead):
+async def test_lesson_07_primary_backup_continues_after_one_crash_only_if_a_server_may_act_alone(name, goes_on, dead):
     adds = client("ab", [ADD], last=3, pause=1)
     for moment in (0.05, 0.15, 0.25, 0.35):  # The request, copy, confirmation or response is in flight.
         async with Cluster(group(lesson(7)[name], "ab", ann=adds, bob=adds), latency=0.1) as cluster:
@@ -160,7 +164,7 @@ async def test_lesson_07_careful_pair_continues_after_one_crash_but_patient_pair
 
 
 @virtual
-async def test_lesson_07_careful_pair_loses_a_confirmed_write_after_a_second_crash():
+async def test_lesson_07_primary_backup_with_failover_loses_a_confirmed_write_after_a_second_crash():
     cluster = Cluster(2, node=lesson(7)["Careful"])
     cluster.kill("b")
     await cluster.clock.advance(2)
@@ -326,7 +330,7 @@ def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_serv
 
 @pytest.mark.slow
 @pytest.mark.parametrize("timers", [1, 2])
-def test_lesson_10_elected_protocol_is_linearizable_only_until_the_second_election(timers):
+def test_lesson_10_simplified_leader_protocol_is_linearizable_only_until_the_second_election(timers):
     class Client(lesson(6)["Client"]):
         def on_start(self):  # without retries, as lesson 10 says
             self.send_request("a", ADD, key=1)

@@ -106,7 +106,7 @@ def test_lesson_06_retried_write_is_harmless_only_with_one_client_and_ordered_li
 
 @pytest.mark.parametrize("name, primaries", [("Quick", 2), ("Careful", 2), ("Patient", 1)])
 @virtual
-async def test_lesson_07_cut_link_gives_two_primaries_except_in_the_patient_pair_which_stops(name, primaries):
+async def test_lesson_07_cut_link_gives_two_primaries_except_in_the_variant_that_waits_for_its_backup(name, primaries):
     says(7, "writes | two primaries |", "| continues | two primaries |", "| `Patient` | stops | stops |")
     cluster = Cluster(2, node=lesson(7)[name])
     cluster.cut("a", "b")
@@ -128,7 +128,7 @@ async def test_lesson_07_cut_link_gives_two_primaries_except_in_the_patient_pair
     ],
 )
 @virtual
-async def test_lesson_07_pair_with_a_witness_needs_two_of_three_servers_to_continue_alone(faults, confirming):
+async def test_lesson_07_primary_backup_with_a_witness_needs_two_of_three_servers_to_continue_alone(faults, confirming):
     says(7, "At most one server continues alone", "unless the survivor already had permission")
 
     class Witness(Node):
@@ -179,7 +179,7 @@ async def test_lesson_09_quorum_writes_tolerate_exactly_the_stated_number_of_cra
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_lesson_10_vote_solution_agrees_with_the_elections_table_of_a_situation(seed):
+def test_lesson_10_vote_solution_agrees_with_the_quiz_on_who_votes_for_whom_given_random_logs(seed):
     question = Situation.random(seed=seed)
     logs = {line[0]: [*map(int, line.split()[1:])] for line in str(question).splitlines()}
     for candidate, voters in question.elections().iloc[:, 0].items():
@@ -309,7 +309,7 @@ async def test_lesson_14_commits_can_stall_unless_a_new_voter_catches_up_first()
 
 
 @virtual
-async def test_lesson_14_rolling_update_needs_fewer_transfers_if_the_new_leader_is_already_updated():
+async def test_lesson_14_rolling_update_needs_fewer_leadership_transfers_if_the_new_leader_is_already_updated():
     says(14, "fewer transfers are then needed")
 
     async def transfers(heirs):
@@ -343,7 +343,7 @@ async def test_lesson_14_membership_bug_of_2015_commits_the_stated_voters_and_va
 
 @pytest.mark.parametrize("d_has_it", [True, False])
 @virtual
-async def test_lesson_14_old_leader_can_win_again_only_if_d_lacks_the_entry_of_term_2(d_has_it):
+async def test_lesson_14_old_leader_can_win_again_only_if_the_deciding_voter_lacks_the_new_leaders_entry(d_has_it):
     says(14, "If `d` receives it, `d` refuses to vote for `a`", "If `d` does not receive it, `a` can still win")
     cluster = schedules.own_term_before_change.cluster(rule=True)
 
@@ -388,7 +388,7 @@ async def test_lesson_14_two_of_five_peers_cannot_change_the_voters_and_may_lack
 
 
 @virtual
-async def test_lesson_14_minority_side_of_a_bonded_group_wins_after_healing_if_its_term_is_higher():
+async def test_lesson_14_with_a_bonded_quorum_the_minority_wins_after_a_partition_heals_if_its_term_is_higher():
     cluster, leader = await led(5, machine=KeyValue, quorum="bonded")
     small = others(cluster, leader)[:2]
     cluster.partition(small, others(cluster, *small))

@@ -98,7 +98,7 @@ async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
 
 
 @virtual
-async def test_lesson_04_table_of_writes_follows_the_window_of_the_plot():
+async def test_lesson_04_table_of_writes_updates_to_the_time_range_selected_in_the_plot():
     reader, _ = await bad_day()
     reader.reads("from about 17 to 25 seconds", "Only at `b`, `c` and `d`")
     shown = []
@@ -115,7 +115,7 @@ async def test_lesson_04_table_of_writes_follows_the_window_of_the_plot():
 
 
 @virtual
-async def test_lesson_04_explain_replays_the_crash_and_the_election():
+async def test_lesson_04_outage_explanation_replays_the_leaders_crash_and_the_next_election():
     reader, _ = await bad_day()
     reader.reads("at about 6 seconds", "replays the crash of `d` and the election of `b`", "Most of the outage")
     await reader.run("copy = fork(")
@@ -130,7 +130,7 @@ async def test_lesson_04_explain_replays_the_crash_and_the_election():
 
 
 @virtual
-async def test_lesson_04_second_day_has_slow_links_at_one_peer_but_no_outage():
+async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_outage():
     reader, _ = await bad_day()
     reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
     await reader.run("def second_day")

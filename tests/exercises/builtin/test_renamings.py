@@ -110,7 +110,7 @@ def first_wrong_case(name):
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", [name for name, (_, words) in RULES.items() if words])
-def test_renamed_states_expose_a_bug_that_small_values_hide(name, monkeypatch):
+def test_grader_exposes_a_bug_that_small_values_hide_by_substituting_other_values(name, monkeypatch):
     monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # Skip the slow, unchanged states.
     text, words = first_wrong_case(name)
     assert words in text
@@ -118,13 +118,13 @@ def test_renamed_states_expose_a_bug_that_small_values_hide(name, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RULES)
-def test_smallest_wrong_case_describes_the_bug_and_a_correct_rule_has_none(name):
+def test_grader_describes_the_smallest_counterexample_to_a_buggy_rule_and_finds_none_for_a_correct_one(name):
     text, words = first_wrong_case(name)
     assert words in text and bool(text) == bool(words)
 
 
 @pytest.mark.slow
-def test_bug_that_shows_in_the_original_small_states_is_reported_without_a_renaming():
+def test_grader_feedback_uses_small_values_if_they_are_enough_to_show_the_bug():
     _, solution = voter(lambda term, index: str(index))
     part = exercises.vote.check(solution).parts[2]
     assert "Your log is [(2, 'x')]" in part.text and "digit" not in part.text

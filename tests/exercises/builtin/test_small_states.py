@@ -20,13 +20,13 @@ pytestmark = pytest.mark.further
 
 
 @pytest.mark.slow
-def test_part_that_fails_only_on_a_small_state_keeps_the_timeline_of_its_last_run():
+def test_exercise_part_that_fails_only_on_a_constructed_state_keeps_the_timeline_of_its_last_run():
     (part,) = only("vote", "one vote in each term").check(mistakes.IgnoresTheTerm).parts
     assert part.text.startswith("The smallest wrong case: ") and not part.passed
     assert part.timeline is not None and not part.cluster.violations
 
 
-def test_acceptor_bug_that_needs_no_crash_is_also_explained_in_the_part_with_crashes():
+def test_paxos_acceptor_bug_that_needs_no_crash_is_also_explained_in_the_feedback_on_crashes():
     printed = str(exercises.acceptor.check(mistakes.AcceptsOnce))
     assert "You did not accept" in printed.partition("FAILED  with crashes")[2]
 
@@ -41,7 +41,7 @@ def test_acceptor_bug_that_needs_no_crash_is_also_explained_in_the_part_with_cra
         ("acceptor", mistakes.SavesNoPromise, ["with crashes"]),
     ],
 )
-def test_solution_with_a_single_bug_fails_only_the_part_about_that_bug(name, solution, failed):
+def test_solution_with_a_single_bug_fails_only_the_exercise_part_about_that_bug(name, solution, failed):
     grade = getattr(exercises, name).check(solution)
     assert [part.name for part in grade.parts if not part.passed] == failed and not grade.doubt
 
@@ -171,20 +171,20 @@ def test_solution_that_overrides_other_raft_methods_is_graded_by_its_behaviour(n
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, rule", [("vote", GivesUpItsOwnVote), ("commit", mistakes.ThreeAreEnough)])
-def test_rule_that_is_wrong_only_in_unreached_states_raises_not_graded(name, rule):
+def test_solution_is_not_graded_if_its_rule_is_wrong_only_in_states_that_it_may_never_reach(name, rule):
     grade = small_states_only(name, PreVote, rule)
     with pytest.raises(exercises.NotGraded, match="not all reached, since the class replaces start_election"):
         grade.points()
     assert not grade and "Not graded: " in str(grade) and "The smallest wrong case" in str(grade)
 
 
-def test_undecided_part_sets_the_doubt_of_a_grade_even_if_another_part_failed():
+def test_grade_reports_why_an_exercise_part_is_undecided_even_if_another_part_failed():
     undecided = exercises.Part("undecided", False, "Not graded: the reason.\nA case.", missed=("the reason.",))
     assert exercises.Grade("vote", (exercises.Part("failed", False, "wrong"), undecided)).doubt == "the reason."
 
 
 @pytest.mark.slow
-def test_raft_exercise_checks_the_vote_rule_on_small_states():
+def test_full_raft_exercise_reports_a_vote_granted_to_a_request_from_an_earlier_term():
     class Mine(Raft):
         grants_vote, is_complete = mistakes.IgnoresTheTerm.grants_vote, mistakes.Vote.is_complete
 
@@ -192,7 +192,7 @@ def test_raft_exercise_checks_the_vote_rule_on_small_states():
 
 
 @pytest.mark.slow
-def test_raft_written_from_scratch_is_checked_on_renamed_states_if_it_uses_the_textbook_messages():
+def test_raft_written_from_scratch_is_checked_with_large_log_indexes_if_it_uses_the_textbook_messages():
     methods = {name: value for name, value in vars(Raft).items() if name == "__init__" or not name.startswith("_")}
     own = type("Own", (Node,), methods)
 
@@ -215,14 +215,14 @@ def test_raft_written_from_scratch_is_checked_on_renamed_states_if_it_uses_the_t
     assert small_states_only("raft", CountsFromZero)
 
 
-def test_figure_2_committed_is_the_only_extra_attribute_that_may_be_durable():
+def test_figure_2_grader_accepts_only_the_commit_index_as_additional_persistent_state():
     further = ("role", "leader", "committed", "applied", "votes", "next", "match", "requests")
     sets = [names for size in range(len(further) + 1) for names in combinations(further, size)]
     classes = {names: type("Mine", (Raft,), {"durable": (*Raft.durable, *names)}) for names in sets}
     assert [names for names, cls in classes.items() if not list(needless_attributes(cls))] == [(), ("committed",)]
 
 
-def test_only_a_passing_grade_for_a_whole_protocol_says_that_it_is_not_a_proof():
+def test_grade_for_a_whole_protocol_says_that_it_is_not_a_proof_only_if_the_solution_passes():
     whole = only("two_phase_commit", "votes")
     grade = whole.check(*two_phase_commit.PAIRS[0])
     assert "does not prove" in str(grade) and "does not prove" in grade._repr_html_()

@@ -69,7 +69,7 @@ def test_wrong_solution_fails_the_expected_part_with_the_expected_feedback(name,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, solution, words", mistakes.WARNED, ids=[one[2][0] for one in mistakes.WARNED])
-def test_bug_outside_the_task_gives_a_warning_and_costs_no_points(name, solution, words):
+def test_bug_in_code_that_the_exercise_does_not_ask_for_gives_a_warning_and_costs_no_points(name, solution, words):
     grade = getattr(exercises, name).check(*solution)
     (warning,) = grade.warnings
     assert grade.points() == 1 and all(word in warning for word in words) and warning in unwrapped(grade)
@@ -93,7 +93,7 @@ IDLE = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", IDLE)
-def test_solution_that_makes_no_progress_fails_every_part(name):
+def test_solution_that_makes_no_progress_fails_every_part_of_its_exercise(name):
     grade = ALL[name].check(*IDLE[name])
     assert all("\nThe run: " in part.text for part in grade.parts), str(grade)
 
@@ -114,5 +114,5 @@ def test_raft_follower_that_commits_up_to_its_own_log_length_fails_with_scaled_t
     assert "State Machine Safety" in only("raft", "log").check(Mine).parts[0].text
 
 
-def test_at_least_10_correct_and_20_wrong_solutions_are_collected():
+def test_grader_is_tested_with_at_least_10_correct_and_20_wrong_sample_solutions():
     assert len(correct_solutions()) >= 10 and len(mistakes.ALL) >= 20

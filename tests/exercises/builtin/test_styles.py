@@ -89,7 +89,7 @@ def test_each_valid_implementation_style_passes_and_reaches_every_scenario_of_th
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol, style", CASES)
-def test_each_common_bug_is_found_by_its_designated_run_in_every_implementation_style(protocol, style):
+def test_grader_finds_each_common_bug_with_the_intended_scenario_in_every_implementation_style(protocol, style):
     exercise = protocol.__name__.lower()
     runs = {run.__name__: run for run in runs_of(exercise)}
     unnoticed = [

@@ -71,23 +71,25 @@ def quick_grade(solution):
     ("protocol", "has_bug"),
     [(Raft, False), (RestartsWhenItStepsDown, False), (RestartsForEachRequest, True), (RestartsForEachNewTerm, True)],
 )
-def test_only_a_follower_that_restarts_its_timer_after_refusing_a_vote_gets_the_remark(protocol, has_bug, timeouts):
+def test_grader_gives_an_election_timer_hint_only_if_a_follower_restarts_it_after_refusing_a_vote(
+    protocol, has_bug, timeouts
+):
     assert (REMARK in unwrapped(quick_grade(with_timeouts(protocol, *timeouts)))) == has_bug
 
 
 @pytest.mark.parametrize("style", STYLES)
-def test_timer_restart_remark_does_not_depend_on_the_style_of_a_solution(style):
+def test_grader_hint_about_election_timer_restarts_does_not_depend_on_the_coding_style(style):
     assert REMARK not in unwrapped(quick_grade(styles.made(styles.Raft, style)))
     assert REMARK in unwrapped(quick_grade(styles.made(StyledWithRestart, style)))
 
 
 @pytest.mark.parametrize(("solution", "has_bug"), [(raft.Server, True), (raft.Poller, False), (raft.Stepwise, False)])
-def test_timer_restart_remark_does_not_depend_on_how_a_solution_implements_its_timer(solution, has_bug):
+def test_grader_hint_about_election_timer_restarts_does_not_depend_on_the_timer_implementation(solution, has_bug):
     """``Server.newer_term`` restarts the timer for each higher term, in any role."""
     assert (REMARK in unwrapped(quick_grade(solution))) == has_bug
 
 
-def test_timer_restart_remark_is_displayed_but_is_not_exported():
+def test_grader_hint_about_election_timer_restarts_is_displayed_but_not_exported():
     right, wrong = [quick_grade(with_timeouts(protocol, 0.15, 0.3)) for protocol in (Raft, RestartsForEachNewTerm)]
     assert REMARK in wrong._repr_html_()
     assert wrong.warnings == () and vars(wrong).keys() == vars(right).keys()
@@ -97,7 +99,7 @@ def test_timer_restart_remark_is_displayed_but_is_not_exported():
 
 
 @pytest.mark.slow
-def test_a_vote_rule_that_restarts_the_timer_keeps_full_marks_and_gets_the_remark():
+def test_vote_solution_that_restarts_the_election_timer_gets_full_marks_and_a_hint():
     class Mine(exercises.vote.Start):
         def grants_vote(self, candidate, term, last_index, last_term):
             if self.role == "follower":
@@ -120,7 +122,7 @@ class Mine(Raft):
 
 
 @pytest.mark.slow
-def test_grading_command_prints_the_timer_restart_remark_but_omits_it_from_the_json_file(tmp_path, capsys):
+def test_grading_command_prints_the_election_timer_hint_but_omits_it_from_the_json_file(tmp_path, capsys):
     solution, result = tmp_path / "vote.py", tmp_path / "grade.json"
     solution.write_text(SUBMISSION, encoding="utf-8")
     assert main(["vote", str(solution), "--json", str(result)]) == 0

@@ -92,7 +92,7 @@ def test_solution_that_depends_on_skipped_code_is_not_graded_but_unrelated_bugs_
 
 
 @pytest.mark.parametrize("name, low", list(product(["Mine", "Answer"], [None, 0])))
-def test_submission_is_not_graded_if_skipped_code_may_define_the_solution(name, low, graded, tmp_path):
+def test_submission_is_not_graded_if_code_that_the_grader_skips_may_define_the_solution(name, low, graded, tmp_path):
     (tmp_path / "answer.py").write_text(right := solution(1.5, name), encoding="utf-8")
     for cell in (
         "%run answer.py", f"if __name__ == '__main__':\n{indent(right, '  ')}",
@@ -133,7 +133,7 @@ def test_solution_that_depends_on_a_missing_module_is_not_graded_but_unrelated_b
     assert graded("import absent\nLOW = 0", solution(low), "absent.draw(Mine, LOW)")["score"] == 0
 
 
-def test_selecting_an_empty_template_class_reports_an_attempt_in_another_class(graded):
+def test_grading_an_unfilled_template_class_points_to_the_students_attempt_in_another_class(graded):
     error = graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
     assert "contains an attempt in Answer, but Mine is incomplete: specify Answer" in error
     assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1

@@ -58,7 +58,7 @@ def test_paxos_class_of_lesson_17_can_be_graded_with_the_acceptor_exercise(solve
 
 
 @pytest.mark.parametrize("name", [name for name in ALL if name != "acceptor"])
-def test_template_matches_only_its_own_exercise_and_a_solution_takes_precedence_over_it(name, load):
+def test_grader_matches_a_template_only_to_its_own_exercise_and_prefers_a_filled_in_solution(name, load):
     template = command.notebook(look_up(name))["cells"][1]["source"]
     first = "Coordinator" if name == "two_phase_commit" else "Mine"
     assert chosen(load(template)) == {name: (first, False)}
@@ -91,7 +91,7 @@ def test_raft_assembled_from_the_five_small_exercises_passes_but_is_not_graded_a
 
 
 @pytest.mark.parametrize("durable", [(), ("term", "vote"), ("term", "log"), ("vote", "log")])
-def test_disk_solution_that_omits_a_durable_attribute_fails_the_random_faults_part(durable):
+def test_persistence_solution_that_omits_a_durable_attribute_fails_under_random_faults(durable):
     grade = exercises.disk.check(type("Mine", (exercises.disk.Start,), {"durable": durable}))
     assert not grade.parts[2].passed and (durable or grade.score == 0)
 
@@ -109,7 +109,7 @@ def test_rewritten_class_is_selected_even_if_it_has_the_name_of_a_lesson_example
     assert chosen(loaded) == {"two_phase_commit": ("Coordinator", True)}
 
 
-def test_template_counts_as_filled_in_if_a_later_cell_sets_its_attribute(load):
+def test_exercise_template_counts_as_filled_in_if_a_later_cell_sets_its_attribute(load):
     loaded = load(notebook("from groupkit import exercises", exercises.disk.begin, "Mine.durable = ('log',)"))
     assert chosen(loaded) == {"disk": ("Mine", True)}
 
