@@ -76,7 +76,7 @@ async def test_finally_block_of_a_killed_app_has_no_effect_even_if_the_peer_rest
 
 
 @pytest.mark.parametrize(("fault", "repair", "stale"), [("kill", "restart", False), ("freeze", "thaw", True)])
-def test_on_leader_app_of_a_deposed_leader_runs_again_after_a_thaw_but_not_a_restart(fault, repair, stale):
+def test_leader_only_task_of_a_deposed_leader_resumes_after_a_freeze_but_not_after_a_restart(fault, repair, stale):
     async def main():
         (cluster, old), terms = await led(), []
 
@@ -193,7 +193,7 @@ def test_timeline_records_app_logs_only_as_filtered_and_redacted_by_the_handlers
     assert ("open" in handler.stream.getvalue()) != quiet
 
 
-def test_apps_advance_no_time_at_infinite_pace_and_follow_a_finite_pace():
+def test_application_tasks_do_not_advance_the_clock_at_infinite_speed_but_run_at_a_finite_speed():
     async def main(loop):
         async with Cluster(1) as cluster:
             ticks = []
@@ -265,7 +265,7 @@ def test_an_app_may_be_defined_before_an_event_loop_runs(wait):
 
 
 @virtual
-async def test_app_receives_its_peer_in_a_custom_protocol():
+async def test_per_peer_application_task_receives_its_peer_in_a_cluster_with_a_custom_protocol():
     class Echo(Node):
         def on_client_request(self, request, value):
             self.answer(request, self.id)
@@ -331,7 +331,7 @@ async def test_exception_in_a_posted_sync_or_async_function_is_raised_in_the_scr
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual
-async def test_on_leader_app_starts_at_most_once_per_term_even_with_slow_disks(peers, protocol):
+async def test_leader_only_application_task_starts_at_most_once_per_term_even_with_slow_disks(peers, protocol):
     cluster, random, terms = Cluster(peers, **protocol), Random(1), []
 
     @cluster.on_leader

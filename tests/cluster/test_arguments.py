@@ -144,7 +144,7 @@ def test_durations_must_be_finite_non_negative_numbers(bad: Any) -> None:
         assert repr(bad) in str(caught.value)
 
 
-def test_at_refuses_an_unknown_verb_or_a_missing_argument() -> None:
+def test_scheduling_a_fault_refuses_an_unknown_fault_name_or_a_missing_argument() -> None:
     cluster = Cluster(3)
     with pytest.raises(
         ValueError, match=r"at\(\.\.\.\) got the unknown verb 'explode'; the valid verbs are kill, restart, freeze"

@@ -74,7 +74,7 @@ async def test_last_sample_of_timeline_committed_is_not_lost_to_rounding():
 
 
 @virtual
-async def test_timeline_between_without_bounds_does_not_grow_with_the_run():
+async def test_timeline_slice_without_bounds_keeps_its_end_time_while_the_run_continues():
     cluster = Cluster(3, seed=7)
     await cluster.clock.advance(5)
     part = cluster.timeline.between()

@@ -28,7 +28,7 @@ from tests.helpers import INC, led, others, virtual
 
 @pytest.mark.parametrize("machine", [Counter, KeyValue, NoOp, Register])
 @virtual
-async def test_a_client_writes_waits_and_pauses_until_it_is_stopped(machine):
+async def test_load_client_pauses_for_its_interval_after_each_committed_write_until_it_is_stopped(machine):
     cluster = Cluster(3, machine=machine)
     client, other = cluster.client(every=0.5), cluster.client(peer=cluster["c"])
     assert cluster.clients == [client, other] and (client.peer, other.peer) == ("a", "c")
@@ -168,7 +168,7 @@ async def test_apply_error_caused_by_a_client_is_raised_in_the_waiting_code():
 
 
 @virtual
-async def test_commands_lists_each_request_to_a_node_with_its_outcome():
+async def test_commands_dataframe_lists_each_request_to_a_custom_node_with_its_outcome():
     cluster = Cluster(2, node=Even)
     cluster.kill("b")
     for peer, value, timeout in [("a", 2, None), ("a", 1, None), ("b", 2, None), ("a", 0, 0.5), ("a", 0, None)]:

@@ -128,7 +128,7 @@ async def test_scheduled_faults_are_recorded_at_their_times_and_in_order() -> No
 
 
 @virtual
-async def test_at_calls_a_function_between_two_events_and_records_what_it_does() -> None:
+async def test_scheduled_function_runs_between_simulation_events_and_its_actions_are_recorded_for_replay() -> None:
     cluster, leader = await led(3, seed=4)
     start, seen = cluster.clock.now, []
 
@@ -156,7 +156,7 @@ async def test_at_calls_a_function_between_two_events_and_records_what_it_does()
 
 
 @pytest.mark.parametrize("pace", [1.0, float("inf")])
-def test_at_calls_its_function_at_the_exact_virtual_time_at_any_pace(pace: float) -> None:
+def test_scheduled_function_is_called_at_the_exact_virtual_time_at_any_clock_speed(pace: float) -> None:
     async def main() -> None:
         cluster, times = Cluster(3, pace=pace), []
 
@@ -174,7 +174,7 @@ def test_at_calls_its_function_at_the_exact_virtual_time_at_any_pace(pace: float
 
 
 @virtual
-async def test_at_refuses_an_unsuitable_function_and_propagates_the_exception_of_a_valid_one() -> None:
+async def test_scheduling_refuses_an_async_or_mismatched_function_and_propagates_errors_of_a_valid_one() -> None:
     cluster = Cluster(3)
 
     async def later(cluster: Cluster) -> None: ...
@@ -334,7 +334,7 @@ async def test_authorize_prevents_bonds_with_rejected_peers() -> None:
 
 
 @virtual
-async def test_post_defers_a_fault_and_refuses_an_unknown_verb() -> None:
+async def test_cluster_post_injects_a_fault_later_and_refuses_an_unknown_fault_name() -> None:
     cluster, leader = await led()
     cluster.post("kill", leader)
     assert cluster[leader].alive

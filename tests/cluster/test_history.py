@@ -148,7 +148,7 @@ async def test_linearizable_invariant_detects_a_stale_read_in_the_last_request_o
 
 
 @virtual
-async def test_holds_condition_may_make_a_weak_query_while_linearizability_is_checked() -> None:
+async def test_custom_wait_condition_may_make_a_weak_query_while_linearizability_is_checked() -> None:
     cluster = Cluster(1, machine=Register, invariants=[check.Linearizable(check.RegisterModel())])
     group = cluster["a"].group
     group.execute(Register.Write(1))

@@ -142,7 +142,7 @@ async def test_links_are_reported_as_too_slow_only_if_no_leader_is_elected(cases
 
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @virtual
-async def test_quick_links_are_not_blamed_for_a_lost_majority(fault):
+async def test_error_for_a_lost_majority_does_not_blame_latency_if_the_links_are_fast(fault):
     async with Cluster(5, seed=1) as cluster:
         write = cluster["a"].group.execute("x")
         for peer in "bc":

@@ -56,7 +56,9 @@ def overlooked():
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("at_leader", [False, True])
 @pytest.mark.parametrize("way", [*APPS, *OTHERS])
-def test_unseen_machine_error_fails_a_strict_run_with_apps_and_is_otherwise_reported(way, at_leader, strict, caplog):
+def test_unseen_state_machine_error_fails_a_strict_run_with_application_tasks_and_is_otherwise_reported(
+    way, at_leader, strict, caplog
+):
     async def main():
         cluster, leader = await led(machine=Fragile, strict=strict)
         _kept = (APPS | OTHERS)[way](cluster, leader if at_leader else others(cluster, leader)[0])
@@ -149,7 +151,7 @@ async def with_idle_app(with_app):
 @pytest.mark.in_ci
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
-def test_machine_error_received_by_the_main_task_gives_no_warning_and_is_logged_unless_raised_there(
+def test_state_machine_error_seen_by_the_main_task_gives_no_warning_and_is_logged_unless_raised_there(
     way, with_app, in_task, caplog
 ):
     take, raises = WAYS[way]
@@ -169,7 +171,9 @@ def test_machine_error_received_by_the_main_task_gives_no_warning_and_is_logged_
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_app", [False, True])
-def test_machine_error_received_only_by_another_task_is_logged_and_gives_a_warning(way, main_awaits, with_app, caplog):
+def test_state_machine_error_received_only_by_a_background_task_is_logged_and_gives_a_warning(
+    way, main_awaits, with_app, caplog
+):
     take, _ = WAYS[way]
 
     async def main():
@@ -191,7 +195,7 @@ def test_machine_error_received_only_by_another_task_is_logged_and_gives_a_warni
 @pytest.mark.parametrize("way", [awaited, returned_by_gather, asked_for])
 @pytest.mark.parametrize("holder", [asyncio.gather, lambda call: asyncio.create_task(passed_on(call))])
 @pytest.mark.parametrize("with_app", [False, True])
-def test_machine_error_retrieved_later_from_a_task_or_gather_gives_no_warning(holder, way, with_app):
+def test_state_machine_error_retrieved_later_from_a_task_or_gather_gives_no_warning(holder, way, with_app):
     async def main():
         cluster, call = await with_idle_app(with_app)
         holding = holder(call)
@@ -202,7 +206,7 @@ def test_machine_error_retrieved_later_from_a_task_or_gather_gives_no_warning(ho
     assert not overlooked()
 
 
-def test_machine_error_caused_by_a_client_is_reported_if_only_another_task_waits(caplog):
+def test_state_machine_error_caused_by_a_client_is_reported_if_only_a_background_task_is_waiting(caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         cluster.client(peer=leader, command=INC(13))
@@ -228,7 +232,7 @@ def test_fork_reports_a_machine_error_caused_by_a_new_command(failed_before, cap
 
 
 @pytest.mark.parametrize("change", [lambda fork, _: fork.set_latency(0.02), lambda fork, peer: fork.kill(peer)])
-def test_fork_with_only_new_faults_does_not_report_a_recorded_machine_error_again(change, caplog):
+def test_fork_that_only_adds_faults_does_not_report_a_recorded_state_machine_error_again(change, caplog):
     async def main():
         cluster, leader = await led(machine=Fragile)
         await cluster.clock.advance(5)
@@ -276,7 +280,7 @@ def test_notebook_shows_a_machine_error_exactly_once(tmp_path):
 
 
 @pytest.mark.parametrize("way", ["the last of many", "returned by a task", "as the cause"])
-def test_machine_error_received_indirectly_by_the_main_task_gives_no_warning(way):
+def test_state_machine_error_received_indirectly_by_the_main_task_gives_no_warning(way):
     async def wrapped(call):
         raise RuntimeError from await awaited(call)
 
@@ -297,7 +301,7 @@ def test_machine_error_received_indirectly_by_the_main_task_gives_no_warning(way
     assert not overlooked()
 
 
-def test_machine_error_retrieved_later_from_its_future_gives_no_warning():
+def test_state_machine_error_retrieved_later_from_its_future_gives_no_warning():
     async def main():
         cluster, leader = await led(machine=Fragile)
         call = cluster[leader].group.execute(INC(13))
@@ -322,7 +326,7 @@ def test_replay_and_fork_do_not_report_a_recorded_machine_error_again(caplog):
     assert not caplog.messages and not overlooked()
 
 
-def test_a_storm_reports_a_machine_error_only_in_its_result(caplog):
+def test_fault_storm_reports_a_state_machine_error_in_its_result_without_logging_or_warning(caplog):
     assert "unlucky" in storm(0, peers=3, seconds=2, machine=Fragile, commands=lambda _: INC(13), shrink=False).harm
     assert not caplog.messages and not overlooked()
 

@@ -118,7 +118,7 @@ async def test_errors_for_guessed_cluster_arguments_and_attributes_show_the_righ
 
 
 @virtual
-async def test_view_includes_the_changed_latency_on_the_links_of_a_new_peer():
+async def test_cluster_view_shows_an_earlier_latency_change_on_the_links_of_a_newly_added_peer():
     cluster = Cluster(3)
     cluster.set_latency(0.2)
     cluster.add_peer("d")

@@ -192,7 +192,7 @@ async def test_timelines_can_be_copied_but_live_handles_cannot() -> None:
     assert groupkit.replay(copies[1]).timeline.digest() == copies[0].digest()
 
 
-def test_pickled_storm_keeps_its_result_but_not_its_cluster() -> None:
+def test_pickled_fault_storm_keeps_its_result_but_not_its_cluster() -> None:
     storm = groupkit.storm(5, seconds=3)
     far = pickle.loads(pickle.dumps(storm))
     assert far == storm and far.cluster is None and storm.cluster is not None
@@ -245,7 +245,7 @@ async def test_calls_from_another_thread_are_refused_with_a_hint() -> None:
 
 
 @virtual
-async def test_run_refuses_a_wait_and_run_sync_refuses_an_uncalled_method_with_a_hint() -> None:
+async def test_groupkit_run_refuses_an_awaitable_and_run_sync_refuses_an_uncalled_method_with_a_hint() -> None:
     cluster, _ = await led()
     with pytest.raises(TypeError, match=r"not <Wait for .*: in a cell, await it directly"):
         groupkit.run(cluster.when().leader_elected())  # type: ignore[arg-type]

@@ -59,7 +59,7 @@ def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world
 }
 
 
-def test_the_tested_steps_match_the_guide_to_adding_a_fault():
+def test_contributor_guide_to_adding_a_fault_lists_the_same_steps_as_the_test_that_follows_it():
     section = (ROOT / "docs/contributing/extending.md").read_text(encoding="utf-8").partition("## Add a fault")[2]
     assert re.findall(r"^\| \d\..*? \| `(\S+)` \|", section, re.MULTILINE) == list(STEPS)
     assert "_cut_as_described" in section and "EACH_OTHER_PEER" in section

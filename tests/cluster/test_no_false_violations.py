@@ -58,7 +58,9 @@ async def change_voters(cluster, random):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("features", [" ".join(FEATURES), *FEATURES])
-def test_correct_runs_with_any_features_report_no_violation(features, seed, monkeypatch):
+def test_correct_runs_with_snapshots_observers_voter_changes_or_batches_report_no_violation(
+    features, seed, monkeypatch
+):
     monkeypatch.setattr(log, "MAX_ENTRIES_PER_MESSAGE", 2)  # so that short batches are sent in parts
     random = Random(seed)
 
@@ -92,13 +94,13 @@ def test_correct_runs_with_any_features_report_no_violation(features, seed, monk
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 9))
-def test_storms_of_correct_protocols_report_no_violation(seed):
+def test_fault_storms_on_the_built_in_raft_report_no_safety_violation(seed):
     assert storm(seed, seconds=5, invariants=RAFT_SAFETY, shrink=False)
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(12))
-def test_runs_from_given_logs_report_no_violation(seed):
+def test_fault_storms_that_start_from_random_initial_logs_report_no_safety_violation(seed):
     given = Situation(random_logs(Random(seed), "abcde"))
     assert storm(seed, node=given, seconds=5, invariants=RAFT_SAFETY, shrink=False)
 

@@ -45,7 +45,7 @@ async def is_noted(kind, action):
 
 
 @pytest.mark.parametrize("kind", HANDLES)
-def test_public_calls_and_misspelt_attributes_trigger_the_on_call_hook(kind):
+def test_public_calls_and_misspelt_attributes_trigger_the_hook_that_reports_failed_background_tasks(kind):
     async def main():
         async with Cluster(1, machine=Counter) as cluster:
             names = ["tpyo", *[name for name in dir(HANDLES[kind](cluster)) if not name.startswith("_")]]
@@ -54,7 +54,7 @@ def test_public_calls_and_misspelt_attributes_trigger_the_on_call_hook(kind):
     assert run(main) == NOT_NOTED[kind]
 
 
-def test_unknown_peer_lookup_and_latest_changed_trigger_the_on_call_hook():
+def test_unknown_peer_lookup_and_waiting_for_a_new_value_trigger_the_hook_that_reports_failed_tasks():
     async def main():
         assert await is_noted("cluster", lambda cluster: cluster["z"])
 

@@ -23,7 +23,7 @@ def three_places(**options: Any) -> Cluster:
     return Cluster(5, machine=Counter, places=PLACES, latency=LATENCY, **options)
 
 
-def test_a_link_has_the_latency_of_its_peers_or_else_of_their_places() -> None:
+def test_link_uses_the_latency_set_for_its_two_peers_or_else_that_between_their_datacentres() -> None:
     cluster = three_places()
     for ends, expected in {
         "ac": (0.04, 0.04), "db": (0.04, 0.04), "ec": (0.06, 0.07), "ce": (0.06, 0.07), "eb": (0.001, 0.001),
@@ -50,7 +50,7 @@ async def test_commit_latency_depends_on_the_distance_to_the_majority() -> None:
     assert "place" not in Cluster(3).timeline.commands()
 
 
-def test_set_latency_overrides_the_latencies_of_places_and_none_restores_them() -> None:
+def test_set_latency_overrides_the_latencies_between_datacentres_and_none_restores_them() -> None:
     cluster = three_places()
     cluster.set_latency(0.04)
     changed = cluster.view()["wires"]
@@ -71,7 +71,7 @@ def test_set_latency_overrides_the_latencies_of_places_and_none_restores_them() 
 
 
 @virtual
-async def test_a_new_peer_can_join_a_place_and_the_run_can_be_saved_and_replayed(tmp_path: Path) -> None:
+async def test_new_peer_can_join_a_datacentre_and_the_run_can_be_saved_and_replayed(tmp_path: Path) -> None:
     cluster = three_places()
     await cluster.when().leader_elected()
     cluster.add_peer("f", place="north")
@@ -104,7 +104,7 @@ class Echo(Node):
 
 
 @virtual
-async def test_latencies_between_places_apply_to_custom_protocols() -> None:
+async def test_latencies_between_datacentres_apply_to_custom_protocols() -> None:
     cluster = Cluster(5, node=Echo, places=PLACES, latency=LATENCY)
     assert cluster["a"].node.latency == (0.001, 0.07), "from the fastest to the slowest link"
     await cluster.clock.advance(1)
@@ -158,7 +158,9 @@ async def test_latencies_between_places_apply_to_custom_protocols() -> None:
         ),
     ],
 )
-def test_invalid_places_and_latencies_are_refused_with_a_precise_message(options: dict[str, Any], text: str) -> None:
+def test_invalid_datacentres_and_latencies_are_refused_with_a_precise_message(
+    options: dict[str, Any], text: str
+) -> None:
     for kind in ({}, {"node": Echo}):
         with pytest.raises((TypeError, ValueError)) as refused:
             Cluster(5, **{"places": PLACES, **options, **kind})
@@ -175,7 +177,7 @@ def test_invalid_places_and_latencies_are_refused_with_a_precise_message(options
         ({"latencies": [["east", "west", 0.04, -1]]}, "-1 is not a number of seconds"),
     ],
 )
-def test_invalid_places_and_latencies_in_a_saved_run_are_refused(meta: dict[str, Any], text: str) -> None:
+def test_invalid_datacentres_and_latencies_in_a_saved_run_are_refused(meta: dict[str, Any], text: str) -> None:
     with pytest.raises(ValueError, match=re.escape(text)):
         schema.meta(meta)
 

@@ -54,14 +54,14 @@ SLOW = ("plot.", "storm", "sweep", "rerun", "Schedule.", "replay", "Timeline.sav
 
 
 @pytest.mark.parametrize("door", DOORS, ids=lambda door: door.label)
-def test_every_required_parameter_of_a_public_call_has_a_sample_value(door: Door) -> None:
+def test_invalid_argument_tests_have_a_valid_value_for_every_required_parameter_of_the_public_api(door: Door) -> None:
     for name in door.required:
         assert door.welcome(name) is not None, (
             f"{door.label} has a parameter {name!r} that no test knows: add a value to WELCOME in public_calls.py"
         )
 
 
-def test_every_public_class_is_listed_in_the_tables_of_public_calls() -> None:
+def test_every_public_class_is_covered_by_the_invalid_argument_tests_or_explicitly_excluded() -> None:
     assert not unknown_classes(), "say in public_calls.py how to reach their calls, or in LEFT_OUT why not"
 
 
@@ -186,6 +186,8 @@ def test_junk_arguments_are_accepted_or_clearly_refused_and_lose_no_data(
     [("Group.execute", "timeout", 1e308), ("Cluster.at", "seconds_from_now", 1e308), ("explore", "ignore", "zoe"),
      ("Group.execute", "command", self_containing_list()), ("plot.spacetime", "messages", 2.5)],
 )  # fmt: skip
-def test_rare_invalid_arguments_are_handled_cleanly(label, name, junk, tmp_path):
+def test_extreme_arguments_such_as_huge_timeouts_or_cyclic_lists_work_or_are_clearly_refused(
+    label, name, junk, tmp_path
+):
     (door,) = [door for door in DOORS if door.label == label]
     run(lambda: check_call(tmp_path, door, name, junk), seed=1)

@@ -143,7 +143,7 @@ def test_plain_with_statement_on_a_cluster_suggests_async_with():
 
 
 @virtual
-async def test_at_passes_the_cluster_unless_the_function_has_no_parameters():
+async def test_scheduled_function_receives_the_cluster_unless_it_has_no_parameters():
     cluster, _ = await led()
     start, leader, seen = cluster.clock.now, cluster.leader(), []
     cluster.at(1, lambda: seen.append(cluster.clock.now))

@@ -142,14 +142,14 @@ class GreetsOnce(Node):
 
 
 @pytest.mark.slow
-def test_storm_finds_a_bug_that_needs_a_fault_in_the_first_milliseconds() -> None:
+def test_fault_storm_finds_a_bug_that_needs_a_fault_in_the_first_milliseconds() -> None:
     given: Any = {"node": GreetsOnce, "peers": 2, "faults": ["partition"], "settled": lambda nodes: nodes["a"].greeted}
     found = next(found for seed in range(20) if not (found := storm(seed, **given)))
     assert "seconds" not in found.replay_line and "c.partition" in found.script and not found.shrunk()
     assert storm(found.plan.seed, seconds=10, **given)
 
 
-def test_short_storm_does_not_fail_slow_protocols_or_stateful_invariants() -> None:
+def test_extra_short_run_of_a_fault_storm_does_not_fail_slow_protocols_or_stateful_invariants() -> None:
     class Slow(Forgets):
         def on_client_request(self, request: Any, value: Any) -> None:
             self.asked = self.now > 1

@@ -26,7 +26,7 @@ async def test_status_is_immutable_and_matches_the_individual_getters():
 
 
 @virtual
-async def test_changed_resolves_on_user_calls_while_the_clock_is_paused():
+async def test_wait_for_a_status_change_resolves_on_user_calls_while_the_clock_is_paused():
     cluster, leader = await led()
     cluster.clock.pause()
     group = cluster[leader].group
@@ -94,7 +94,7 @@ async def test_the_status_of_a_users_node_is_a_copy_of_its_attributes():
 
 
 @virtual
-async def test_latest_advances_no_time_and_keeps_its_last_value_after_the_cluster_closes():
+async def test_latest_value_watcher_does_not_advance_the_clock_and_keeps_its_value_after_the_cluster_closes():
     cluster, leader = await led()
     latest, now = cluster[leader].group.when().committed().latest(), cluster.clock.now
     waiting = asyncio.gather(latest.changed(), latest.ended)

@@ -330,7 +330,9 @@ CHECKS = [
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(24))
-def test_random_feature_combination_with_interrupts_and_trimming_equals_the_plain_run(seed, tmp_path, monkeypatch):
+def test_keyboard_interrupts_and_a_trimmed_recording_do_not_change_a_run_with_random_features(
+    seed, tmp_path, monkeypatch
+):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
     fallback_loop()  # asyncio complains of a loop whose constructor was interrupted, so make it before
     case = Case(seed)

@@ -114,7 +114,7 @@ async def test_dir_lists_only_working_attributes_and_exported_names():
 
 @pytest.mark.parametrize("jedi", [False, pytest.param(True, marks=pytest.mark.slow)])
 @virtual
-async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_call(jedi):
+async def test_tab_completion_offers_plot_keywords_first_and_works_on_the_result_of_a_method_call(jedi):
     cluster, _ = await led()
     names = {"timeline": cluster.timeline, "when": cluster["a"].group.when()}
     exec("from groupkit import CursorWatcher, Index, Timeline", names)  # IPython looks for return types here

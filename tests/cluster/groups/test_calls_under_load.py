@@ -57,7 +57,7 @@ CALLS = {
 ROUND_TRIPS = 7  # a joint change takes longest: forwarding, catching up, and two log entries
 
 
-def test_table_of_calls_covers_every_awaitable_group_method():
+def test_response_time_tests_under_load_cover_every_awaitable_group_method():
     methods = inspect.getmembers(Group, inspect.isfunction)
     awaitable = {name for name, method in methods if method.__annotations__.get("return", "").startswith("Wait")}
     assert {name for name in awaitable if not name.startswith("_")} == set(CALLS)

@@ -62,7 +62,7 @@ async def test_execute_many_appends_its_commands_contiguously_and_in_order() -> 
 
 
 @virtual
-async def test_feed_resolves_when_the_index_is_assigned_without_waiting_for_the_commit() -> None:
+async def test_feeding_a_command_resolves_when_its_log_index_is_assigned_without_waiting_for_the_commit() -> None:
     cluster, leader = await led()
     cluster.drop(lambda m: m.kind == "append_reply")
     assert cluster[leader].group.feed(INC()).done()
@@ -222,7 +222,7 @@ async def test_execute_timeout_raises_outcome_unknown_if_submitted_and_offline_o
 
 
 @virtual
-async def test_timeout_of_a_committed_command_is_not_recorded() -> None:
+async def test_command_that_commits_before_its_timeout_is_not_later_recorded_as_having_an_unknown_outcome() -> None:
     cluster, leader = await led()
     waits = [cluster[name].group.execute(INC(), timeout=1) for name in (leader, others(cluster, leader)[0])]
     await asyncio.gather(*waits)

@@ -20,7 +20,7 @@ class Ring(Node):
 
 
 @virtual
-async def test_earlier_states_of_writing_peers_trip_an_invariant_only_once_and_are_not_reported():
+async def test_invariant_that_fails_on_outdated_state_during_a_disk_write_does_so_once_and_is_not_reported():
     alarms = []
 
     def no_token_is_lost(nodes, messages):

@@ -95,7 +95,7 @@ LEADS = {"role": "leader", "saved": 1}
     [("none", 1), ("wipe", 0), ("unsynced", 0), ("unfinished", 0), ("wiped client", 1), ("other group", 1)],
 )
 @virtual
-async def test_one_leader_a_term_counts_a_crashed_leader_unless_a_disk_of_its_group_lost_data(fault, expected):
+async def test_election_safety_check_remembers_a_crashed_leader_unless_a_disk_of_its_group_lost_data(fault, expected):
     peers = {"one": {"a": Claims, "b": Claims, "x": Idle}, "two": {"c": Claims}}
     cluster = Cluster(peers, invariants=[one_leader_a_term])
     await cluster["c"].request(LEADS)
@@ -114,7 +114,9 @@ async def test_one_leader_a_term_counts_a_crashed_leader_unless_a_disk_of_its_gr
 
 @pytest.mark.parametrize(("term", "expected"), [(1, []), (2, ["leader_has_committed_entries"])])
 @virtual
-async def test_only_a_leader_of_the_same_or_a_later_term_needs_the_entries_of_a_crashed_peer(term, expected):
+async def test_safety_check_requires_a_crashed_peers_committed_entries_only_in_leaders_of_its_term_or_later(
+    term, expected
+):
     for _ in range(2):  # the invariants must not keep state from the first cluster
         cluster = Cluster(2, node=Claims, invariants=RAFT_SAFETY)
         await cluster["a"].request({"term": 2, "log": [(1, "x")], "committed": 1})
@@ -171,7 +173,7 @@ LEADER = 7
 
 
 @virtual
-async def test_raft_safety_checks_a_group_without_logs_while_its_clients_are_down():
+async def test_raft_safety_finds_two_leaders_among_servers_without_logs_while_the_client_group_is_down():
     class Elects(Node):
         role, term, leader = 0, 1, None  # it has no ``__init__``
 
@@ -274,7 +276,7 @@ class Record:
 @pytest.mark.parametrize("holder", [None, Opaque, Record, lambda items: [items]])
 @pytest.mark.parametrize("on_disk", [False, True])
 @virtual
-async def test_stateful_invariant_sees_the_original_objects_and_no_unfinished_write(entry, holder, on_disk):
+async def test_stateful_invariant_receives_uncopied_log_entries_and_no_unfinished_disk_write(entry, holder, on_disk):
     def log_of(node):
         return node.state if holder is None else node.state[0] if type(node.state) is list else node.state.items
 
@@ -338,7 +340,7 @@ async def test_invariant_that_counts_messages_or_reads_outside_state_has_no_fals
 
 
 @virtual
-async def test_invariant_sees_the_written_state_of_all_built_in_raft_peers_on_busy_disks():
+async def test_invariant_sees_only_the_persisted_log_of_each_built_in_raft_peer_during_slow_disk_writes():
     seen, longest = [], {}
 
     def only_grows(nodes):

@@ -88,7 +88,7 @@ class Declared:
 
 @pytest.mark.parametrize("check", [guessed, declared, Declared()])
 @virtual
-async def test_invariant_declared_stateless_sees_peers_that_write_continuously(check):
+async def test_invariant_declared_stateless_finds_a_violation_while_peers_write_to_disk_continuously(check):
     async with Cluster(2, node=Busy, seed=1, invariants=[check]) as cluster:
         cluster.slow_disk("a", 0.05)
         cluster.slow_disk("b", 0.05)

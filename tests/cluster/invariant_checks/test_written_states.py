@@ -130,7 +130,7 @@ FLAT = "list", "set", "deque", "Counter"
 @pytest.mark.further
 @pytest.mark.parametrize("depth", [0, 1, pytest.param(2, marks=pytest.mark.slow)])
 @virtual
-async def test_invariant_sees_a_writing_peer_in_its_earlier_state_or_not_at_all_for_any_container(depth):
+async def test_invariant_never_sees_the_state_of_an_unfinished_disk_write_whatever_container_holds_it(depth):
     class Payer(Node):
         durable, balance = ("balance",), 10  # the instance has no balance before its first write
 
@@ -201,7 +201,7 @@ async def test_invariant_sees_consistent_states_if_log_entries_are_mutated_in_pl
 
 
 @virtual
-async def test_invariant_sees_the_written_part_of_a_log_of_dicts_during_each_write():
+async def test_invariant_sees_only_the_persisted_part_of_a_log_of_dicts_during_a_disk_write():
     class Logs(Node):
         durable = ("log",)
 
@@ -253,7 +253,7 @@ class Agree:
     "invariant", [agree, Agree(1), Agree(1).__call__, partial(agree, first=1), lambda nodes: agree(nodes, ())]
 )
 @virtual
-async def test_stateless_invariant_compares_nodes_with_arbitrary_objects_on_busy_disks(invariant):
+async def test_stateless_invariant_finds_a_violation_in_nodes_that_hold_arbitrary_objects_on_slow_disks(invariant):
     cluster = Cluster(2, node=Replica, invariants=[invariant])
     for peer, seconds in ("a", 0.051), ("b", 0.067):
         cluster.slow_disk(peer, seconds)
@@ -417,7 +417,7 @@ async def test_object_shared_between_nodes_causes_no_false_violation_on_slow_dis
 
 @pytest.mark.parametrize("make", [queue.Queue, queue.SimpleQueue])
 @virtual
-async def test_invariant_that_consumes_an_outside_queue_has_no_false_alarm_on_a_slow_disk(make):
+async def test_invariant_that_drains_a_queue_filled_by_a_node_has_no_false_alarm_on_a_slow_disk(make):
     todo = make()
 
     class Reports(Node):
@@ -472,7 +472,7 @@ async def test_transient_violation_that_involves_all_peers_is_reported_during_a_
 
 
 @virtual
-async def test_invariant_with_a_history_sees_no_value_whose_response_waits_for_the_disk():
+async def test_invariant_sees_node_state_consistent_with_the_client_history_while_a_response_awaits_the_disk():
     def all_answered(nodes, history):
         return all(node.count <= sum(call.ret is not None for call in history) for node in nodes)
 

@@ -90,7 +90,7 @@ def test_task_that_fails_during_another_cell_is_reported_once_below_its_own_cell
         "fail(KeyError(), asyncio.sleep(0))",  # this task does not use groupkit
     ],
 )
-def test_exempt_task_failures_print_nothing_below_the_cell(front, coroutine):
+def test_notebook_does_not_report_background_task_errors_that_are_routine_or_unrelated_to_groupkit(front, coroutine):
     cell = front.finish(front.start(f"task = asyncio.create_task({coroutine})"))
     assert front.run(LET_FAIL) == "" and front.run(AWAIT)
     assert front.text(cell) == ""

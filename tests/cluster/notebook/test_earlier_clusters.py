@@ -13,7 +13,7 @@ STALE = "belongs to an earlier cluster, not to the present `cluster`: use cluste
 
 
 @pytest.mark.slow
-def test_group_of_a_replaced_cluster_is_reported_once_and_in_the_hint_of_a_wait(tmp_path):
+def test_notebook_notes_once_and_in_a_wait_hint_that_a_group_belongs_to_a_replaced_cluster(tmp_path):
     with front_end(tmp_path) as front:
         front.run("from groupkit import Cluster, Counter, fork")
         for between, stale in [

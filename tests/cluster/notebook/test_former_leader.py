@@ -97,7 +97,7 @@ async def test_step_down_explanation_names_the_later_term_that_deposed_the_leade
 
 
 @pytest.mark.slow
-def test_step_down_note_appears_below_an_uncaught_error_and_leaves_the_error_unchanged(tmp_path):
+def test_notebook_notes_below_an_uncaught_request_error_that_the_leader_stepped_down(tmp_path):
     with front_end(tmp_path) as front:
         front.run("""
 from groupkit import Cluster, Counter, Offline

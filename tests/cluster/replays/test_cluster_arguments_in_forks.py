@@ -84,7 +84,7 @@ def outcome(cluster):
     return cluster.timeline.digest(), cluster.status(), cluster.history(failed=True)
 
 
-def test_table_of_arguments_covers_the_parameters_of_cluster():
+def test_fork_and_replay_tests_cover_the_constructor_parameters_of_cluster():
     tried = {name for arguments in ARGUMENTS for name in arguments}
     assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "misplaced", "pace", "record"}
 
@@ -114,7 +114,7 @@ class TestScripts:
 
 
 @virtual
-async def test_fork_of_a_run_with_an_on_leader_app_keeps_virtual_app_time():
+async def test_fork_inherits_the_setting_that_runs_asyncio_sleep_of_application_code_in_virtual_time():
     cluster, leader = await led(app_time="virtual")
     writes = []
 
@@ -147,7 +147,7 @@ async def test_replay_keeps_the_timeout_of_a_request_whose_await_raised_an_unrel
 
 
 @virtual
-async def test_fork_with_another_node_class_skips_a_call_that_has_become_impossible():
+async def test_fork_with_another_node_class_skips_a_recorded_message_drop_that_has_become_impossible():
     cluster = Cluster(3, node=textbook.Raft)
     cluster[await cluster.when().leader_elected()].request("x")
     cluster.drop_message(cluster.in_flight()[-1])

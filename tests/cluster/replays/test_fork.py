@@ -99,7 +99,7 @@ async def test_unchanged_fork_reproduces_its_recording(seeds, node):
 @pytest.mark.parametrize(
     "options", [{}, {"quorum": "bonded"}, {"node": textbook.Raft, "invariants": []}], ids=["Raft", "bonded", "nodes"]
 )
-def test_unchanged_fork_of_a_storm_equals_its_replay(seeds, options):
+def test_unchanged_fork_of_a_fault_storm_recording_equals_its_replay(seeds, options):
     async def main(recording, at):
         # A storm may end between two simultaneous events, so both runs continue a little longer.
         end = recording.end + 1
@@ -144,7 +144,7 @@ def repetitions(lines, place, row, faults):
 @SEEDS
 @PROTOCOLS
 @virtual
-async def test_fork_without_a_fault_equals_the_script_without_that_line(seeds, node):
+async def test_fork_that_omits_a_fault_equals_a_fresh_run_of_the_script_without_that_fault(seeds, node):
     for seed in seeds:
         lines = script(seed)
         recording = await run_script(lines, seed, node)
@@ -300,7 +300,7 @@ async def test_fork_drops_the_same_message_even_if_its_number_has_changed():
 
 
 @virtual
-async def test_forks_and_replays_say_that_apps_do_not_run_again():
+async def test_forks_and_replays_say_that_application_tasks_do_not_run_again():
     cluster = Cluster(3, machine=Counter)
 
     @cluster.on_leader
@@ -370,7 +370,7 @@ async def test_fork_refuses_invalid_arguments():
 
 
 @virtual
-async def test_fork_refuses_to_omit_a_stall_alone_but_accepts_it_among_other_faults():
+async def test_fork_refuses_to_omit_only_a_recorded_event_loop_stall_but_accepts_it_among_other_faults():
     cluster = Cluster(3, seed=7)
     leader = await cluster.when().leader_elected()
     run_of(cluster).world.record("stall", None, 0.5)  # recorded as the pump would; a real stall would block the test
@@ -384,7 +384,7 @@ async def test_fork_refuses_to_omit_a_stall_alone_but_accepts_it_among_other_fau
 
 
 @virtual
-async def test_every_fork_verifies_its_past_and_can_be_garbage_collected(monkeypatch):
+async def test_every_fork_is_compared_with_its_recording_up_to_the_fork_point_and_can_be_garbage_collected(monkeypatch):
     from groupkit.cluster.replays import fork as module
 
     recording, compared = await run_script(script(1), 1), []

@@ -205,7 +205,7 @@ async def run_write_loop(write, fault, peer="b"):
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]
 )
 @virtual
-async def test_fork_matches_a_live_run_or_has_one_caveat_if_the_script_reacted_to_the_cluster(
+async def test_fork_matches_a_live_run_or_says_once_that_it_may_differ_if_the_script_awaited_the_cluster(
     write, fault, peer, caplog
 ):
     faulty, healthy = await run_write_loop(write, fault, peer), await run_write_loop(write, None, peer)
@@ -220,7 +220,7 @@ async def test_fork_matches_a_live_run_or_has_one_caveat_if_the_script_reacted_t
 
 
 @virtual
-async def test_caveat_and_end_of_the_recorded_calls_survive_saving_replaying_and_forking(tmp_path):
+async def test_forks_accuracy_caveat_and_time_of_its_last_recorded_call_survive_save_replay_and_fork(tmp_path):
     (await run_write_loop(awaits, "kill")).save(tmp_path / "run")
     recording = Timeline.load(tmp_path / "run")
     assert not any(one.timeline.caveat for one in (fork(recording, 3), fork(recording, 9, seed=1), replay(recording)))
@@ -233,13 +233,13 @@ async def test_caveat_and_end_of_the_recorded_calls_survive_saving_replaying_and
 
 
 @virtual
-async def test_changed_fork_of_a_run_from_an_earlier_release_has_a_caveat():
+async def test_fork_with_a_new_seed_of_a_run_saved_by_an_old_release_says_it_may_differ_from_a_live_run():
     recording = Timeline.load(Path(__file__).parents[2] / "data" / "0.4.0" / "faults.jsonl.gz")
     assert fork(recording, 1, seed=1).timeline.caveat and not fork(recording, 1).timeline.caveat
 
 
 @virtual
-async def test_fork_of_a_run_with_a_client_reruns_the_client_and_has_no_caveat(caplog):
+async def test_fork_reruns_a_recorded_load_client_and_needs_no_caveat_about_differing_from_a_live_run(caplog):
     cluster = Cluster(3, machine=Counter, seed=7)
     client = cluster.client()
     cluster.kill(await cluster.when().leader_elected())
@@ -253,7 +253,7 @@ async def test_fork_of_a_run_with_a_client_reruns_the_client_and_has_no_caveat(c
 
 
 @virtual
-async def test_a_fork_of_a_fresh_fork_keeps_the_calls_that_were_still_to_come(tmp_path):
+async def test_fork_of_a_fork_that_has_not_run_yet_keeps_the_recorded_calls_after_the_fork_point(tmp_path):
     recording = await run_write_loop(blind, "kill")
     for options in ({"at": 3.5}, {"without": recording.faults()}, {"at": 3.5, "seed": 1}):
         fresh = fork(recording, **options)
@@ -267,7 +267,7 @@ async def test_a_fork_of_a_fresh_fork_keeps_the_calls_that_were_still_to_come(tm
 
 
 @virtual
-async def test_origin_of_a_fork_describes_its_omitted_faults_and_changed_settings(caplog):
+async def test_fork_description_lists_its_omitted_faults_and_changed_settings(caplog):
     cluster = Cluster(3, seed=7, config=ConsensusConfig(heartbeat_interval=0.25), rules=Rules().without("pre_vote"))
     for _ in range(2):
         await cluster.clock.sleep(5)
@@ -292,7 +292,7 @@ async def test_origin_of_a_fork_describes_its_omitted_faults_and_changed_setting
 
 
 @virtual
-async def test_origin_of_a_fork_says_that_faults_injected_after_a_wait_keep_their_old_times():
+async def test_fork_description_says_that_faults_injected_after_a_wait_keep_their_recorded_times():
     cluster = Cluster(3, seed=7)
     cluster.kill(leader := await cluster.when().leader_elected())
     await cluster.when().leader_changed()

@@ -8,7 +8,7 @@ from tests.helpers import virtual
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_a_fork_of_a_changed_fork_skips_the_same_impossible_call(seed):
+async def test_fork_of_a_reseeded_fork_also_skips_a_recorded_message_delay_that_has_become_impossible(seed):
     cluster = Cluster(3, seed=seed)
     await cluster.when().leader_elected()
     cluster.delay_message(cluster.in_flight()[0].number, 1)

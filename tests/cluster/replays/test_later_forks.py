@@ -19,7 +19,9 @@ class Ticks(Node):
 
 @pytest.mark.parametrize("without_fault", [False, True])
 @virtual
-async def test_a_second_fork_notices_that_a_global_has_changed_the_past(without_fault, monkeypatch):
+async def test_second_fork_raises_replay_diverged_if_a_global_variable_changes_the_run_before_the_fork_point(
+    without_fault, monkeypatch
+):
     async with Cluster(2, node=Ticks, seed=1) as cluster:
         cluster.at(5.5, "kill", "a")
         await cluster.clock.advance(10)
@@ -32,7 +34,7 @@ async def test_a_second_fork_notices_that_a_global_has_changed_the_past(without_
 
 @pytest.mark.parametrize("changed_first", [True, False])
 @virtual
-async def test_a_fork_of_a_paused_fork_drops_the_same_messages(changed_first, tmp_path):
+async def test_fork_of_a_fork_that_has_not_run_yet_repeats_the_recorded_message_drops(changed_first, tmp_path):
     async with Cluster(3, machine=Counter, seed=7) as cluster:
         await cluster.clock.advance(4)
         cluster.drift("c", 1.01)

@@ -50,7 +50,7 @@ def test_replay_inherits_the_recorder_limits_of_its_recording():
     assert (recorder.keep_rows, recorder.keep_messages) == (10**8, 10**9)
 
 
-def test_fault_whose_row_was_trimmed_can_be_omitted_only_with_without_all():
+def test_fork_can_omit_a_fault_trimmed_from_the_recording_only_by_omitting_all_faults():
     timeline = long_run().timeline
     with pytest.warns(RowsLetGo), pytest.raises(ValueError, match=r"it began earlier.* without=\"all\""):
         fork(timeline, without=timeline.faults())
@@ -59,7 +59,7 @@ def test_fault_whose_row_was_trimmed_can_be_omitted_only_with_without_all():
     assert other["c"].alive
 
 
-def test_replay_does_not_diverge_if_the_row_of_a_message_delay_was_trimmed():
+def test_replay_does_not_diverge_if_a_message_delay_was_trimmed_from_the_recording():
     cluster = Cluster(3, machine=Counter, seed=1)
     cluster.recorder.keep_rows = 100
     cluster.client(every=0.1)
@@ -79,7 +79,7 @@ def test_history_of_a_trimmed_recording_warns_and_its_linearizability_is_undecid
         bool(check.linearizable(history, check.CounterModel))
 
 
-def test_linearizable_invariant_misses_no_write_whose_row_is_trimmed_during_an_outage():
+def test_linearizability_check_has_no_false_alarm_if_the_recording_is_trimmed_during_an_outage():
     cluster = Cluster(3, machine=Counter, seed=1, invariants=[check.Linearizable(check.CounterModel)])
     cluster.recorder.keep_rows = 40
     cluster.client(rate=10, timeout=1)

@@ -53,7 +53,7 @@ async def verbs_without(timeline, rows):
 
 @pytest.mark.further
 @virtual
-async def test_fork_without_every_fault_row_has_no_faults_even_if_some_were_injected_twice():
+async def test_fork_that_omits_all_listed_faults_has_no_faults_even_if_some_were_injected_twice():
     twice = [[call, call] for call in CALLS if call[0] not in ("heal", "restart")]
     for number, calls in enumerate([*twice, *(Random(seed).choices(CALLS, k=8) for seed in range(12))]):
         timeline = await with_calls(calls, planned=number % 2)
@@ -61,7 +61,7 @@ async def test_fork_without_every_fault_row_has_no_faults_even_if_some_were_inje
 
 
 @virtual
-async def test_fork_without_a_fault_also_omits_its_repetitions_but_nothing_else():
+async def test_fork_that_omits_a_fault_also_omits_redundant_repeats_of_that_fault_but_no_other_fault():
     isolate, heal, drift = ("isolate", "a"), ("heal",), ("drift", "c", 2)
     timeline = await with_calls([isolate, isolate, drift, heal, heal, isolate, isolate])
     faults = timeline.faults()
@@ -74,7 +74,7 @@ async def test_fork_without_a_fault_also_omits_its_repetitions_but_nothing_else(
 
 @pytest.mark.parametrize("count", [1, 5, 6, 8])
 @virtual
-async def test_origin_of_a_fork_lists_each_impossible_call_once_and_at_most_five(count):
+async def test_fork_description_lists_each_skipped_recorded_call_once_and_at_most_five_of_them(count):
     async with Cluster(1) as cluster:
         for name in [cluster.add_peer() for _ in range(count)] * 2:
             await cluster.clock.advance(0.01)
@@ -87,7 +87,7 @@ async def test_origin_of_a_fork_lists_each_impossible_call_once_and_at_most_five
 
 
 @virtual
-async def test_fork_has_a_caveat_only_if_a_call_after_the_fork_point_followed_a_response():
+async def test_fork_says_it_may_differ_from_a_live_run_only_if_a_later_recorded_call_followed_a_response():
     cluster, leader = await led(3)
     for _ in range(4):
         await cluster[leader].group.execute(INC())
@@ -114,7 +114,7 @@ async def test_fork_without_a_cut_also_omits_its_repetition_with_the_peers_swapp
 
 @pytest.mark.further
 @virtual
-async def test_origin_of_a_fork_says_if_omitting_one_random_heal_omits_others():
+async def test_fork_description_says_when_omitting_one_random_network_heal_also_omits_simultaneous_heals():
     async with Cluster(5, seed=3) as cluster:
         cluster.random_faults(seed=5)
         await cluster.clock.advance(33)

@@ -27,7 +27,7 @@ def reported():
 
 
 @virtual
-async def test_a_fork_reports_the_violations_of_a_new_past_and_not_those_of_its_recording():
+async def test_fork_reports_violations_before_the_fork_point_only_if_its_changed_rules_caused_them():
     broken = 0
     for seed in range(6):
         wrong = await with_rivals(seed, rules=TWO_VOTES)
@@ -42,7 +42,7 @@ async def test_a_fork_reports_the_violations_of_a_new_past_and_not_those_of_its_
 
 @pytest.mark.parametrize("times", list(product([1.5, 2.5, 3.5], repeat=2)), ids=str)
 @virtual
-async def test_a_fork_is_refused_exactly_if_its_past_differs_whatever_was_forked_before(times):
+async def test_fork_raises_replay_diverged_exactly_if_the_run_differs_before_the_fork_point_in_any_fork_order(times):
     changed = []
 
     class Ticker(Node):

@@ -65,7 +65,9 @@ class Wall(StateMachine):
 
 
 @virtual
-async def test_every_kind_of_input_is_replayed(tmp_path: Path) -> None:
+async def test_replay_reproduces_a_run_with_commands_queries_timeouts_network_faults_and_a_leaving_peer(
+    tmp_path: Path,
+) -> None:
     cluster, leader = await led(5, machine=KeyValue, config=ConsensusConfig(snapshot_every=7))
     one, other, third, fourth = (cluster[name].group for name in others(cluster, leader))
     cluster.link(one.peer_id(), other.peer_id()).latency = (0.02, 0.03)

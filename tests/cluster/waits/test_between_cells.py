@@ -144,28 +144,28 @@ print(f"leader_changed() on {peer}: {new} became the leader at {time:.3f} s, {ag
         f"cluster.at(1, 'kill', first); new = await {CLUSTER}",
     ],
 )
-def test_a_cell_that_causes_a_change_waits_for_that_change(notebook, cell):
+def test_cell_that_causes_a_leader_change_waits_for_that_change_rather_than_one_between_cells(notebook, cell):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     notebook.run("first = cluster.leader(); other = peer if first == other else other")
     assert notebook.run(f"{cell}; new == cluster.leader() != first") == "True"
 
 
-def test_leader_changed_ignores_a_change_during_an_earlier_cell_or_before_a_later_fault(notebook):
+def test_wait_for_a_leader_change_ignores_a_change_during_an_earlier_cell_or_before_a_later_fault(notebook):
     assert notebook.outcomes(["cluster.kill(old)", "await cluster.clock.sleep(6)"], slowly=False) == []
     assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
     assert notebook.outcomes(["cluster.kill(cluster.leader())", "cluster.restart(old)"], slowly=True) == []
     assert notebook.run(f"await outcome({CLUSTER})") == "got nothing"
 
 
-def test_kill_from_a_button_supersedes_a_leader_change_between_cells(notebook):
+def test_wait_for_a_leader_change_ignores_a_change_between_cells_if_a_button_then_kills_the_leader(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     notebook.click_kill()
     assert notebook.run(f"await {CLUSTER} == cluster.leader()") == "True"
 
 
-def test_background_tasks_neither_see_nor_consume_a_change_between_cells(notebook):
+def test_background_tasks_neither_see_nor_consume_a_leader_change_that_happened_between_cells(notebook):
     notebook.run("""
 seen = []
 async def watch(when):
@@ -179,7 +179,7 @@ await asyncio.sleep(0)""")
     assert notebook.run(f"new = await {CLUSTER}; task.cancel(); seen == [new]").endswith("before this call\nTrue")
 
 
-def test_each_peer_reports_a_leader_change_between_cells(notebook):
+def test_wait_for_a_leader_change_on_each_live_peer_sees_a_change_that_happened_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()
     waits = "[one.group.when().leader_changed(timeout=1) for one in cluster if one.alive]"

@@ -68,7 +68,9 @@ async def test_leader_elected_waits_while_the_leader_has_a_recovering_role_and_t
 
 @pytest.mark.parametrize(("term", "names_itself"), [((1, "a"), True), (1, False)])
 @virtual
-async def test_a_wait_finds_a_leader_with_a_ballot_as_its_term_or_that_does_not_name_itself(term, names_itself):
+async def test_wait_for_a_leader_finds_a_custom_node_whose_term_is_a_ballot_or_whose_leader_field_is_unset(
+    term, names_itself
+):
     class Late(Node):
         def __init__(self):
             self.role, self.term, self.leader = "follower", term, None
@@ -86,7 +88,7 @@ async def test_a_wait_finds_a_leader_with_a_ballot_as_its_term_or_that_does_not_
 
 @pytest.mark.parametrize(("first", "record"), [(-1, True), (0, False)])
 @virtual
-async def test_nodes_converge_only_when_the_last_one_has_committed(first, record):
+async def test_wait_for_convergence_of_custom_nodes_resolves_only_when_the_last_one_has_committed(first, record):
     class Slow(Node):
         def __init__(self):
             self.role, self.term, self.leader, self.committed = "follower", 1, "a", first

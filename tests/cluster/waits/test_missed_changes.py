@@ -71,7 +71,9 @@ async def scenario(seed: int, early: list[str]) -> tuple[dict[str, Any], dict[st
 
 @pytest.mark.parametrize("seed", range(18))
 @virtual
-async def test_late_wait_reports_a_missed_change_exactly_if_an_early_wait_would_have_resolved(seed: int) -> None:
+async def test_timeout_of_a_wait_reports_a_missed_change_exactly_if_an_earlier_wait_would_have_resolved(
+    seed: int,
+) -> None:
     _, ended = await scenario(seed, early=WAITS)
     names, _ = await scenario(seed, early=[])
     clock, late, called = names["cluster"].clock, {}, {}
@@ -89,7 +91,7 @@ async def test_late_wait_reports_a_missed_change_exactly_if_an_early_wait_would_
                 assert f"write change = {code.format('')} first" in str(wait.exception())
 
 
-def test_the_error_in_a_script_reports_the_missed_change() -> None:
+def test_wait_created_after_the_last_commit_fails_in_a_script_and_says_that_it_missed_the_change() -> None:
     async def main() -> None:
         cluster, leader = await led()
         await cluster[leader].group.execute(INC())
@@ -106,7 +108,7 @@ def test_the_error_in_a_script_reports_the_missed_change() -> None:
 
 
 @virtual
-async def test_change_is_not_reported_as_missed_if_it_was_awaited_or_precedes_a_lasting_fault() -> None:
+async def test_wait_timeout_reports_no_missed_change_if_it_was_awaited_or_a_lasting_fault_followed_it() -> None:
     async def text_of(wait: Any) -> str:
         with pytest.raises(TimeoutError) as caught:
             await wait

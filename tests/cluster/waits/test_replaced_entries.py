@@ -18,7 +18,7 @@ FED, OTHER = Counter.Increment(1000), Counter.Increment(1)
 
 
 @pytest.mark.parametrize("seed", seeds(12))
-def test_reaches_logs_a_hint_exactly_if_the_fed_commands_were_replaced(seed, caplog):
+def test_wait_for_a_commit_index_logs_a_hint_exactly_if_a_new_leader_replaced_the_submitted_commands(seed, caplog):
     random = Random(seed)
 
     async def main():
@@ -47,7 +47,7 @@ def test_reaches_logs_a_hint_exactly_if_the_fed_commands_were_replaced(seed, cap
 
 
 @virtual
-async def test_only_the_replaced_one_of_two_equal_indexes_gets_a_hint_and_only_once(caplog):
+async def test_hint_about_an_overwritten_entry_is_logged_once_and_not_for_the_new_entry_at_the_same_index(caplog):
     cluster, leader = await led(machine=Counter)
     cluster.isolate(leader)
     replaced = await cluster[leader].group.feed(FED)
@@ -66,7 +66,7 @@ async def test_only_the_replaced_one_of_two_equal_indexes_gets_a_hint_and_only_o
 
 
 @virtual
-async def test_reaches_logs_no_hint_about_replaced_entries_if_it_times_out(caplog):
+async def test_wait_for_a_commit_index_logs_no_hint_about_overwritten_entries_if_it_times_out(caplog):
     cluster, leader = await led(machine=Counter)
     cluster.isolate(leader)
     fed = await cluster[leader].group.feed(FED)
@@ -76,7 +76,7 @@ async def test_reaches_logs_no_hint_about_replaced_entries_if_it_times_out(caplo
 
 
 @pytest.mark.slow
-def test_each_cell_gets_one_note_about_replaced_entries(tmp_path):
+def test_each_notebook_cell_gets_one_note_about_log_entries_that_a_new_leader_overwrote(tmp_path):
     with front_end(tmp_path) as front:
         front.run("""
 from groupkit import Cluster, Counter

@@ -27,7 +27,9 @@ async def ends_without_a_reason(cluster, wait):
 
 @pytest.mark.parametrize(("check_quorum", "client_at"), list(product([True, False], range(3))))
 @virtual
-async def test_in_a_partition_exactly_the_waits_whose_position_cannot_advance_get_a_diagnosis(check_quorum, client_at):
+async def test_in_a_partition_exactly_the_log_and_commit_waits_that_cannot_resolve_are_diagnosed_as_stuck(
+    check_quorum, client_at
+):
     cluster, *peers = await started(5, rules=Rules(check_quorum=check_quorum))
     cluster.partition(peers[:2], peers[2:])  # the leader keeps one follower
     cluster.client(every=0.5, peer=peers[client_at], timeout=0.5)
@@ -53,7 +55,9 @@ async def test_commit_wait_beside_a_read_only_client_is_not_stuck_while_a_write_
 
 @pytest.mark.parametrize(("lost", "later"), [(1, 3), (6, 1)])
 @virtual
-async def test_log_reverted_is_not_stuck_while_the_log_conflicts_with_the_leaders(lost, later):
+async def test_wait_for_a_log_truncation_is_not_diagnosed_as_stuck_while_the_log_conflicts_with_the_leaders(
+    lost, later
+):
     cluster, old, follower, _ = await started()
     cluster.isolate(old)
     for _ in range(lost):
@@ -72,7 +76,7 @@ async def test_log_reverted_is_not_stuck_while_the_log_conflicts_with_the_leader
 
 @pytest.mark.parametrize("changed", range(3))
 @virtual
-async def test_voters_changed_is_not_stuck_while_the_peer_lacks_a_voter_change(changed):
+async def test_wait_for_a_voter_change_is_not_diagnosed_as_stuck_while_the_peer_has_yet_to_receive_one(changed):
     cluster, leader, late, *rest = await started(5)
     cluster.client(every=5, reads=1, peer=leader)
     for change in (cluster[leader].group.remove_voter, cluster[leader].group.add_voter):
@@ -84,7 +88,7 @@ async def test_voters_changed_is_not_stuck_while_the_peer_lacks_a_voter_change(c
 
 
 @virtual
-async def test_diagnosis_of_a_wait_mentions_clients_only_if_a_client_is_running():
+async def test_explanation_of_a_stuck_wait_mentions_clients_only_if_a_client_is_running():
     cluster, leader, *_ = await started()
     group = cluster[leader].group
     waits = [group.when().committed().advanced(), cluster.when().holds(lambda nodes: False)]
@@ -96,7 +100,7 @@ async def test_diagnosis_of_a_wait_mentions_clients_only_if_a_client_is_running(
 
 
 @virtual
-async def test_cluster_changed_is_stuck_only_if_no_client_writes():
+async def test_wait_for_any_cluster_change_is_diagnosed_as_stuck_with_a_reading_client_but_not_a_writing_one():
     cluster, *_ = await started()
     cluster.client(every=1, reads=1)
     assert "only reads" in cluster.when().changed().stuck()
@@ -105,7 +109,7 @@ async def test_cluster_changed_is_stuck_only_if_no_client_writes():
 
 
 @virtual
-async def test_bonds_changed_is_not_stuck_while_a_bond_to_an_isolated_peer_is_still_up():
+async def test_wait_for_a_connection_change_is_not_stuck_while_the_bond_to_an_isolated_peer_is_still_up():
     cluster, leader, follower, _ = await started()
     cluster.client(every=1, peer=leader)
     cluster.isolate(follower)
@@ -114,7 +118,7 @@ async def test_bonds_changed_is_not_stuck_while_a_bond_to_an_isolated_peer_is_st
 
 @pytest.mark.parametrize("with_client", [False, True])
 @virtual
-async def test_overdue_wait_gets_no_diagnosis_during_a_failover_or_a_pending_command(with_client):
+async def test_long_pending_wait_is_not_diagnosed_as_stuck_during_a_failover_or_a_pending_command(with_client):
     cluster, leader, *_ = await started()
     if with_client:
         cluster.client(every=1)
@@ -146,7 +150,7 @@ async def test_client_waiting_at_a_frozen_peer_is_a_likely_but_not_certain_cause
 
 
 @virtual
-async def test_without_a_majority_log_advanced_is_stuck_only_on_peers_that_the_leader_cannot_reach():
+async def test_without_a_majority_a_wait_for_log_growth_is_stuck_only_on_peers_that_the_leader_cannot_reach():
     cluster, leader, near, far, *rest = await started(7, rules=Rules(check_quorum=False))
     for peer in rest:
         cluster.kill(peer)
@@ -161,7 +165,7 @@ async def test_without_a_majority_log_advanced_is_stuck_only_on_peers_that_the_l
 
 @pytest.mark.parametrize("how", ["restarted", "removed"])
 @virtual
-async def test_log_advanced_is_stuck_on_a_peer_that_still_follows_a_former_leader(how):
+async def test_wait_for_log_growth_is_diagnosed_as_stuck_on_a_peer_that_still_follows_a_former_leader(how):
     cluster, leader, third, follower = await started()
     if how == "removed":
         await cluster[leader].group.remove_voter(leader)

@@ -22,7 +22,7 @@ async def test_a_leader_counts_as_elected_when_more_than_half_follow_it(size):
 
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
-async def test_each_reaches_wait_resolves_at_its_own_commit_even_if_most_others_are_cancelled(seed):
+async def test_each_wait_for_a_commit_index_resolves_at_that_index_even_if_most_other_waits_are_cancelled(seed):
     cluster, name = await led(1)
     group, random = cluster[name].group, Random(seed)
     targets, kept = list(range(1, 151)), {}
@@ -40,7 +40,7 @@ async def test_each_reaches_wait_resolves_at_its_own_commit_even_if_most_others_
 
 
 @pytest.mark.parametrize("blocked", [0.002, 0.008, 0.015])
-def test_clock_in_a_blocking_cell_never_passes_a_scheduled_fault_that_is_still_pending(blocked):
+def test_clock_read_in_blocking_code_never_passes_the_time_of_a_scheduled_fault_that_has_not_run(blocked):
     async def main(loop):
         async with Cluster(1, pace=1) as cluster:
             await cluster.clock.sleep(3)

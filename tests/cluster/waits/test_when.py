@@ -16,7 +16,7 @@ from tests.helpers import INC, led, others, virtual
 
 
 @virtual
-async def test_leader_elected_is_level_triggered() -> None:
+async def test_wait_for_an_elected_leader_resolves_immediately_if_there_is_one_and_otherwise_on_election() -> None:
     cluster = Cluster(3)
     group = cluster["a"].group
     early = group.when().leader_elected()
@@ -40,7 +40,7 @@ async def test_leader_elected_waits_while_this_peer_is_down() -> None:
 
 
 @virtual
-async def test_leader_changed_is_edge_triggered() -> None:
+async def test_wait_for_a_leader_change_ignores_the_current_leader_and_returns_the_next_one() -> None:
     cluster, leader = await led()
     watcher = others(cluster, leader)[0]
     changed = cluster[watcher].group.when().leader_changed()
@@ -72,7 +72,7 @@ async def test_losing_and_regaining_the_same_leader_is_not_a_leader_change() -> 
 
 
 @virtual
-async def test_leader_changed_sees_a_temporary_leader_between_the_call_and_the_await() -> None:
+async def test_wait_for_a_leader_change_sees_a_temporary_leader_between_the_call_and_the_await() -> None:
     cluster, leader = await led(5)
     watcher = cluster[others(cluster, leader)[0]].group
     second = others(cluster, leader, watcher.peer_id())[0]
@@ -89,7 +89,7 @@ async def test_leader_changed_sees_a_temporary_leader_between_the_call_and_the_a
 
 
 @virtual
-async def test_leader_is_is_level_triggered() -> None:
+async def test_wait_for_a_specific_leader_resolves_immediately_if_it_leads_and_otherwise_on_its_election() -> None:
     cluster, leader = await led()
     group = cluster["a"].group
     assert group.when().leader_is(leader).done()
@@ -110,7 +110,7 @@ async def test_leader_is_refuses_an_unknown_peer_at_the_call() -> None:
 
 
 @virtual
-async def test_is_leader_is_level_triggered() -> None:
+async def test_wait_to_be_leader_resolves_immediately_on_the_leader_and_otherwise_on_the_peers_election() -> None:
     cluster, leader = await led()
     assert cluster[leader].group.when().is_leader().done()
     other = others(cluster, leader)[0]
@@ -121,7 +121,7 @@ async def test_is_leader_is_level_triggered() -> None:
 
 
 @virtual
-async def test_is_follower_is_level_triggered() -> None:
+async def test_wait_to_be_follower_resolves_immediately_on_a_follower_and_on_a_leader_when_it_steps_down() -> None:
     cluster, leader = await led()
     assert cluster[others(cluster, leader)[0]].group.when().is_follower().done()
     wait = cluster[leader].group.when().is_follower()
@@ -154,7 +154,7 @@ async def test_an_observer_is_not_a_follower() -> None:
 
 
 @virtual
-async def test_online_and_offline_are_level_triggered() -> None:
+async def test_waits_for_a_peer_to_be_online_or_offline_resolve_immediately_if_it_already_is() -> None:
     cluster, leader = await led()
     group = cluster[others(cluster, leader)[0]].group
     assert group.is_online() and group.when().online().done()

@@ -68,7 +68,7 @@ async def test_wait_fulfilled_by_client_writes_resolves_at_the_same_time_with_or
 
 @pytest.mark.parametrize("wait", BY_FAULTS)
 @script
-async def test_wait_that_needs_a_fault_fails_even_while_a_client_writes(wait):
+async def test_wait_that_only_a_fault_could_resolve_fails_instead_of_hanging_even_while_a_client_writes(wait):
     cluster, leader, follower = await started()
     await cluster.clock.sleep(1)
     cluster.client(every=0.001)
@@ -93,7 +93,7 @@ async def test_wait_for_writes_fails_if_the_only_client_is_pinned_to_an_unreacha
 
 @pytest.mark.parametrize("check_quorum", [True, False])
 @script
-async def test_without_a_majority_commit_waits_fail_and_log_waits_resolve_only_without_check_quorum(check_quorum):
+async def test_majority_loss_fails_commit_waits_and_fails_log_growth_waits_only_if_check_quorum_is_on(check_quorum):
     cluster, leader, _ = await started(rules=Rules(check_quorum=check_quorum))
     cluster.client(timeout=0.5)
     for peer in others(cluster, leader):
@@ -109,7 +109,7 @@ async def test_without_a_majority_commit_waits_fail_and_log_waits_resolve_only_w
 
 
 @script
-async def test_holds_condition_that_writes_never_fulfil_fails_after_an_hour_unless_it_has_a_timeout():
+async def test_wait_for_a_custom_condition_that_writes_never_meet_fails_after_an_hour_unless_it_has_a_timeout():
     cluster, _, _ = await started()
     cluster.client(every=5)
     with pytest.raises(RuntimeError, match=r"within an hour .* calls of clients\. To wait longer, give timeout="):
@@ -121,7 +121,9 @@ async def test_holds_condition_that_writes_never_fulfil_fails_after_an_hour_unle
 
 
 @script
-async def test_wait_allows_the_group_time_to_react_to_a_fault_that_was_scheduled_long_before(monkeypatch):
+async def test_wait_is_not_failed_as_stuck_while_the_group_reacts_to_a_fault_that_was_scheduled_long_before(
+    monkeypatch,
+):
     monkeypatch.setattr(stuck_waits, "SETTLED", 8.0)
     cluster, leader, follower = await started()
     cluster.client(rate=100, peer=leader)
@@ -184,7 +186,7 @@ async def test_wait_that_resolves_late_is_never_diagnosed_as_stuck(late_end):
 
 
 @script
-async def test_wait_beside_a_client_lasts_until_a_fault_scheduled_more_than_an_hour_ahead():
+async def test_wait_with_a_running_client_is_not_failed_before_a_fault_scheduled_over_an_hour_ahead():
     cluster, leader, _ = await started()
     cluster.client(every=5)
     cluster.at(3 * stuck_waits.OVERDUE, "kill", leader)
@@ -206,7 +208,7 @@ async def test_pending_query_is_not_diagnosed_as_stuck_beside_a_read_only_client
 
 
 @script
-async def test_voters_changed_is_not_stuck_while_a_voter_change_is_in_progress():
+async def test_wait_for_a_voter_change_is_not_diagnosed_as_stuck_while_one_is_in_progress():
     cluster, leader, follower = await started()
     cluster.client(every=1)
     await cluster.clock.sleep(1.5)
@@ -221,7 +223,9 @@ async def test_voters_changed_is_not_stuck_while_a_voter_change_is_in_progress()
 
 @pytest.mark.parametrize("asked_at_leader", [False, True])
 @script
-async def test_leader_changed_is_not_stuck_while_a_transfer_is_queued_behind_voter_changes(asked_at_leader):
+async def test_wait_for_a_leader_change_is_not_stuck_while_a_leadership_transfer_queues_behind_voter_changes(
+    asked_at_leader,
+):
     cluster, leader, follower = await started(latency=0.05)
     cluster.client()
     group, (_, other) = cluster[leader if asked_at_leader else follower].group, others(cluster, leader)
