@@ -563,7 +563,7 @@ def test_invalid_send_timer_or_answer_in_a_handler_stops_the_node_with_an_explan
     assert_handler_fails(doing(act), error, text)
 
 
-def test_returning_a_value_from_on_client_request_fails_and_suggests_answer() -> None:
+def test_returning_a_value_from_on_client_request_fails_and_suggests_the_answer_method() -> None:
     class Store(Node):
         def on_client_request(self, request, value):
             return value + 1
@@ -608,7 +608,7 @@ def test_node_fails_if_a_durable_attribute_cannot_be_written_to_disk() -> None:
     run(main)
 
 
-def test_sending_a_client_request_in_a_message_fails_and_suggests_forward() -> None:
+def test_sending_a_client_request_in_a_peer_message_fails_and_suggests_the_forward_method() -> None:
     class Store(Node):
         def on_client_request(self, request, value):
             self.broadcast("copy", request=request)

@@ -98,7 +98,7 @@ async def test_node_knows_its_id_peers_groups_and_latency_even_in_init() -> None
 
 
 @virtual
-async def test_node_now_follows_clock_drift_and_keeps_running_during_a_crash() -> None:
+async def test_local_clock_of_a_custom_node_follows_clock_drift_and_keeps_running_during_a_crash() -> None:
     cluster = Cluster(2, node=Quiet)
     cluster.drift("a", 2)
     await cluster.clock.advance(1)
@@ -112,7 +112,7 @@ async def test_node_now_follows_clock_drift_and_keeps_running_during_a_crash() -
 
 
 @virtual
-async def test_node_random_is_seeded_per_peer_and_accepts_sets() -> None:
+async def test_random_generator_of_a_custom_node_is_seeded_per_peer_and_can_choose_from_sets() -> None:
     class Dice(Node):
         def __init__(self):
             names = {"eve", "bob", "ann", "tom"}
@@ -289,7 +289,7 @@ async def test_setting_a_timer_again_with_the_same_arguments_replaces_the_earlie
 
 
 @virtual
-async def test_cancel_without_arguments_stops_all_timers_of_the_method() -> None:
+async def test_cancelling_a_node_timer_without_arguments_stops_all_timers_of_that_method() -> None:
     class Timers(Quiet):
         def on_start(self):
             self.after(1, self.ring)
@@ -320,7 +320,7 @@ async def test_timer_with_a_range_fires_after_a_random_delay_within_that_range()
 
 
 @virtual
-async def test_timers_accept_requests_as_arguments_and_private_or_inherited_methods() -> None:
+async def test_node_timers_accept_client_requests_as_arguments_and_private_or_inherited_methods() -> None:
     class Child(Quiet):
         def on_start(self):
             self.after(1, self.__hidden)
@@ -415,7 +415,7 @@ async def test_crash_cancels_node_timers_and_messages_to_the_dead_peer_are_lost(
 
 
 @virtual
-async def test_durable_in_a_subclass_replaces_the_inherited_setting() -> None:
+async def test_durable_attribute_list_of_a_node_subclass_replaces_the_inherited_list() -> None:
     class Child(Quiet):
         durable = "seen"
 
@@ -458,7 +458,7 @@ async def test_frozen_node_handles_its_messages_and_timers_after_it_thaws() -> N
 
 
 @virtual
-async def test_cut_drops_messages_in_flight_even_if_it_is_healed_immediately() -> None:
+async def test_cutting_a_link_drops_messages_in_flight_even_if_the_link_is_healed_immediately() -> None:
     class Sender(Quiet):
         def on_start(self):
             if self.id == "a":

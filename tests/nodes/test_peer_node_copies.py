@@ -14,7 +14,7 @@ class Thing:
 
 @pytest.mark.parametrize("depth", [1, 2, 5])
 @virtual
-async def test_peer_node_does_not_copy_an_object_that_is_nested_in_an_outside_container(depth):
+async def test_copy_of_a_nodes_state_shares_an_object_that_is_nested_in_a_container_outside_the_node(depth):
     environment = Thing()
     for wrap in ([lambda x: {"key": x}, lambda x: SimpleNamespace(inner=x), lambda x: [x]] * 2)[:depth]:
         environment = wrap(environment)

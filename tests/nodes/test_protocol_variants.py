@@ -48,7 +48,7 @@ def test_raft_invariants_recognise_leaders_under_common_role_names(leading, foll
         assert bool(why_violated(leader_has_committed_entries, nodes, {})) == lacks
 
 
-def test_one_leader_a_term_accepts_two_coordinators_that_name_the_same_leader():
+def test_election_safety_invariant_accepts_two_coordinators_that_name_the_same_leader():
     one_leader_a_term([SimpleNamespace(id=name, role="coordinator", term=1, leader="a") for name in "ab"])
 
 
@@ -104,7 +104,7 @@ async def after_a_restart(make):
 
 @pytest.mark.parametrize("setting", ["durable", "shows"])
 @virtual
-async def test_durable_or_shows_set_in_init_behaves_like_the_class_attribute(setting):
+async def test_durable_or_displayed_attributes_declared_in_node_init_work_as_if_declared_on_the_class(setting):
     for inherited, names in product([(), "y"], ["x", ("x",), ["x", "y"], {"y", "x"}, ()]):
         base = type("Store", (Store,), {setting: inherited})
         of_class = await after_a_restart(type("Store", (base,), {setting: names}))
@@ -113,7 +113,7 @@ async def test_durable_or_shows_set_in_init_behaves_like_the_class_attribute(set
 
 @pytest.mark.parametrize("setting", ["durable", "shows"])
 @virtual
-async def test_ordinary_data_named_durable_or_shows_is_not_treated_as_a_setting(setting):
+async def test_node_attribute_named_durable_or_shows_is_not_a_setting_if_it_holds_ordinary_data(setting):
     base = type("Store", (Store,), {setting: "x"})
     for data in [True, None, "yes", [], ["Hamlet"], {"y": 1}, [1]]:
         assert await after_a_restart(partial(base, **{setting: data})) == await after_a_restart(base)
@@ -168,7 +168,7 @@ async def test_peer_node_copies_state_nested_in_containers_even_next_to_uncopyab
 
 
 @virtual
-async def test_peer_node_does_not_copy_sentinels_constants_or_objects_passed_to_the_factory():
+async def test_copy_of_a_nodes_state_shares_sentinels_constants_and_objects_passed_to_the_node_factory():
     database, missing = Box(), object()
     for make in [lambda: Store(database=database), partial(Store, database=database)]:
         assert Cluster(1, node=make)["a"].node.database is database
@@ -180,7 +180,7 @@ async def test_peer_node_does_not_copy_sentinels_constants_or_objects_passed_to_
 
 
 @virtual
-async def test_peer_node_does_not_copy_objects_held_by_a_class_or_an_outside_container():
+async def test_copy_of_a_nodes_state_shares_objects_held_by_a_class_or_a_container_outside_the_node():
     class Phase:
         pass
 
@@ -310,20 +310,20 @@ class LogsRequests(Store):
 
 
 @virtual
-async def test_rules_of_0_10_ignore_durable_if_it_is_set_in_init():
+async def test_compatibility_with_0_10_ignores_durable_attributes_that_are_declared_in_init():
     release_to_build.set((0, 10))
     assert (await after_a_restart(partial(Store, durable="x")))[0] == 0
 
 
 @virtual
-async def test_rules_of_0_10_confuse_an_automatic_request_key_with_an_explicit_one():
+async def test_compatibility_with_0_10_confuses_an_automatic_idempotency_key_with_an_explicit_one():
     release_to_build.set((0, 10))
     peer = Cluster(1, node=Once)["a"]
     assert await peer.request("x") == await peer.request("y", key=1)
 
 
 @virtual
-async def test_rules_of_0_10_count_independent_requests_towards_the_handler_limit(monkeypatch):
+async def test_compatibility_with_0_10_counts_independent_requests_towards_the_infinite_loop_limit(monkeypatch):
     monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 3)
     release_to_build.set((0, 10))
     peer = Cluster(1, node=Once)["a"]
@@ -334,7 +334,7 @@ async def test_rules_of_0_10_count_independent_requests_towards_the_handler_limi
 
 
 @virtual
-async def test_rules_of_0_10_let_timeout_now_start_an_election_on_a_leader_with_a_capitalised_role():
+async def test_compatibility_with_0_10_lets_timeout_now_start_an_election_on_a_leader_with_a_capitalised_role():
     release_to_build.set((0, 10))
     cluster = Cluster(1, node=lambda: LogsRequests(log=[], role="Leader", leader="a"))
     cluster.timeout_now("a")
@@ -342,7 +342,7 @@ async def test_rules_of_0_10_let_timeout_now_start_an_election_on_a_leader_with_
 
 
 @virtual
-async def test_rules_of_0_10_stop_a_node_whose_log_is_not_plain_data():
+async def test_compatibility_with_0_10_stops_a_custom_node_whose_log_is_not_plain_data():
     release_to_build.set((0, 10))
     cluster = Cluster(1, node=lambda: LogsRequests(log=[], role="Leader", leader="a"))
     with pytest.raises(NodeFailed, match="not plain data"):

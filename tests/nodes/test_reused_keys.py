@@ -50,7 +50,7 @@ def history_of(cluster, by_node):
 @pytest.mark.parametrize("by_node", [False, True])
 @pytest.mark.parametrize("once", [False, True])
 @virtual
-async def test_history_matches_what_the_client_saw_if_its_request_keys_start_over(by_node, once):
+async def test_client_history_matches_the_responses_even_if_the_client_reuses_its_idempotency_keys(by_node, once):
     for seed in range(8):
         random, seen = Random(seed), []
         cluster = Cluster({"s": lambda: Store(once), "x": Proxy})
@@ -76,7 +76,7 @@ async def test_different_pending_requests_with_the_same_key_each_get_their_own_r
 
 
 @virtual
-async def test_retry_that_changes_its_attempt_label_is_still_one_operation():
+async def test_retried_request_that_differs_only_in_its_attempt_label_is_one_operation_in_the_history():
     class Slow(Node):
         def __init__(self):
             self.total, self.results = 0, {}
@@ -101,14 +101,14 @@ async def test_retry_that_changes_its_attempt_label_is_still_one_operation():
 
 
 @virtual
-async def test_pending_increment_that_is_resent_with_a_higher_number_counts_as_a_retry():
+async def test_pending_increment_resent_with_the_same_key_and_a_higher_number_is_one_operation_in_the_history():
     cluster = Cluster({"s": Store, "x": Proxy})
     await cluster["x"].request([(1, ("inc", 1)), (1, ("inc", 2))])
     assert len(history_of(cluster, True)) == 1
 
 
 @virtual
-async def test_old_request_that_is_repeated_with_a_higher_attempt_count_is_a_retry():
+async def test_earlier_request_resent_with_a_higher_attempt_count_is_not_a_new_operation_in_the_history():
     cluster = Cluster({"s": lambda: Store(once=True)})
     for key, tries in (1, 1), (2, 1), (1, 2):
         await cluster["s"].request(("add", {"try": tries}), key=key)
@@ -120,7 +120,7 @@ STORE_CALLS = ("get", "x"), ("put", "x", 1), ("append", "x", "a"), ("delete", "x
 
 @pytest.mark.parametrize("by_node", [False, True])
 @virtual
-async def test_different_store_calls_with_one_key_are_two_operations_unless_they_look_like_a_retry(by_node):
+async def test_different_requests_with_one_idempotency_key_are_two_operations_unless_they_look_like_a_retry(by_node):
     retries = [(("append", "item", 1), ("append", "item", 2)), (("cas", 1, 2, 1), ("cas", 1, 2, 2))]
     for pair in [*permutations(STORE_CALLS, 2), *retries]:
         cluster = Cluster({"s": lambda: Store(once=True), "x": Proxy})

@@ -42,7 +42,7 @@ class Count(Node):
 
 
 @virtual
-async def test_holds_checks_its_condition_at_the_call_and_after_each_event_or_fault() -> None:
+async def test_awaited_custom_condition_is_checked_immediately_and_after_each_event_or_fault() -> None:
     cluster = Cluster(3, node=Count)
     await cluster.when().holds(lambda nodes: nodes[0].seconds == 0 and len(nodes) == 3)
     assert cluster.clock.now == 0
@@ -57,7 +57,7 @@ async def test_holds_checks_its_condition_at_the_call_and_after_each_event_or_fa
 
 
 @virtual
-async def test_holds_waits_if_its_condition_reads_a_dead_peer_but_raises_other_errors() -> None:
+async def test_awaited_custom_condition_keeps_waiting_if_it_reads_a_dead_peer_but_raises_other_errors() -> None:
     cluster = Cluster(2, node=Count)
     cluster.kill("b")
     cluster.at(5, "restart", "b")
@@ -74,7 +74,7 @@ async def test_holds_waits_if_its_condition_reads_a_dead_peer_but_raises_other_e
 
 
 @virtual
-async def test_holds_rejects_conditions_that_send_messages_or_are_async() -> None:
+async def test_waiting_for_a_custom_condition_rejects_a_predicate_that_sends_messages_or_is_async() -> None:
     cluster = Cluster(2, node=Count)
     with pytest.raises(RuntimeError, match=r"possible only in a handler of a: conditions and invariants only read"):
         await cluster.when().holds(lambda nodes: nodes[0].broadcast("three"))
@@ -87,7 +87,7 @@ async def test_holds_rejects_conditions_that_send_messages_or_are_async() -> Non
 
 
 @virtual
-async def test_holds_and_peer_node_work_with_the_built_in_raft() -> None:
+async def test_custom_conditions_and_node_state_inspection_work_with_the_built_in_raft() -> None:
     cluster = Cluster(3, machine=Counter)
     await cluster.when().holds(lambda nodes: sum(node.role == "leader" for node in nodes) == 1)
     leader = await cluster.when().leader_elected()
@@ -102,7 +102,7 @@ async def test_holds_and_peer_node_work_with_the_built_in_raft() -> None:
 
 
 @virtual
-async def test_peer_node_is_a_read_only_copy_with_working_methods_and_properties() -> None:
+async def test_node_attribute_of_a_peer_is_a_read_only_copy_with_working_methods_and_properties() -> None:
     class Shelf(Count):
         limit = 5
 
@@ -198,7 +198,7 @@ async def test_invariants_can_keep_state_raise_assertion_error_and_take_messages
 
 
 @virtual
-async def test_invariant_that_reads_a_dead_peer_is_skipped() -> None:
+async def test_invariant_that_reads_the_state_of_a_killed_peer_reports_no_violation() -> None:
     cluster = Cluster(2, node=Count, invariants=[lambda nodes: nodes["b"].seconds == 0])
     cluster.kill("b")
     await cluster.clock.advance(3)
@@ -292,7 +292,7 @@ async def test_exception_in_node_init_after_a_restart_raises_node_failed() -> No
 # -- waits that cannot end
 
 
-def test_wait_on_idle_nodes_raises_unless_a_fault_timeout_or_task_is_pending() -> None:
+def test_await_on_idle_nodes_raises_a_deadlock_error_unless_a_fault_timeout_or_task_is_pending() -> None:
     class Silent(Node):
         def on_client_request(self, request, value): ...
 
@@ -320,7 +320,7 @@ def test_wait_on_idle_nodes_raises_unless_a_fault_timeout_or_task_is_pending() -
     run(main)
 
 
-def test_wait_on_idle_nodes_continues_only_for_threads_started_after_the_cluster() -> None:
+def test_await_on_idle_nodes_keeps_waiting_only_for_threads_started_after_the_cluster() -> None:
     class Silent(Node): ...
 
     stop = threading.Event()
@@ -385,7 +385,7 @@ def test_leader_and_its_waits_raise_type_error_that_lists_missing_node_attribute
     )
 
 
-def test_cluster_of_nodes_rejects_group_groups_quorum_and_unknown_peer_names() -> None:
+def test_cluster_of_custom_nodes_rejects_built_in_raft_attributes_and_unknown_peer_names() -> None:
     cluster = Cluster(2, node=Count, pace=math.inf)
     for ask in (lambda: cluster["a"].group, lambda: cluster["a"].groups(), lambda: cluster.quorum):
         with pytest.raises(TypeError, match=r"groupkit's own Raft"):
@@ -395,7 +395,7 @@ def test_cluster_of_nodes_rejects_group_groups_quorum_and_unknown_peer_names() -
 
 
 @virtual
-async def test_private_methods_and_class_methods_work_on_the_copy_of_a_node() -> None:
+async def test_property_on_the_copy_of_a_custom_node_can_call_a_private_class_method() -> None:
     class Hall(Node):
         SEATS = 5
 

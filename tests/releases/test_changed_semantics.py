@@ -43,7 +43,7 @@ def test_stored_run_replays_with_the_compare_and_set_semantics_of_its_release(re
 
 
 @pytest.mark.parametrize("release", ["0.4.0", "0.5.0"])
-def test_old_disk_opens_and_warns_only_if_its_meaning_depends_on_the_release(release, tmp_path):
+def test_old_sqlite_disk_opens_and_warns_only_if_this_release_may_interpret_it_differently(release, tmp_path):
     folder = shutil.copytree(DATA / f"corners-{release}", tmp_path / "copy")
     with pytest.warns(OldDiskWarning, match=r"entry 2 of .*swap\.db is Register\.CompareAndSet.* it is \['ann'\]"):
         assert run(register_value_on_disk, folder, "swap") == ("ann", "bob")

@@ -23,7 +23,7 @@ DATA = Path(__file__).parents[1] / "data"
     "path", sorted(DATA.glob("corrected-*/*.gz")), ids=lambda path: f"{path.parent.name}-{path.name}"
 )
 @virtual
-async def test_stored_run_with_a_since_fixed_bug_keeps_its_replay_forks_and_cut_links(path):
+async def test_run_recorded_with_a_since_fixed_bug_still_replays_and_forks_unchanged(path):
     timeline = Timeline.load(path)
     facts = json.loads((path.parent / "facts.json").read_text(encoding="utf-8"))[path.name.split(".")[0]]
     assert replay(replay(timeline).timeline).timeline.digest() == timeline.digest()
@@ -35,7 +35,9 @@ async def test_stored_run_with_a_since_fixed_bug_keeps_its_replay_forks_and_cut_
 @pytest.mark.further
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
-async def test_script_that_met_a_0_10_bug_runs_differently_now_and_uses_format_10_only_if_needed(script, tmp_path):
+async def test_scenario_affected_by_a_0_10_bug_runs_differently_now_and_uses_file_format_10_only_if_needed(
+    script, tmp_path
+):
     timeline = (await played(script)).timeline
     assert timeline.diff(Timeline.load(DATA / "corrected-0.10.0" / f"{script.__name__}.jsonl.gz"))
     timeline.save(tmp_path / "run")
@@ -44,7 +46,7 @@ async def test_script_that_met_a_0_10_bug_runs_differently_now_and_uses_format_1
 
 
 @virtual
-async def test_query_with_a_timeout_on_a_dead_peer_is_saved_in_format_10(tmp_path):
+async def test_run_with_a_timed_query_on_a_dead_peer_is_saved_in_file_format_10(tmp_path):
     cluster = Cluster(3, machine=Counter, seed=1)
     cluster.kill("a")
     with pytest.raises(QueryError):

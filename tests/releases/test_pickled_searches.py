@@ -42,14 +42,14 @@ def test_search_pickled_by_0_13_has_the_same_verdict_and_steps_as_a_new_search(n
 @pytest.mark.in_ci
 @pytest.mark.parametrize("load", [stored, stored_again])
 @pytest.mark.parametrize("name", ["gave_up", "textbook"])
-def test_pickled_search_that_gave_up_continues_like_a_new_one(name, load):
+def test_unfinished_model_check_pickled_by_an_old_release_continues_like_a_new_one(name, load):
     begun = load(name)
     ended = explore(start=begun, progress=False)
     assert (begun.verdict, ended.verdict) == ("gave up", "holds")
     assert facts(ended) == facts(explore(start=search(name), progress=False))
 
 
-def test_pickled_search_continues_from_its_violation_like_a_new_one():
+def test_pickled_model_check_continues_from_its_violation_like_a_new_one():
     options = {"timers": 1, "crashes": 1, "invariants": [two_receipts_at_most], "progress": False}
     ended = explore(start=stored("broken"), **options)
     assert ended.verdict == "broken"
@@ -57,7 +57,7 @@ def test_pickled_search_continues_from_its_violation_like_a_new_one():
 
 
 @virtual
-async def test_counterexample_of_a_pickled_search_runs_in_a_cluster():
+async def test_counterexample_of_a_pickled_model_check_runs_in_a_cluster():
     old = stored("broken")
     assert old.cluster["b"].node.paid == 2
     assert old.timeline.digest() == search("broken").timeline.digest()

@@ -17,7 +17,7 @@ DATA = Path(__file__).parents[1] / "data"
 
 @pytest.mark.parametrize(("folder", "release"), [("0.9.0", (0, 10)), ("0.11.0", (0, 11)), (None, CURRENT_RELEASE)])
 @virtual
-async def test_replays_and_forks_keep_the_release_of_their_recording(folder, release, tmp_path):
+async def test_replays_and_forks_keep_the_groupkit_version_that_recorded_the_original_run(folder, release, tmp_path):
     timeline = Timeline.load(DATA / folder / "faults.jsonl.gz") if folder else Cluster(3, seed=1).timeline
     for again in (replay(timeline, until=0), fork(timeline, at=0, seed=2)):
         again.timeline.save(tmp_path / "run")
@@ -39,7 +39,7 @@ async def test_run_from_a_future_release_replays_with_current_rules_and_an_inval
 @pytest.mark.parametrize(
     ("stored", "release"), [({}, (0, 10)), ({"corrected": False}, (0, 10)), ({"corrected": True}, (0, 11))]
 )
-def test_pickled_world_without_a_release_derives_it_from_the_corrected_flag(stored, release):
+def test_simulation_pickled_without_a_release_number_infers_the_release_from_its_legacy_flag(stored, release):
     world = World()
     assert pickle.loads(pickle.dumps(world)).release == CURRENT_RELEASE
     del world.release

@@ -26,7 +26,7 @@ def saved_again(timeline, folder):
     return Timeline.load(folder / "again")
 
 
-def test_stored_runs_with_held_reads_differ_between_0_7_and_0_8():
+def test_recordings_with_delayed_strong_reads_differ_between_releases_0_7_and_0_8():
     assert stored("0.7.0", "run.jsonl").diff(stored("0.8.0", "run.jsonl"))
 
 
@@ -34,7 +34,7 @@ def test_stored_runs_with_held_reads_differ_between_0_7_and_0_8():
 @pytest.mark.parametrize("name", ["run.jsonl", "run.pickle"])
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
-async def test_stored_run_with_held_reads_keeps_its_digest_through_two_replays(release, name, tmp_path):
+async def test_old_recording_with_delayed_strong_reads_is_unchanged_after_two_replays(release, name, tmp_path):
     timeline = stored(release, name)
     again = saved_again(replay(timeline).timeline, tmp_path)
     assert replay(again).timeline.digest() == timeline.digest()
@@ -43,7 +43,7 @@ async def test_stored_run_with_held_reads_keeps_its_digest_through_two_replays(r
 @pytest.mark.further
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
-async def test_fork_of_a_stored_run_with_held_reads_ends_like_the_stored_fork(release, tmp_path):
+async def test_fork_of_an_old_recording_with_delayed_strong_reads_ends_as_it_did_in_that_release(release, tmp_path):
     timeline, ended = stored(release, "run.jsonl"), stored(release, "fork-ended.jsonl")
     other = fork(timeline, without=timeline.faults())
     for each in (fork(saved_again(other.timeline, tmp_path)), fork(stored(release, "fork-begun.jsonl")), other):
@@ -53,7 +53,7 @@ async def test_fork_of_a_stored_run_with_held_reads_ends_like_the_stored_fork(re
 
 @pytest.mark.further
 @virtual
-async def test_new_read_in_a_fork_of_a_0_7_run_does_not_wait_for_a_later_write(tmp_path):
+async def test_new_read_in_a_fork_of_a_run_recorded_by_0_7_does_not_wait_for_a_later_write(tmp_path):
     timeline = stored("0.7.0", "run.jsonl")
     other = fork(timeline, timeline.faults().time[0] - 0.6)
     other.clock.resume()

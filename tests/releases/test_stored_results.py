@@ -18,7 +18,7 @@ def stored(name):
 
 
 @pytest.mark.parametrize("name", FACTS["stored"])
-def test_a_stored_result_keeps_its_content_and_can_be_displayed(name):
+def test_result_object_pickled_by_0_16_keeps_its_content_and_can_be_displayed(name):
     result = stored(name)
     assert facts_of(name, result) == FACTS["stored"][name]
     assert repr(result) and str(result)
@@ -27,7 +27,7 @@ def test_a_stored_result_keeps_its_content_and_can_be_displayed(name):
 
 
 @pytest.mark.parametrize("name", ["search_of_commands", "search_of_voters"])
-def test_an_unfinished_search_of_the_built_in_raft_continues_to_the_same_number_of_states(name):
+def test_pickled_unfinished_model_check_of_raft_continues_to_the_same_number_of_states(name):
     # If a stored state no longer equalled the same state in this version, the search would count it twice.
     assert facts_of(name, explore(start=stored(name), progress=False)) == FACTS["continued"][name]
 

@@ -86,7 +86,7 @@ def test_values_pickled_by_each_release_load_with_the_same_repr(release: str) ->
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("release", RELEASES)
-def test_storm_pickled_by_each_release_keeps_its_harm_replay_line_and_a_valid_cell(release: str) -> None:
+def test_fault_storm_pickled_by_each_release_keeps_its_failure_text_and_code_to_reproduce_it(release: str) -> None:
     storm, known = opened(release, "storm.pickle.gz"), facts(release)["storm"]
     assert (storm.harm, storm.replay_line) == (known["harm"], known["call"])
     assert type(storm.plan) is Plan

@@ -35,7 +35,7 @@ def stored(name):
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_storm_pickled_by_0_13_keeps_its_attributes_and_fails_again_when_shrunk(name):
+def test_fault_storm_pickled_by_0_13_keeps_its_attributes_and_still_fails_when_minimised(name):
     old = stored(name)
     assert not old and facts_of(old) == KNOWN[name]["facts"]
     assert pickle.loads(pickle.dumps(old)) == old
@@ -45,19 +45,19 @@ def test_storm_pickled_by_0_13_keeps_its_attributes_and_fails_again_when_shrunk(
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_storm_cell_generated_by_0_13_prints_the_same_output(name):
+def test_notebook_cell_that_0_13_generated_to_reproduce_a_fault_storm_prints_the_same_output(name):
     assert output_of(KNOWN[name]["facts"]["cell"]) == as_worded_today(KNOWN[name]["output"])
 
 
 @pytest.mark.parametrize("name", STORMS)
-def test_storm_with_the_same_arguments_fails_as_it_did_in_0_13(name):
+def test_fault_storm_with_the_same_arguments_finds_the_same_failure_as_in_release_0_13(name):
     new, old = storm(**STORMS[name]), stored(name)
     facts = KNOWN[name]["facts"]
     assert not new and facts_of(new) == {**facts, "harm": as_worded_today(facts["harm"])}
     assert (new.culprit, new.trace.where, new.trace.of_check) == (old.culprit, old.trace.where, old.trace.of_check)
 
 
-def test_names_that_storm_cells_of_0_13_could_import_still_exist():
+def test_functions_that_fault_storm_cells_generated_by_0_13_could_import_still_exist():
     package = import_module("groupkit.experiments.storm")
     assert f"from {package.__name__} import compare_replicas" in KNOWN["replicas"]["facts"]["cell"]
     assert [name for name in KNOWN["names"] if not callable(getattr(package, name, None))] == []

@@ -15,7 +15,7 @@ from tests.helpers import virtual
 
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
-async def test_check_that_0_11_skipped_applies_to_new_runs_but_not_to_stored_ones(script):
+async def test_correctness_check_that_0_11_skipped_applies_to_new_runs_but_not_to_its_recordings(script):
     stored = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))[script.__name__]
     assert await repeated(script) == stored
     assert facts_of(await played(script)) != stored["replay"]
@@ -23,7 +23,7 @@ async def test_check_that_0_11_skipped_applies_to_new_runs_but_not_to_stored_one
 
 @pytest.mark.parametrize("script", write_compared.SCRIPTS)
 @virtual
-async def test_replay_of_a_0_12_run_keeps_its_verdict_although_a_new_run_gets_the_opposite(script):
+async def test_replay_of_a_0_12_run_keeps_its_safety_verdict_although_a_new_run_gets_the_opposite(script):
     stored = Timeline.load(write_compared.FOLDER / f"{script.__name__}.jsonl.gz")
     old, new = replay(stored, **write_compared.SCRIPTS[script]), await write_compared.played(script)
     assert old.timeline.digest() == stored.digest() and bool(old.violations) != bool(new.violations)

@@ -25,12 +25,12 @@ PAIRS = [
 
 @pytest.mark.sampled(34)
 @pytest.mark.parametrize("case, who", PAIRS)
-def test_each_benchmark_contender_runs_at_a_small_size(case, who):
+def test_each_benchmarked_implementation_runs_a_small_workload(case, who):
     amount = 1 if case.per == "itself" else case.amount
     assert case.contenders[who](amount) > 0
 
 
-def test_floor_benchmark_applies_committed_batches_on_every_peer(monkeypatch):
+def test_minimal_raft_benchmark_baseline_applies_committed_batches_on_every_peer(monkeypatch):
     applied = []
     monkeypatch.setattr(floor, "nothing", applied.append)
     floor.batches(5, 10, 30)
@@ -48,7 +48,7 @@ def test_pysyncobj_benchmark_applies_all_commands_on_every_peer(batched, tuned):
     group.close()
 
 
-def test_floor_benchmark_elects_a_new_leader_after_a_crash():
+def test_minimal_raft_benchmark_baseline_elects_a_new_leader_after_a_crash():
     group = floor.Elections(5, seed=3, latency=(0.005, 0.010), timeout=(0.150, 0.300), beat=0.075)
     first = group.elect(10.0)
     assert first is not None
@@ -59,7 +59,7 @@ def test_floor_benchmark_elects_a_new_leader_after_a_crash():
     assert sum(peer.leader is second for peer in group.peers if peer.alive) >= 3
 
 
-def test_floor_benchmark_gives_up_if_identical_timeouts_prevent_an_election():
+def test_minimal_raft_benchmark_baseline_gives_up_if_identical_timeouts_prevent_an_election():
     same = floor.Elections(5, seed=3, latency=(0.010, 0.010), timeout=(0.150, 0.150), beat=0.075)
     assert same.elect(1.0) is None
 
@@ -73,7 +73,7 @@ def test_benchmark_ratios_are_computed_per_round_and_above_one_means_better():
 
 
 @pytest.mark.slow
-def test_trial_benchmark_table_reports_runs_and_events_per_second():
+def test_election_benchmark_table_reports_runs_and_events_per_second():
     figures = {cases.RECORDED: Series([500.0]), cases.FLOOR: Series([40.0])}
     events = cases.trial_events(2)
     assert 30 < events[cases.FLOOR] < events[cases.RECORDED] < 150
@@ -127,7 +127,7 @@ def test_benchmark_command_prints_its_tables_and_writes_a_json_file(monkeypatch,
     assert taken == [1] * 9
 
 
-def test_benchmark_command_lists_the_cases_if_only_matches_nothing():
+def test_benchmark_command_lists_the_available_cases_if_its_filter_matches_nothing():
     with pytest.raises(SystemExit, match="'nonsense' matches nothing; there are 'one at a time'"):
         command.main(["--only", "nonsense"])
 
@@ -161,7 +161,7 @@ def test_benchmark_confidence_interval_contains_the_true_median_95_percent_of_th
     assert 0.94 < sum(low < 0 < high for low, high in intervals) / 400 < 0.99
 
 
-def test_benchmark_meter_calibrates_the_amount_of_work_to_its_target_time():
+def test_benchmark_runner_scales_the_workload_to_reach_its_target_duration():
     asked = []
 
     def contender(amount):
@@ -187,7 +187,7 @@ def test_safety_check_overhead_is_the_share_of_time_that_an_unchecked_run_saves(
     assert watch.shares(result).figures == [0.25] and watch.line(result).endswith("met")
 
 
-def test_unwatched_benchmark_cluster_misses_a_violation_that_a_normal_cluster_reports():
+def test_benchmark_cluster_without_safety_checks_misses_a_violation_that_a_normal_cluster_reports():
     for make, seen in ((Cluster, True), (watch.Unwatched, False)):
 
         async def main(make=make):
@@ -201,7 +201,7 @@ def test_unwatched_benchmark_cluster_misses_a_violation_that_a_normal_cluster_re
 
 
 @pytest.mark.slow
-def test_situations_benchmark_runs_and_meets_a_generous_goal():
+def test_benchmark_of_questions_about_given_raft_logs_runs_within_a_generous_time_limit():
     assert ": met {" in situations.line("five peers", [situations.invented(0)], goal=1000)
 
 

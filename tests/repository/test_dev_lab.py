@@ -50,12 +50,12 @@ def course(tmp_path):
     return Course(tmp_path, dev)
 
 
-def test_dev_lab_copies_the_lessons_on_first_start_and_opens_the_copies(course):
+def test_dev_py_lab_copies_the_lessons_on_first_start_and_opens_the_copies(course):
     assert course.start() == str(course.copies)
     assert course.copy() == ["print(1)"]
 
 
-def test_dev_lab_replaces_an_executed_but_unedited_copy_with_the_corrected_lesson(course):
+def test_dev_py_lab_replaces_an_executed_but_unedited_lesson_copy_with_the_corrected_lesson(course):
     course.start()
     course.write(course.copies, "print(1)", "", output="1\n")  # JupyterLab adds an empty cell after the last one
     course.write(course.lessons, "print('corrected')")
@@ -63,7 +63,7 @@ def test_dev_lab_replaces_an_executed_but_unedited_copy_with_the_corrected_lesso
     assert course.copy() == ["print('corrected')"]
 
 
-def test_dev_lab_keeps_the_outputs_of_a_copy_if_the_lesson_is_unchanged(course):
+def test_dev_py_lab_keeps_the_outputs_in_a_copied_lesson_if_the_original_is_unchanged(course):
     course.start()
     course.write(course.copies, "print(1)", output="1\n")
     before = (course.copies / LESSON).read_bytes()
@@ -71,7 +71,7 @@ def test_dev_lab_keeps_the_outputs_of_a_copy_if_the_lesson_is_unchanged(course):
     assert (course.copies / LESSON).read_bytes() == before
 
 
-def test_dev_lab_keeps_an_edited_copy_and_reports_that_the_lesson_has_a_new_version(course, capsys):
+def test_dev_py_lab_keeps_an_edited_lesson_copy_and_reports_that_the_original_has_a_new_version(course, capsys):
     course.start()
     course.write(course.copies, "print('mine')")
     course.start()
@@ -90,14 +90,14 @@ def test_dev_lab_keeps_an_edited_copy_and_reports_that_the_lesson_has_a_new_vers
 
 
 @pytest.mark.parametrize("text", ["", "my notes", "[]", '{"cells": [], "metadata": {}}'])
-def test_dev_lab_does_not_overwrite_a_file_that_it_did_not_create(course, text):
+def test_dev_py_lab_does_not_overwrite_a_users_file_with_a_lesson_of_the_same_name(course, text):
     course.copies.mkdir()
     (course.copies / LESSON).write_text(text, encoding="utf-8")
     course.start()
     assert (course.copies / LESSON).read_text(encoding="utf-8") == text
 
 
-def test_dev_lab_with_edit_opens_the_original_lessons(course):
+def test_dev_py_lab_with_the_edit_option_opens_the_original_lessons_instead_of_copies(course):
     assert course.start("--edit", "--no-browser") == str(course.lessons)
     assert not course.copies.exists()
 

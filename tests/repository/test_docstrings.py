@@ -39,7 +39,7 @@ def is_error(name: str) -> bool:
 
 
 @pytest.mark.habit
-def test_public_name_without_an_example_is_covered_by_another_example():
+def test_public_name_without_a_docstring_example_is_covered_by_the_example_of_another_name():
     without = {name for name in groupkit.__all__ if not examples(name) and not is_error(name)}
     assert without <= set(SHOWN_AT)
     assert all(examples(name) for name in SHOWN_AT.values())

@@ -47,7 +47,9 @@ def start_kernel(environment: Environment) -> KernelManager:
 
 
 @pytest.mark.parametrize("packages", [COLAB, ["ipykernel==6.29.5"]], ids=["colab", "ipykernel-6.29"])
-def test_install_beside_an_older_kernel_replaces_no_package_and_clicks_work_during_an_await(tmp_path, packages):
+def test_install_beside_an_older_kernel_replaces_no_package_and_dashboard_clicks_work_during_an_await(
+    tmp_path, packages
+):
     environment = Environment(tmp_path / "venv")
     if error := environment.install("--only-binary=:all:", *packages):
         pytest.skip(f"these packages cannot be installed here: {error}")

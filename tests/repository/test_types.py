@@ -27,7 +27,7 @@ def test_mypy_and_pyright_accept_a_user_script_outside_the_project(checker, tmp_
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_docstring_of_when_lists_every_condition():
+def test_docstring_of_the_when_method_lists_every_awaitable_condition():
     cluster = Cluster(1)
     for owner in (cluster, cluster["a"].group):
         assert not [name for name in dir(owner.when()) if name[0] != "_" and f"``{name}(" not in owner.when.__doc__]

@@ -65,7 +65,7 @@ def test_asyncio_internals_recognises_a_sleeping_task_and_its_timer(loop):
 
 
 @pytest.mark.parametrize("allowed", [False, True])
-def test_may_stay_pending_suppresses_the_report_about_a_destroyed_pending_task(loop, allowed):
+def test_task_that_is_allowed_to_stay_pending_is_destroyed_without_an_asyncio_error_report(loop, allowed):
     reports = []
     loop.set_exception_handler(lambda _, context: reports.append(context["message"]))
     task = loop.create_task(asyncio.Event().wait())
@@ -77,7 +77,7 @@ def test_may_stay_pending_suppresses_the_report_about_a_destroyed_pending_task(l
     assert len(reports) == (0 if allowed else 1)
 
 
-def test_called_by_timeout_distinguishes_a_timeout_from_other_cancellations(loop):
+def test_future_cancelled_by_an_asyncio_timeout_is_distinguished_from_other_cancellations(loop):
     seen = []
 
     class Future(asyncio.Future):
@@ -97,7 +97,7 @@ def test_called_by_timeout_distinguishes_a_timeout_from_other_cancellations(loop
     assert seen == [False, True, True]
 
 
-def test_can_inspect_is_true_only_for_the_standard_asyncio_loops(loop):
+def test_only_standard_asyncio_event_loops_are_considered_inspectable(loop):
     other = asyncio.AbstractEventLoop()
     assert asyncio_internals.can_inspect(loop)
     assert not asyncio_internals.can_inspect(other) and asyncio_internals.due_count(other) is None
@@ -116,13 +116,13 @@ def test_is_connected_is_true_while_the_loop_reads_from_a_socket(loop):
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="loops on Windows have no signal handlers")
-def test_is_connected_is_true_if_the_loop_has_a_signal_handler(loop):
+def test_event_loop_with_a_signal_handler_counts_as_wakeable_from_outside(loop):
     loop.add_signal_handler(signal.SIGUSR1, print)
     assert asyncio_internals.is_connected(loop)
 
 
 @pytest.mark.parametrize("what", ["generator", "thread"])
-def test_needs_shutdown_is_true_after_an_async_generator_or_a_thread_was_used(loop, what):
+def test_event_loop_needs_a_shutdown_after_an_async_generator_or_a_thread_was_used(loop, what):
     async def numbers():
         yield 1
 
@@ -159,7 +159,7 @@ def test_raise_in_thread_raises_the_exception_in_the_given_thread():
 
 
 @pytest.mark.parametrize("combine", [asyncio.gather, asyncio.shield])
-def test_a_task_that_only_created_a_combined_future_is_not_waiting_for_it(combine, loop):
+def test_task_that_only_created_a_combined_asyncio_future_does_not_count_as_awaiting_it(combine, loop):
     def forget_creator(creator, future):
         """Imitates the callbacks of Python 3.14.8, so that older versions test this too."""
 

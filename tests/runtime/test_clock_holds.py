@@ -39,7 +39,7 @@ def test_clock_resumes_only_after_the_last_hold_is_released(pace: float) -> None
 
 
 @pytest.mark.parametrize("first", [True, False])
-def test_releasing_a_hold_does_not_resume_a_clock_that_the_user_paused(first: bool) -> None:
+def test_releasing_a_temporary_clock_pause_does_not_resume_a_clock_that_the_user_paused(first: bool) -> None:
     async def main() -> None:
         cluster = Cluster(3)
         if first:
@@ -73,7 +73,7 @@ def test_clock_resume_ends_the_pause_and_every_hold() -> None:
     run(main, seed=1)
 
 
-def test_clock_hold_keeps_no_cluster_alive_and_can_be_released_after_close() -> None:
+def test_temporary_clock_pause_keeps_no_cluster_alive_and_can_be_released_after_close() -> None:
     async def main() -> None:
         cluster = Cluster(3)
         hold = cluster.clock.hold()

@@ -355,7 +355,7 @@ def test_script_with_faults_has_the_same_digest_in_another_python_version() -> N
     assert _python(other, SCRIPT) == _python(sys.executable, SCRIPT)
 
 
-def test_additional_waits_do_not_change_the_digest_of_a_run() -> None:
+def test_creating_futures_for_cluster_conditions_does_not_change_the_recorded_run() -> None:
     digests = []
     for watched in (False, True):
 

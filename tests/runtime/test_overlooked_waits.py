@@ -23,7 +23,7 @@ WAITS = {  # a function that creates the wait, and whether its condition becomes
 
 
 @pytest.mark.parametrize("name", WAITS)
-def test_timed_out_wait_is_reported_only_if_the_test_never_awaited_or_inspected_it(name):
+def test_timed_out_future_is_reported_as_forgotten_only_if_the_test_never_awaited_or_inspected_it(name):
     make, happens = WAITS[name]
 
     async def test(look, seconds):
@@ -50,7 +50,7 @@ def test_timed_out_wait_is_reported_only_if_the_test_never_awaited_or_inspected_
 
 @pytest.mark.parametrize("name", WAITS)
 @pytest.mark.parametrize("closes", [False, True])
-def test_unawaited_wait_at_the_end_of_a_test_is_reported_unless_it_is_satisfied(name, closes):
+def test_unawaited_future_at_the_end_of_a_test_is_reported_unless_its_condition_is_met(name, closes):
     make, happens = WAITS[name]
 
     async def test():
@@ -68,7 +68,7 @@ def test_unawaited_wait_at_the_end_of_a_test_is_reported_unless_it_is_satisfied(
     assert [name in text and "await it" in text for text in texts] == [True] * (not happens)
 
 
-def test_final_waits_are_not_reported_if_the_test_awaits_one_of_them():
+def test_unawaited_futures_at_the_end_of_a_test_are_not_reported_if_one_of_the_batch_is_awaited():
     async def test():
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()
@@ -81,7 +81,7 @@ def test_final_waits_are_not_reported_if_the_test_awaits_one_of_them():
 
 
 @pytest.mark.parametrize("at_once", [False, True])
-def test_awaiting_one_of_several_waits_excuses_the_others_only_after_an_intervening_call(at_once):
+def test_forgotten_futures_beside_an_awaited_one_are_reported_unless_a_cluster_call_precedes_the_await(at_once):
     async def test():
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()
@@ -101,7 +101,7 @@ def test_awaiting_one_of_several_waits_excuses_the_others_only_after_an_interven
 
 
 @pytest.mark.parametrize("look", ["await", "callback", "done", "result", "exception"])
-def test_wait_that_was_inspected_before_it_timed_out_is_not_reported(look):
+def test_future_that_was_inspected_before_it_timed_out_is_not_reported_as_a_forgotten_await(look):
     async def test():
         cluster = Cluster(3, seed=1)
         wait = cluster.when().holds(lambda nodes: False, timeout=1)

@@ -132,7 +132,7 @@ async def test_spinning_task_does_not_stop_virtual_time(how, in_app, pace):
     assert cluster.clock.now == 20
 
 
-def test_task_that_computes_in_short_slices_delays_virtual_time_only_once():
+def test_task_that_computes_between_frequent_yields_does_not_keep_slowing_the_virtual_clock():
     async def main(loop):
         async with Cluster(3, pace=1) as cluster:
             for _ in range(2000):
@@ -164,7 +164,7 @@ async def spin(times=math.inf):
 
 
 @virtual
-async def test_long_chain_of_yields_takes_no_virtual_time_after_a_spinning_task_has_ended():
+async def test_long_chain_of_yields_takes_no_virtual_time_after_a_busy_polling_task_has_ended():
     cluster = Cluster(1)
     task = asyncio.create_task(spin())
     await cluster.clock.sleep(1)
@@ -179,7 +179,7 @@ async def test_long_chain_of_yields_takes_no_virtual_time_after_a_spinning_task_
 
 
 @virtual
-async def test_virtual_time_waits_again_for_a_task_that_has_stopped_spinning():
+async def test_virtual_clock_waits_again_for_a_task_that_has_stopped_busy_polling():
     cluster = Cluster(1)
 
     async def spin_and_wait():

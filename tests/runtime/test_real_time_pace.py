@@ -60,7 +60,7 @@ def test_clock_sleep_takes_its_duration_divided_by_the_pace_in_real_time(pace: f
 
 
 @pytest.mark.parametrize("blocked", [0.2, 0.5, 1.0])
-def test_busy_kernel_is_recorded_as_a_stall_and_causes_no_election(blocked: float) -> None:
+def test_blocked_event_loop_is_recorded_as_a_simulation_stall_and_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:
         for seed in range(3):
             cluster = await converged_cluster(5, seed=seed)
@@ -81,7 +81,7 @@ def test_busy_kernel_is_recorded_as_a_stall_and_causes_no_election(blocked: floa
 
 
 @pytest.mark.parametrize("blocked", [0.06, 0.15, 0.5])
-def test_slow_apply_is_recorded_as_a_stall_and_causes_no_election(blocked: float) -> None:
+def test_slow_state_machine_apply_is_recorded_as_a_simulation_stall_and_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:
         class Slow(Counter):
             def apply(self, command: object, ctx: object) -> None:
@@ -104,7 +104,7 @@ def test_slow_apply_is_recorded_as_a_stall_and_causes_no_election(blocked: float
     in_wall_time(main)
 
 
-def test_apply_that_takes_15_ms_is_not_recorded_as_a_stall() -> None:
+def test_state_machine_apply_that_takes_15_ms_is_not_recorded_as_a_simulation_stall() -> None:
     async def main(loop: WallLoop) -> None:
         class Slow(Counter):
             def apply(self, command: object, ctx: object) -> None:
@@ -237,7 +237,7 @@ def test_pace_can_switch_between_inf_and_real_time() -> None:
     in_wall_time(main)
 
 
-def test_pace_rejects_values_that_are_not_positive_numbers() -> None:
+def test_clock_pace_must_be_a_positive_number() -> None:
     async def main(loop: WallLoop) -> None:
         cluster = Cluster(3)
         for bad in (0, -1, math.nan, "1", True, None):
@@ -278,7 +278,7 @@ def test_run_has_the_same_digest_at_a_finite_pace_and_at_pace_inf() -> None:
 
 
 @pytest.mark.parametrize("call", ["step", "advance"])
-def test_wait_on_a_paused_clock_raises_after_an_unawaited_step_or_advance(call: str) -> None:
+def test_sleep_on_a_paused_clock_raises_instead_of_hanging_after_an_unawaited_step_or_advance(call: str) -> None:
     async def main(loop: WallLoop) -> None:
         clock = Cluster(3).clock
         clock.pause()
@@ -290,7 +290,7 @@ def test_wait_on_a_paused_clock_raises_after_an_unawaited_step_or_advance(call: 
     in_wall_time(main)
 
 
-def test_clock_keeps_its_pace_after_steps_that_outlast_a_hold() -> None:
+def test_clock_keeps_its_speed_after_single_steps_that_outlast_a_temporary_pause() -> None:
     async def main(loop: WallLoop) -> None:
         clock = Cluster(3, pace=1).clock
         with clock.hold():

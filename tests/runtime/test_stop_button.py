@@ -70,7 +70,7 @@ def counters(cluster):
 
 
 @each_way
-def test_first_interrupt_inside_apply_takes_effect_right_after_that_event(wait):
+def test_first_keyboard_interrupt_in_state_machine_apply_takes_effect_right_after_that_event(wait):
     cluster, handler = busy_cluster(1), signal.getsignal(signal.SIGINT)
     with pytest.raises(KeyboardInterrupt):
         wait(lambda: cluster.clock.advance(6))
@@ -83,7 +83,9 @@ def test_first_interrupt_inside_apply_takes_effect_right_after_that_event(wait):
 
 
 @each_way
-def test_second_interrupt_inside_apply_ends_the_cluster_but_its_run_can_be_forked(wait, caplog, tmp_path):
+def test_second_interrupt_in_state_machine_apply_ends_the_cluster_but_its_recording_can_be_forked(
+    wait, caplog, tmp_path
+):
     cluster = busy_cluster(2)
     with pytest.raises(KeyboardInterrupt) as interrupt:
         wait(lambda: cluster.clock.advance(600))
@@ -122,7 +124,7 @@ def test_interrupting_a_hanging_request_handler_logs_its_name_and_ends_the_clust
 
 
 @pytest.mark.parametrize("presses", [2, 3])
-def test_event_in_groupkit_code_is_aborted_only_by_the_third_interrupt(presses, monkeypatch):
+def test_simulation_step_in_groupkits_own_code_is_aborted_only_by_the_third_keyboard_interrupt(presses, monkeypatch):
     """A double click must not abort the event. A third press does, because checking an invariant can take very long."""
     cluster = Cluster(3)
     clicks = eval(
@@ -135,7 +137,7 @@ def test_event_in_groupkit_code_is_aborted_only_by_the_third_interrupt(presses, 
     assert bool(cluster.view()["ended"]) == (presses == 3)
 
 
-def test_interrupting_a_hanging_app_fails_the_app_but_not_the_cluster(caplog):
+def test_keyboard_interrupt_fails_a_hanging_peer_app_but_leaves_the_cluster_usable(caplog):
     cluster = Cluster(3, machine=Counter)
 
     @cluster.on_leader
@@ -224,7 +226,7 @@ class PressingModel(check.CounterModel):
 
 
 @pytest.mark.parametrize("wait", [WAYS["run_sync"], in_asyncio_run])
-def test_first_interrupt_in_a_linearizability_check_inside_an_event_does_not_abort_the_event(wait):
+def test_first_interrupt_in_a_linearizability_check_of_an_invariant_does_not_end_the_cluster(wait):
     def invariant(nodes, history):
         check.linearizable(history, PressingModel)
 

@@ -81,7 +81,7 @@ async def careless_client(cluster):
 @pytest.mark.parametrize("start", [*RAISING, forgotten, discarded, never_read])
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @pytest.mark.parametrize("end", ["run", "close"])
-def test_app_failure_is_raised_even_if_a_client_catches_every_exception(start, error, end):
+def test_peer_app_exception_is_raised_even_if_a_client_catches_every_exception(start, error, end):
     async def main():
         cluster = Cluster(1)
 
@@ -119,7 +119,7 @@ def test_failed_assert_in_an_unawaited_gather_or_a_finally_block_of_an_app_fails
 
 @pytest.mark.parametrize("later", [0, 1])
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
-def test_second_exception_in_a_failed_gather_fails_the_app_only_if_it_is_an_assert(later, error):
+def test_second_exception_in_a_failed_asyncio_gather_fails_the_peer_app_only_if_it_is_an_assert(later, error):
     async def second(cluster):
         await cluster.clock.sleep(later)
         await fails(cluster, error)
@@ -138,7 +138,7 @@ def test_second_exception_in_a_failed_gather_fails_the_app_only_if_it_is_an_asse
         run(main)
 
 
-def test_app_that_awaits_a_cancelled_task_fails_instead_of_ending_silently():
+def test_peer_app_that_awaits_a_cancelled_task_fails_instead_of_ending_silently():
     async def main():
         cluster = Cluster(1)
 
@@ -155,7 +155,7 @@ def test_app_that_awaits_a_cancelled_task_fails_instead_of_ending_silently():
         run(main)
 
 
-def test_strict_violation_is_raised_even_if_a_client_catches_every_exception():
+def test_strict_cluster_raises_a_safety_violation_even_if_a_client_catches_every_exception():
     async def main():
         cluster = Cluster(3, strict=True, invariants=[lambda nodes: len(nodes) == 3])
         cluster.at(1, "kill", "a")
@@ -168,7 +168,7 @@ def test_strict_violation_is_raised_even_if_a_client_catches_every_exception():
 @pytest.mark.parametrize("start", RAISING)
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @virtual
-async def test_exception_that_the_app_handles_does_not_fail_the_run(start, error):
+async def test_task_exception_that_a_peer_app_catches_does_not_fail_the_simulation(start, error):
     cluster, handled = Cluster(1), []
 
     @cluster.on_each_peer
@@ -185,7 +185,7 @@ async def test_exception_that_the_app_handles_does_not_fail_the_run(start, error
 @pytest.mark.parametrize("wait", RAISING)
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual
-async def test_app_failure_that_the_main_task_has_caught_is_not_raised_again(wait, peers):
+async def test_peer_app_exception_that_the_main_task_has_caught_is_not_raised_again(wait, peers):
     async with Cluster(peers) as cluster:
 
         @cluster.on_each_peer
@@ -219,7 +219,7 @@ class Client:
 
 @pytest.mark.parametrize("make", [lambda key: partial(client, key), closure, lambda key: Client(key).client])
 @virtual
-async def test_replacing_an_app_with_a_different_one_of_the_same_default_name_warns(make):
+async def test_replacing_a_peer_app_with_a_different_function_of_the_same_default_name_warns(make):
     cluster = Cluster(1)
     for _ in range(2):  # as a cell that runs twice
         cluster.on_each_peer(make("x"))
@@ -282,7 +282,7 @@ def test_unretrieved_exception_of_an_app_task_warns_at_the_end_of_a_script():
         with_app(partial(waits_and_cancels, KeyError))
 
 
-def test_unretrieved_exception_of_an_app_task_does_not_warn_if_its_peer_is_killed():
+def test_unretrieved_task_exception_in_a_peer_app_does_not_warn_if_the_peer_is_killed():
     with warnings.catch_warnings(action="error"):
         with_app(partial(waits_and_cancels, KeyError), kill)
 
@@ -298,7 +298,9 @@ def test_unretrieved_failed_assert_of_an_app_task_fails_the_run_even_if_its_peer
 @pytest.mark.parametrize("failed_before", [False, True])
 @pytest.mark.parametrize("sibling", [0.1, 3, 1000])
 @pytest.mark.parametrize("use", ["drop", "keep", "wait", "shield"])
-def test_gather_with_return_exceptions_in_an_app_excuses_errors_but_not_failed_asserts(use, sibling, failed_before):
+def test_gather_with_return_exceptions_in_a_peer_app_tolerates_errors_but_not_failed_asserts(
+    use, sibling, failed_before
+):
     async def body(error, cluster):
         task = asyncio.create_task(fails(cluster, error))
         if failed_before:
@@ -314,7 +316,7 @@ def test_gather_with_return_exceptions_in_an_app_excuses_errors_but_not_failed_a
         with_app(partial(body, AssertionError))
 
 
-def test_failed_assert_in_a_gather_that_times_out_still_fails_the_app():
+def test_failed_assert_in_an_asyncio_gather_that_times_out_still_fails_the_peer_app():
     async def body(error, cluster):
         with suppress(TimeoutError):
             await asyncio.wait_for(asyncio.gather(fails(cluster, error), asyncio.sleep(9), return_exceptions=True), 2)
@@ -338,7 +340,7 @@ def test_failed_assert_in_run_in_executor_fails_the_app_unless_it_is_retrieved(a
         with_app(body)
 
 
-def test_forgotten_task_that_times_out_fails_the_app_immediately():
+def test_unawaited_task_that_times_out_fails_its_peer_app_immediately():
     async def waits():
         async with asyncio.timeout(1):
             await asyncio.sleep(2)
@@ -462,7 +464,7 @@ def test_notebook_reports_unretrieved_app_exceptions_sys_exit_and_replaced_apps(
 
 
 @virtual
-async def test_an_unread_exception_that_is_a_frozen_dataclass_fails_the_app():
+async def test_unretrieved_task_exception_fails_the_peer_app_even_if_it_is_a_frozen_dataclass():
     @dataclass(frozen=True)
     class Overdrawn(Exception):
         amount: int

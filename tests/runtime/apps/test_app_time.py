@@ -160,7 +160,7 @@ async def test_app_with_virtual_time_warns_about_blocking_threads_and_real_conne
     event.set()
 
 
-def test_cluster_rejects_an_invalid_app_time():
+def test_cluster_rejects_an_app_time_option_other_than_real_or_virtual():
     with pytest.raises(ValueError, match='app_time must be "real" or "virtual", not True'):
         Cluster(1, app_time=True)
 

@@ -18,7 +18,7 @@ from tests.helpers import virtual
 @pytest.mark.parametrize("call", ["on_each_peer", "on_leader"])
 @pytest.mark.parametrize("seed", range(4))
 @virtual
-async def test_app_with_cleanup_false_skips_finally_blocks_only_when_its_peer_is_killed(seed, call, app_time):
+async def test_peer_app_with_cleanup_false_skips_finally_blocks_only_when_its_peer_is_killed(seed, call, app_time):
     cluster, random = Cluster(3, seed=seed, app_time=app_time), Random(seed)
     kills, started, cleaned, expected = dict.fromkeys("abc", 0), [], [], []
 
@@ -85,14 +85,14 @@ def workers(cleanup):
     return setup
 
 
-def test_storm_finds_a_lock_left_behind_by_a_crash_only_with_cleanup_false():
+def test_fault_storm_finds_a_lock_left_by_a_crash_only_if_killed_peer_apps_skip_their_cleanup():
     given = {"peers": 1, "seconds": 5, "faults": ["crash"], "shrink": False}
     assert all(storm(seed, setup=workers(True), **given) for seed in range(3))
     assert not all(storm(seed, setup=workers(False), **given) for seed in range(3))
 
 
 @virtual
-async def test_app_cleanup_option_rejects_a_string():
+async def test_on_leader_rejects_a_string_for_its_cleanup_option():
     async def app(group):
         pass
 

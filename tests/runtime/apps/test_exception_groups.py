@@ -19,7 +19,7 @@ def grouped(errors, random):
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_unretrieved_exception_group_fails_a_killed_app_only_if_it_contains_an_assert(seed):
+def test_unretrieved_exception_group_fails_the_app_of_a_killed_peer_only_if_it_contains_an_assert(seed):
     random = Random(seed)
     errors = [random.choice([KeyError, OSError])() for _ in range(random.randint(1, 3))]
     killed = partial(with_app, end=lambda cluster: cluster.kill("a"))

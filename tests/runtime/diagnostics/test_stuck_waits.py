@@ -81,7 +81,7 @@ CASES: dict[str, tuple[Any, Any, str]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_stuck_wait_in_a_script_raises_an_error_that_states_the_reason(case: str) -> None:
+def test_await_that_cannot_end_raises_an_error_with_the_cause_in_a_script(case: str) -> None:
     fault, awaited, why = CASES[case]
 
     async def main() -> None:
@@ -96,7 +96,7 @@ def test_stuck_wait_in_a_script_raises_an_error_that_states_the_reason(case: str
     run(main)
 
 
-def test_wait_is_not_reported_as_stuck_while_a_scheduled_fault_task_or_timeout_can_end_it() -> None:
+def test_await_raises_no_deadlock_error_while_a_scheduled_fault_task_or_timeout_can_end_it() -> None:
     async def main() -> None:
         cluster, leader = await led(5)
         rest = others(cluster, leader)
@@ -130,7 +130,7 @@ def test_wait_is_not_reported_as_stuck_while_a_scheduled_fault_task_or_timeout_c
     run(main)
 
 
-def test_wait_on_custom_nodes_is_reported_as_stuck_only_if_that_is_certain() -> None:
+def test_awaiting_custom_nodes_raises_a_deadlock_error_only_if_progress_is_impossible() -> None:
     class Ticking(Node):
         def on_start(self): self.after(1, self.on_start)  # fmt: skip
 
@@ -152,7 +152,7 @@ def test_wait_on_custom_nodes_is_reported_as_stuck_only_if_that_is_certain() -> 
 
 
 @pytest.mark.parametrize("pace", [1.0, 0.1, 20.0])
-def test_stuck_wait_at_a_finite_pace_logs_one_hint_after_a_few_real_seconds(
+def test_await_that_cannot_end_logs_one_hint_after_a_few_real_seconds_at_a_finite_clock_speed(
     pace: float, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def main(loop: WallLoop) -> None:
@@ -183,7 +183,7 @@ def test_stuck_wait_at_a_finite_pace_logs_one_hint_after_a_few_real_seconds(
 
 
 @pytest.mark.slow
-def test_stuck_wait_in_a_notebook_at_pace_inf_logs_a_hint_instead_of_raising(
+def test_await_that_cannot_end_logs_a_hint_instead_of_raising_in_a_notebook_at_full_speed(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(interrupts, "in_notebook", lambda: True)
@@ -234,7 +234,7 @@ def test_wait_cancelled_by_an_asyncio_timeout_logs_one_hint_about_real_seconds(
         ]
 
 
-def test_deliberately_cancelled_wait_logs_no_hint(caplog: pytest.LogCaptureFixture) -> None:
+def test_deliberately_cancelled_future_logs_no_hint_about_timeouts(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         async with Cluster(3) as cluster:
             task = asyncio.create_task(asyncio.wait([cluster.when().leader_elected()]))
@@ -276,7 +276,7 @@ class _WindowsLoop(asyncio.BaseEventLoop):
     def _write_to_self(self) -> None: ...
 
 
-def test_stuck_wait_is_detected_on_the_windows_event_loop() -> None:
+def test_await_that_cannot_end_is_detected_on_the_windows_event_loop() -> None:
     async def main() -> None:
         cluster, _ = await led()
         cluster.clock.pause()

@@ -20,7 +20,7 @@ class Shell:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_task_counts_as_the_running_cell_only_until_its_own_cell_ends(seed, monkeypatch):
+def test_asyncio_task_is_attributed_to_the_notebook_cell_that_started_it_only_until_that_cell_ends(seed, monkeypatch):
     monkeypatch.setattr(interrupts, "in_notebook", lambda: True)
     monkeypatch.setattr(cells, "_running", None)
     shell, random, kernel = Shell(), Random(seed), copy_context()

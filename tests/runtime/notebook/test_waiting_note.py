@@ -40,7 +40,7 @@ def versions(front, request):
     return [output["data"]["text/plain"] for output in outputs]
 
 
-def test_waiting_note_follows_the_reason_and_shrinks_to_one_line_when_the_wait_succeeds(front):
+def test_still_waiting_notice_shows_the_current_cause_and_shrinks_to_one_line_on_success(front):
     play, recover = front.id_of("play"), front.id_of("recover")
     request = front.start("cluster.kill('a', 'b'); cluster.clock.pause(); await cluster.when().leader_elected()")
     front.wait_text(request, "the clock is paused.\nPress Play")
@@ -51,7 +51,7 @@ def test_waiting_note_follows_the_reason_and_shrinks_to_one_line_when_the_wait_s
     assert versions(front, request)[-1] == "Finished waiting for leader_elected() of the cluster."
 
 
-def test_waiting_note_about_a_dead_peer_gives_working_advice_and_survives_an_interrupt(front):
+def test_still_waiting_notice_about_a_dead_peer_gives_working_advice_and_survives_an_interrupt(front):
     # The wait has also missed a change of leader, but the note reports only the more important cause.
     front.run("await cluster['a'].group.transfer_leadership('b'); await cluster.clock.advance(1)")
     request = front.start("cluster.kill('b'); await cluster['b'].group.when().leader_changed()")
@@ -65,7 +65,7 @@ def test_waiting_note_about_a_dead_peer_gives_working_advice_and_survives_an_int
     assert front.run(f"print(await {advised_call})") in ("a", "c")
 
 
-def test_waiting_note_ends_before_the_cell_does_if_the_cell_stops_awaiting(front):
+def test_still_waiting_notice_ends_when_the_cell_stops_awaiting_although_the_cell_keeps_running(front):
     recover = front.id_of("recover")
     request = front.start("""
 clicked, task = asyncio.Event(), asyncio.current_task()
@@ -80,7 +80,7 @@ await asyncio.Event().wait()""")
     front.finish(request)
 
 
-def test_logging_handler_receives_the_stuck_wait_hint_instead_of_a_waiting_note(front):
+def test_custom_logging_handler_receives_the_still_waiting_hint_instead_of_the_notebook_notice(front):
     text = front.run("""
 class Repair(logging.Handler):
     def emit(self, record):

@@ -21,7 +21,9 @@ from tests.helpers import virtual
     ],
 )
 @virtual
-async def test_note_ends_as_finished_only_if_the_wait_did_not_time_out(timeout, times_out, last_line, monkeypatch):
+async def test_still_waiting_notice_changes_to_finished_only_if_the_await_did_not_time_out(
+    timeout, times_out, last_line, monkeypatch
+):
     updates = []
     monkeypatch.setattr(waiting_note, "ChangingNote", lambda text: SimpleNamespace(update=updates.append))
     cluster = Cluster(3, seed=7)
