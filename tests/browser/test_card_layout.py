@@ -44,7 +44,7 @@ NOTE_HIDDEN_RING = """() => {
 
 
 @pytest.mark.slow
-def test_card_steps_are_fully_visible_at_320_pixels_and_the_ring_stays_visible_after_watch_ends(notebook):
+def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_visible_after_a_replay(notebook):
     nb = notebook([POWER_CUT, "print('\\n' * 60)"], shared=True)
     page = nb.page
     page.evaluate("() => localStorage.removeItem('groupkit.side')")

@@ -40,7 +40,7 @@ def wait_close_up(nb, time):
     assert low < time and time + 2 < high < time + 10
 
 
-def test_whole_run_view_ends_at_the_present_and_zoom_lasts_until_dismissed_or_the_cluster_changes(notebook):
+def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismissed_or_the_cluster_changes(notebook):
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
     nb.wait_text(".gk-heading strong", "^No outage so far")
     nb.run_cell(1)

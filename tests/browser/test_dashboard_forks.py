@@ -46,7 +46,7 @@ def focused(nb):
     return nb.page.evaluate("document.activeElement.textContent")
 
 
-def test_next_change_stops_at_a_commit_and_focus_moves_to_play_when_a_focused_button_disappears(notebook):
+def test_next_change_key_pauses_at_a_commit_and_focus_moves_to_play_when_a_focused_button_disappears(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
     nb.wait_text(".gk-leader", "term 2")  # the chart cannot rewind before its first update
@@ -73,7 +73,7 @@ def test_next_change_stops_at_a_commit_and_focus_moves_to_play_when_a_focused_bu
     nb.locator(".gk-client[hidden]").wait_for(state="attached")
 
 
-def test_clicking_a_fault_bar_offers_a_fork_without_that_fault(notebook):
+def test_clicking_a_fault_in_the_chart_offers_to_fork_the_run_without_that_fault(notebook):
     nb = notebook([CRASH], shared=True)
     nb.run_cell(0)
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")

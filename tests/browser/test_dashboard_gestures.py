@@ -209,7 +209,7 @@ def test_latency_controls_change_all_links_and_update_the_stability_note(noteboo
     nb.wait_text(".gk-stable", "slowest round trip 30 ms")
 
 
-def test_cell_with_other_timings_generates_code_that_builds_a_cluster_with_the_edited_config(notebook):
+def test_dashboard_generates_setup_code_that_builds_a_cluster_with_edited_timings(notebook):
     nb = led_dashboard(notebook, "", "cluster.seed, len(cluster), cluster['a'].group.config().heartbeat_interval")
     open_drawer(nb)
     nb.click("Cell with other timings")

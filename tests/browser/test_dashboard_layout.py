@@ -101,7 +101,7 @@ def test_long_peer_names_do_not_overflow_the_dashboard_and_a_standalone_plot_use
     assert plot.bounding_box()["width"] > 0.9 * alone.bounding_box()["width"], "a dashboard's columns are not for it"
 
 
-def test_feed_keeps_its_keyboard_focus_when_new_events_arrive(notebook):
+def test_dashboard_event_list_keeps_its_keyboard_focus_when_new_events_arrive(notebook):
     """New events are inserted at the top. On a busy computer, these can include a stall of the kernel."""
     nb = led_dashboard(notebook, FREEZE)
     nb.run_cell(1, wait=False)
@@ -128,7 +128,7 @@ def test_single_peer_is_centred_in_the_ring(notebook):
         assert abs(ring[start] + ring[size] / 2 - peer[start] - peer[size] / 2) < 20
 
 
-def test_feed_groups_client_writes_so_that_the_election_stays_listed(notebook):
+def test_dashboard_event_list_groups_client_writes_so_that_the_election_stays_listed(notebook):
     build = (
         "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
         "cluster = Cluster(3, machine=Counter, seed=7)\n"

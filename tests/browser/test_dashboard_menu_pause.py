@@ -51,7 +51,7 @@ def test_clock_paused_by_a_message_menu_resumes_when_the_cell_is_cleared_or_reru
     wait_until_resumed(nb)
 
 
-def test_pause_and_resume_in_a_cell_override_a_message_menu_and_a_silent_page_releases_the_clock(notebook):
+def test_clock_paused_by_a_message_menu_obeys_cells_and_resumes_if_the_browser_stops_responding(notebook):
     nb = with_an_open_menu(notebook, "cluster.clock.pause()")
     nb.run_cell(2)
     nb.locator(".gk-menu").wait_for(state="detached")

@@ -56,7 +56,7 @@ def test_messages_tab_shades_omitted_messages_and_shows_the_last_ones_after_an_i
     wait_for_messages(nb)
 
 
-def test_the_health_line_drops_the_parts_that_do_not_fit(notebook):
+def test_cluster_health_summary_is_shortened_to_fit_on_one_line(notebook):
     nb = notebook([BROKEN], shared=True)
     nb.page.set_viewport_size({"width": 1500, "height": 700})
     nb.page.evaluate("() => localStorage.clear()")

@@ -48,7 +48,7 @@ TWICE = """async (source) => {
 }"""
 
 
-def test_older_rows_are_requested_again_after_a_full_update_and_a_fork_starts_at_the_chosen_time(page):
+def test_rewound_dashboard_requests_old_events_again_after_a_full_update_and_forks_at_the_chosen_time(page):
     assert page.evaluate(TWICE, modules(page)) == [[[0, 5], [0, 20]], 0, 0]
 
 

@@ -74,7 +74,7 @@ def test_arrow_keys_step_between_events_and_change_the_speed_in_a_saved_page(sho
     assert float(shown.fact("speed")) > float(before)
 
 
-def test_clicking_a_feed_entry_in_a_saved_page_jumps_to_its_time(show):
+def test_clicking_an_event_list_entry_in_a_saved_page_jumps_to_its_time(show):
     timeline = a_run()
     shown = show(timeline)
     shown.page.keyboard.press("End")
@@ -102,7 +102,7 @@ def test_saved_page_shows_tooltips_for_peers_the_chart_and_the_logs(show):
     assert abs(shown.now / timeline.end - (first.start + first.end) / 2 / timeline.end) < 0.02
 
 
-def test_page_down_stops_where_a_primary_takes_over(show):
+def test_page_down_key_in_a_saved_replay_jumps_to_the_next_time_a_peer_becomes_primary(show):
     async def main():
         async with Cluster(2, node=Pair) as cluster:
             await cluster.clock.advance(3)
@@ -170,7 +170,7 @@ def test_saved_page_plays_a_loaded_bonded_run_of_25_peers(show, tmp_path):
     shown.until("r.state === 'playing' && +r.now > 0.05")
 
 
-def test_saved_page_marks_a_violation_on_the_chart_and_its_feed_entry_jumps_to_it(show):
+def test_saved_page_marks_a_safety_violation_on_the_chart_and_its_event_list_entry_jumps_to_it(show):
     async def main():
         async with Cluster(3, rules=Rules().without("one_vote_a_term"), seed=2) as cluster:
             cluster.timeout_now("a")

@@ -24,7 +24,7 @@ async def two_failovers():
     return cluster.timeline
 
 
-def test_a_click_on_an_outage_opens_a_card_whose_steps_rewind_the_page(page, tmp_path):
+def test_clicking_an_outage_in_a_saved_page_opens_an_explanation_whose_steps_rewind_the_replay(page, tmp_path):
     with ThreadPoolExecutor() as pool:  # Playwright has an event loop on this thread.
         timeline = pool.submit(run, two_failovers).result()
     timeline.to_html(tmp_path / "run.html")

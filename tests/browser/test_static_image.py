@@ -19,7 +19,7 @@ OUTPUTS = f"""<div class="jp-OutputArea">
 <div class="jp-OutputArea-output">{IMAGE}</div></div>"""
 
 
-def test_only_voila_advises_reloading_the_page(page):
+def test_static_image_of_a_widget_advises_reloading_the_page_only_in_voila(page):
     advice = page.locator("[data-gk-still] p:visible")
     page.set_content(f'<body data-voila="voila">{OUTPUTS}</body>')
     expect(advice).to_have_text(["This is a static image. If the live widget does not appear, reload this page."])

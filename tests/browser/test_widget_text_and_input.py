@@ -48,7 +48,7 @@ def test_dollar_signs_in_widgets_are_not_typeset_as_a_formula(notebook):
     assert nb.locator(".gk mjx-container").count() == 0
 
 
-def test_feed_keeps_full_commands_repeated_lines_and_its_filter_when_a_peer_is_added(notebook):
+def test_dashboard_event_list_keeps_full_commands_repeated_lines_and_its_filter_when_a_peer_is_added(notebook):
     nb = led_dashboard(notebook, "cluster.freeze('a')\ncluster.add_peer()", build=WRITES)
     nb.locator("[aria-label='Filter by peer']").select_option("a")
     nb.run_cell(1)

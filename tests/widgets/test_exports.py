@@ -126,7 +126,7 @@ def test_each_widget_has_an_up_to_date_png_that_is_redrawn_only_after_a_change(c
 
 
 @pytest.mark.slow
-def test_images_show_changes_from_later_cells_up_to_the_end_of_the_cluster(client):
+def test_saved_widget_images_show_changes_from_later_cells_until_the_cluster_is_closed(client):
     run(client, SETUP)
     plot = run(client, "plot = LivePlot(cluster, lambda ax: ax.set_title(cluster.clock.now))\nplot")
     dashboard = run(client, "Dashboard(cluster)")

@@ -136,7 +136,7 @@ def test_stop_button_ends_a_running_callback_and_the_awaiting_cell(front):
 
 
 @pytest.mark.parametrize("way", CONNECT)
-def test_bindings_end_when_their_output_is_replaced_or_their_cell_is_run_again(front, way):
+def test_bound_widgets_stop_updating_when_their_output_is_replaced_or_their_cell_is_run_again(front, way):
     front.run("log, outside = Output(), bind(Label(), cluster)")
     front.run("def act(value): display(outside, VBox([bind(Label(), cluster, lambda _: value)])); log.clear_output()")
     front.run(f"slider = IntSlider(); {CONNECT[way]}", cellId=way)
@@ -148,7 +148,7 @@ def test_bindings_end_when_their_output_is_replaced_or_their_cell_is_run_again(f
     assert front.run(active) == "[True]"
 
 
-def test_clearing_an_output_keeps_a_binding_that_it_did_not_display(front):
+def test_bound_widget_keeps_updating_after_clearing_an_output_that_did_not_display_it(front):
     code = "log = Output()\nwith log: bind(Label(), cluster)\nlog.clear_output()\nlen(WidgetUpdater.active)"
     assert front.run(code) == "1"
 
@@ -249,7 +249,7 @@ def test_ipympl_figure_of_an_awaiting_cell_stays_in_that_cell_when_a_callback_dr
 
 @pytest.mark.central
 @pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
-def test_unsupported_ipykernel_version_is_not_adapted(monkeypatch, version):
+def test_kernel_is_not_patched_if_its_ipykernel_version_is_unsupported(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))
     comms = SimpleNamespace(comms={}, register_comm=print)
     kernel = SimpleNamespace(comm_manager=comms, shell_handlers={"comm_msg": print}, _publish_status=print)

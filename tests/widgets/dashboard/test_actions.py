@@ -32,7 +32,7 @@ def run_on_five_peers(what, **options):
         ("partition", [["c", "a"]], "cluster.partition({'a', 'c'})"),
     ],
 )
-def test_fault_click_returns_its_python_line_after_a_sleep_only_if_time_has_passed(verb, args, line):
+def test_python_code_for_a_clicked_fault_starts_with_a_sleep_only_if_time_has_passed(verb, args, line):
     async def what(cluster, actions):
         reported = actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
         assert reported.splitlines()[-1] == line
@@ -43,7 +43,7 @@ def test_fault_click_returns_its_python_line_after_a_sleep_only_if_time_has_pass
     run_on_five_peers(what)
 
 
-def test_lines_copied_from_clicks_reproduce_the_same_faults_at_the_same_times():
+def test_code_generated_from_dashboard_clicks_reproduces_the_same_faults_at_the_same_times():
     async def by_hand(cluster, actions):
         lines = []
         for verb, args in (("kill", ["a"]), ("cut", ["b", "c"]), ("restart", ["a"]), ("heal", [])):
@@ -64,7 +64,7 @@ def test_lines_copied_from_clicks_reproduce_the_same_faults_at_the_same_times():
     assert [row[0] for row in again] == pytest.approx([row[0] for row in rows], abs=0.003)
 
 
-def test_click_cannot_call_a_cluster_method_that_is_not_an_allowed_verb():
+def test_dashboard_click_cannot_call_a_cluster_method_outside_the_allowlist():
     async def what(cluster, actions):
         with pytest.raises(ValueError, match="not 'close'"):
             actions.do(cluster, {"do": "verb", "verb": "close", "args": []})
@@ -198,7 +198,7 @@ def faults_of(cluster):
     return [row[1:] for row in cluster.recorder.rows if row[1] == "fault"]
 
 
-def test_lines_copied_from_message_faults_affect_the_same_messages_when_rerun():
+def test_code_generated_from_clicked_message_faults_affects_the_same_messages_when_rerun():
     async def by_hand():
         cluster = Cluster(5, machine=Counter)
         return await click_message_faults(cluster, Actions()), faults_of(cluster)
@@ -228,7 +228,7 @@ def test_click_to_drop_a_message_that_has_already_arrived_raises_lookup_error():
     run_on_five_peers(what)
 
 
-def test_line_for_a_step_click_is_preceded_by_pause_if_a_cell_paused_the_clock():
+def test_python_code_for_a_step_click_first_pauses_the_clock_if_a_cell_had_paused_it():
     async def what(cluster, actions):
         cluster.clock.pause()  # A cell pauses the clock, rather than a click.
         reported = actions.do(cluster, {"do": "step"})

@@ -46,7 +46,7 @@ def reported(cluster, time, peers):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
-def test_past_ballots_match_the_votes_that_each_candidate_had_received_at_the_time(quorum, seed, monkeypatch):
+def test_rewound_dashboard_gets_the_votes_that_each_candidate_had_received_at_the_time(quorum, seed, monkeypatch):
     monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
@@ -60,7 +60,7 @@ def test_past_ballots_match_the_votes_that_each_candidate_had_received_at_the_ti
 
 
 @pytest.mark.slow
-def test_ballot_rows_of_a_rewound_dashboard_also_occur_in_the_replay_data():
+def test_votes_shown_by_a_rewound_dashboard_also_occur_in_the_replay_data():
     async def main():
         cluster, live_ballots = await run_with_elections("members", 1)
         rows = [json.loads(json.dumps(row)) for row in whole_run(cluster.timeline)["rows"] if row[1] == "ballot"]
@@ -74,7 +74,7 @@ def test_ballot_rows_of_a_rewound_dashboard_also_occur_in_the_replay_data():
 
 
 @pytest.mark.further
-def test_past_ballots_are_correct_or_unknown_after_the_recorder_drops_old_data(monkeypatch):
+def test_votes_of_past_elections_are_correct_or_unknown_after_the_recorder_drops_old_data(monkeypatch):
     monkeypatch.setattr(past, "ROWS_AROUND", 30)
 
     async def main():
@@ -101,7 +101,7 @@ def test_past_ballots_are_correct_or_unknown_after_the_recorder_drops_old_data(m
     run(main, seed=2)
 
 
-def test_computing_ballots_reads_few_messages_if_the_run_has_few_elections(monkeypatch):
+def test_computing_the_votes_of_past_elections_reads_few_messages_if_the_run_has_few_elections(monkeypatch):
     class Messages(list):
         looked = 0
 
@@ -120,7 +120,7 @@ def test_computing_ballots_reads_few_messages_if_the_run_has_few_elections(monke
     run(main, seed=1)
 
 
-def test_ballots_request_gets_one_response_with_the_votes_of_the_candidate():
+def test_dashboard_request_for_a_past_election_gets_one_response_with_the_votes_of_the_candidate():
     async def main():
         cluster, _, wire = wired(pace=50.0)
         wire.ask(do="open", need=True)

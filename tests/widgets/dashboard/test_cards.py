@@ -48,7 +48,7 @@ async def without_majority():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
-def test_card_of_each_random_outage_matches_explain_and_each_step_can_be_shown_and_watched(seed):
+def test_outage_card_matches_timeline_explain_and_each_step_can_be_shown_and_replayed_under_random_faults(seed):
     async def main(_):
         cluster = Cluster(3, machine=Counter, seed=seed, pace=1)
         cluster.clock.pause()
@@ -75,7 +75,7 @@ def test_card_of_each_random_outage_matches_explain_and_each_step_can_be_shown_a
 
 
 @pytest.mark.parametrize("host", ["dashboard", "plot"])
-def test_a_click_in_a_plot_opens_one_card_whose_steps_move_both_widgets(host):
+def test_clicking_an_outage_opens_one_explanation_whose_steps_rewind_both_the_plot_and_the_dashboard(host):
     async def main(_):
         _, plot, tab = await linked()
         tab.do("dashboard", in_view=host == "dashboard")
@@ -92,7 +92,7 @@ def test_a_click_in_a_plot_opens_one_card_whose_steps_move_both_widgets(host):
     in_wall_time(main)
 
 
-def test_card_of_a_stuck_client_matches_explain_and_does_not_rewind_the_plot():
+def test_explanation_card_of_a_stuck_client_matches_timeline_explain_and_does_not_rewind_the_plot():
     async def main(_):
         cluster = await failover()
         cluster.recover()
@@ -116,7 +116,7 @@ def test_card_of_a_stuck_client_matches_explain_and_does_not_rewind_the_plot():
     in_wall_time(main)
 
 
-def test_card_stays_open_after_the_cell_that_blocked_the_kernel_and_closes_at_the_next_cell(shell):
+def test_outage_explanation_opened_while_a_cell_blocks_the_kernel_stays_open_until_the_next_cell(shell):
     async def main(_):
         _, plot, tab = await linked()
         shell.execution_count += 1
@@ -136,7 +136,7 @@ def test_card_stays_open_after_the_cell_that_blocked_the_kernel_and_closes_at_th
     in_wall_time(main)
 
 
-def test_the_ring_is_hidden_until_the_events_of_an_old_outage_have_loaded(monkeypatch):
+def test_peer_diagram_is_hidden_until_the_events_of_an_old_outage_have_loaded(monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 5)
 
     async def main(_):
@@ -152,7 +152,7 @@ def test_the_ring_is_hidden_until_the_events_of_an_old_outage_have_loaded(monkey
     in_wall_time(main)
 
 
-def test_the_card_of_an_outage_in_progress_is_updated_until_it_can_no_longer_change():
+def test_explanation_of_an_ongoing_outage_is_updated_until_it_can_no_longer_change():
     async def main(_):
         cluster, killed = await without_majority()
         tab = Tab(dashboard=Dashboard(cluster))
@@ -172,7 +172,7 @@ def test_the_card_of_an_outage_in_progress_is_updated_until_it_can_no_longer_cha
     in_wall_time(main)
 
 
-def test_watch_stops_in_a_long_step_of_a_card_and_can_continue_with_the_next_step():
+def test_outage_replay_stops_during_a_long_step_of_the_explanation_and_can_continue_with_the_next_step():
     async def main(_):
         cluster, killed = await without_majority()
         cluster.restart(killed)
@@ -192,7 +192,7 @@ def test_watch_stops_in_a_long_step_of_a_card_and_can_continue_with_the_next_ste
     in_wall_time(main)
 
 
-def test_stopping_a_replay_returns_to_the_current_step_and_forking_closes_the_card():
+def test_outage_explanation_returns_to_its_step_when_its_replay_is_stopped_and_closes_on_forking():
     async def main(_):
         tab = Tab(dashboard=Dashboard(await failover()))
         act(tab, click="Explain")
@@ -205,7 +205,7 @@ def test_stopping_a_replay_returns_to_the_current_step_and_forking_closes_the_ca
     in_wall_time(main)
 
 
-def test_card_suggests_a_rerun_if_the_cluster_no_longer_exists():
+def test_outage_explanation_suggests_a_rerun_if_the_cluster_no_longer_exists():
     async def main(_):
         cluster = await failover()
         tab = Tab(dashboard=Dashboard(cluster))
@@ -219,7 +219,7 @@ def test_card_suggests_a_rerun_if_the_cluster_no_longer_exists():
 
 
 @pytest.mark.parametrize("obstacle", [Cluster.close, lambda cluster: cluster.drop(lambda message: False)])
-def test_card_does_not_offer_watch_if_the_run_cannot_be_forked(obstacle):
+def test_outage_explanation_offers_no_replay_if_the_run_cannot_be_forked(obstacle):
     async def main(_):
         cluster = await failover()
         tab = Tab(dashboard=Dashboard(cluster))

@@ -77,7 +77,7 @@ def test_client_symbol_stops_showing_failure_after_a_success_and_disappears_with
     run(main, seed=1)
 
 
-def test_clients_at_one_peer_share_a_symbol_and_a_single_request_has_one_only_while_pending():
+def test_clients_of_one_peer_share_a_dashboard_symbol_and_a_single_request_is_shown_only_while_pending():
     async def main():
         cluster = Cluster(3, machine=Counter)
         leader = await cluster.when().leader_elected()

@@ -64,7 +64,7 @@ async def let_time_pass(rng, cluster, loop):
 @pytest.mark.further
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("seed", seeds(60))
-def test_copied_cell_reproduces_the_recorded_rows_of_random_clicks(seed):
+def test_code_generated_from_random_dashboard_clicks_reproduces_the_recorded_events(seed):
     rng = random.Random(seed)
     latency = rng.choice([0.01, (0.01, 0.015)])  # A fixed latency makes many events simultaneous.
     options = {"machine": Counter, "seed": seed, "latency": latency, "pace": rng.choice([1, math.inf])}
@@ -129,7 +129,7 @@ async def test_dashboard_recognises_a_built_in_state_machine_by_its_class_and_no
 
 
 @virtual
-async def test_recipe_cell_lists_bootstrap_delay_and_pipelining_only_if_they_are_set():
+async def test_generated_cluster_setup_code_lists_bootstrap_delay_and_pipelining_only_if_they_are_set():
     assert not any(name in answers.recipe(Cluster(3)) for name in ("bootstrap_delay", "pipelining"))
     cluster = Cluster(3, config=ConsensusConfig(bootstrap_delay=3.0))
     cluster.recorder.meta["config"] = {**cluster.recorder.meta["config"], "pipelining": True}

@@ -90,7 +90,7 @@ def test_fastest_visible_page_sets_the_update_rate(monkeypatch, other, sent):
     run(main, seed=1)
 
 
-def test_dropping_a_silent_page_releases_the_cluster_and_closes_its_fork(monkeypatch):
+def test_dashboard_releases_its_cluster_and_closes_its_fork_when_the_browser_stops_responding(monkeypatch):
     monkeypatch.setattr(pages, "MAX_UNREAD_UPDATES", 0)
 
     async def main():

@@ -78,7 +78,7 @@ class Mine(StateMachine):
         {"places": {"west": ["c", "a"], "east": ["b"]}, "latency": {("west", "east"): 0.04, ("a", "d"): (0.1, 0.2)}},
     ],
 )
-def test_recipe_cell_creates_a_cluster_with_the_same_settings(options):
+def test_setup_code_generated_by_the_dashboard_creates_a_cluster_with_the_same_settings(options):
     async def main():
         given = {"peers": 4, "machine": Counter, "seed": 5, **options}
         cluster = Cluster(given.pop("peers"), **given)
@@ -95,7 +95,7 @@ def test_recipe_cell_creates_a_cluster_with_the_same_settings(options):
     run(main)
 
 
-def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
+def test_code_generated_by_the_dashboard_uses_the_name_of_the_users_cluster_variable(monkeypatch):
     main_module = sys.modules["__main__"]
 
     async def main():
@@ -111,7 +111,7 @@ def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
     run(main, seed=1)
 
 
-def test_recipe_cell_ignores_a_latency_that_was_set_for_only_one_peer():
+def test_generated_cluster_setup_code_ignores_a_latency_that_was_set_for_only_one_peer():
     async def main():
         cluster = Cluster(3, latency=(0.01, 0.02))
         cluster.set_latency(0.2, peer="c")

@@ -56,7 +56,7 @@ def changes_of(timeline):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed, pace", [(0, 1000.0), (1, math.inf), (2, 1000.0)])
-def test_next_change_stops_at_every_change_and_nowhere_else(seed, pace):
+def test_next_change_button_pauses_at_every_change_of_a_failover_run_and_nowhere_else(seed, pace):
     async def main():
         async with await run_with_failovers(seed) as run, fork(run.timeline, 0.0, pace=pace) as cluster:
             wire, messages = Wire(Dashboard(cluster)), run.timeline.messages()
@@ -75,7 +75,7 @@ def test_next_change_stops_at_every_change_and_nowhere_else(seed, pace):
 @pytest.mark.parametrize(
     "node, words", [(None, "no longer leads term 1: it did not hear"), (textbook.Raft, "no longer leads")]
 )
-def test_next_change_stops_once_when_a_leader_steps_down(node, words):
+def test_next_change_button_pauses_once_when_a_leader_steps_down(node, words):
     async def main():
         async with Cluster(3, node=node, seed=1, pace=math.inf) as cluster:
             old = await cluster.when().leader_elected()
@@ -94,7 +94,7 @@ def test_next_change_stops_once_when_a_leader_steps_down(node, words):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed, node", [(0, None), (1, None), (2, textbook.Raft)])
-def test_next_change_skips_the_commits_of_a_client_except_the_first_after_an_outage(seed, node):
+def test_next_change_button_skips_commits_of_a_background_client_except_the_first_after_an_outage(seed, node):
     async def main():
         options = {"node": node} if node else {"machine": Counter}
         async with Cluster(3, seed=seed, pace=math.inf, **options) as cluster:
@@ -120,7 +120,7 @@ def test_next_change_skips_the_commits_of_a_client_except_the_first_after_an_out
     asyncio.run(main())
 
 
-def test_next_change_stops_at_the_exact_time_of_a_violation():
+def test_next_change_button_pauses_at_the_exact_time_of_an_invariant_violation():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, pace=math.inf) as cluster:
             await cluster.when().leader_elected()
@@ -136,7 +136,7 @@ def test_next_change_stops_at_the_exact_time_of_a_violation():
 
 
 @pytest.mark.parametrize("calls", [["resume"], ["pause", "resume"]])
-def test_next_change_is_cancelled_when_a_cell_resumes_the_clock(calls):
+def test_running_to_the_next_change_is_cancelled_when_a_cell_resumes_the_clock(calls):
     async def main():
         async with Cluster(3, machine=Counter, pace=1000.0) as cluster:
             leader = await cluster.when().leader_elected()
@@ -166,7 +166,7 @@ class Boss(Node):
             self.after(1.0, self.promote)
 
 
-def test_next_change_stops_at_role_changes_of_a_node_and_gives_up_after_60_s_at_infinite_pace():
+def test_next_change_button_pauses_at_custom_role_changes_and_gives_up_after_60_s_at_infinite_pace():
     async def main():
         async with Cluster(2, node=Boss, pace=math.inf) as cluster:
             wire = Wire(Dashboard(cluster))
@@ -177,7 +177,7 @@ def test_next_change_stops_at_role_changes_of_a_node_and_gives_up_after_60_s_at_
 
 
 @pytest.mark.parametrize("action", ["pause", "resume", "step", "close", Dashboard])
-def test_next_change_is_cancelled_by_a_clock_control_a_closed_page_or_a_new_dashboard(action):
+def test_running_to_the_next_change_is_cancelled_by_a_clock_control_a_closed_page_or_a_new_dashboard(action):
     async def main():
         async with Cluster(3, pace=0.001) as cluster:
             wire = Wire(Dashboard(cluster))

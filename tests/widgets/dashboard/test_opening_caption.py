@@ -41,7 +41,7 @@ def test_opening_caption_of_a_replay_includes_every_simultaneous_fault(text):
 
 
 @pytest.mark.parametrize("delay", [0, 0.1], ids=["simultaneous", "later"])
-def test_the_replay_of_an_outage_opens_with_the_fault_that_its_card_blames(delay):
+def test_outage_replay_starts_with_the_fault_that_the_outage_explanation_gives_as_the_cause(delay):
     async def main(_):
         cluster = await paused_cluster(seconds=4.5)
         leader = cluster.leader()
@@ -58,7 +58,7 @@ def test_the_replay_of_an_outage_opens_with_the_fault_that_its_card_blames(delay
     in_wall_time(main)
 
 
-def test_the_replay_opens_with_the_words_of_the_card_if_the_blamed_fault_is_old():
+def test_outage_replay_starts_with_the_loss_of_the_majority_if_the_fault_that_caused_it_is_old():
     async def main(_):
         cluster = await paused_cluster(seconds=5, size=3)
         cluster.set_loss(0.6)

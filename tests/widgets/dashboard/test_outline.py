@@ -16,7 +16,7 @@ from tests.page import Page
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
-def test_page_keeps_old_elections_and_approximate_commit_indexes_in_an_outline_of_bounded_size(seed, monkeypatch):
+def test_dashboard_of_a_long_run_keeps_old_elections_and_approximate_commit_indexes_in_bounded_space(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 100)
     monkeypatch.setattr(outline, "SAMPLES", 24)  # Sample this 120 s run as coarsely as a run of an hour.
 

@@ -48,7 +48,7 @@ def frame_of(cluster):
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(len(SIMILAR_VALUES)))
 @virtual
-async def test_feed_merges_only_consecutive_identical_events_into_one_counted_line(seed):
+async def test_dashboard_event_list_merges_only_consecutive_identical_events_into_one_line_with_a_count(seed):
     rng, cluster, done = random.Random(seed), Cluster(3, machine=Register, seed=seed), []
     leader = await cluster.when().leader_elected()
     other = next(peer for peer in cluster if peer.id != leader)

@@ -43,7 +43,7 @@ def oldest(cluster):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
-def test_past_rows_loaded_from_any_time_give_the_same_peer_states_as_the_whole_run(wanted, monkeypatch):
+def test_events_loaded_for_rewinding_to_any_time_give_the_same_peer_states_as_the_whole_run(wanted, monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 50)
     monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
@@ -63,7 +63,7 @@ def test_past_rows_loaded_from_any_time_give_the_same_peer_states_as_the_whole_r
 
 
 @pytest.mark.further
-def test_past_rows_begin_at_the_oldest_kept_row_after_the_recorder_is_trimmed():
+def test_events_loaded_for_rewinding_begin_at_the_oldest_kept_event_after_the_recording_is_trimmed():
     async def main():
         cluster = await run_with_faults()
         whole = list(past.past_rows(cluster, 0.0, 30.0))
@@ -111,7 +111,7 @@ def test_page_shows_link_settings_after_the_rows_that_recorded_them_are_dropped(
     run(main, seed=4)
 
 
-def test_past_rows_and_full_updates_contain_the_timers_that_were_running_at_the_time(monkeypatch):
+def test_rewind_data_and_full_dashboard_updates_contain_the_timers_that_were_running_at_the_time(monkeypatch):
     monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 
     async def main():
@@ -134,7 +134,7 @@ def test_past_rows_and_full_updates_contain_the_timers_that_were_running_at_the_
     run(main, seed=4)
 
 
-def test_messages_around_returns_a_limited_chunk_of_messages_and_their_fates(monkeypatch):
+def test_rewinding_loads_a_limited_number_of_messages_near_the_chosen_time_and_reports_the_lost_ones(monkeypatch):
     monkeypatch.setattr(past, "MESSAGES_A_PIECE", 60)
 
     async def main():
@@ -153,7 +153,7 @@ def test_messages_around_returns_a_limited_chunk_of_messages_and_their_fates(mon
     run(main, seed=4)
 
 
-def test_past_rows_are_sent_in_chunks_addressed_to_the_page_that_requested_them(monkeypatch):
+def test_events_for_rewinding_are_sent_in_chunks_addressed_to_the_browser_page_that_requested_them(monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 40)
 
     async def main():

@@ -54,7 +54,7 @@ def test_commit_curve_of_a_steady_client_is_drawn_as_steps_or_a_slope_but_never_
     assert looks == {"slope", "steps"}
 
 
-def test_label_of_an_old_leader_starts_no_earlier_than_its_bar():
+def test_commit_plot_label_of_an_isolated_leader_starts_no_earlier_than_the_loss_of_its_majority():
     async def main():
         cluster = await cluster_with_client(seconds=12, every=1)
         old = cluster.leader()
@@ -201,7 +201,7 @@ def test_crash_with_an_immediate_restart_is_drawn_as_a_bar_in_the_row_of_the_pee
 
 
 @pytest.mark.slow
-def test_label_of_an_old_lag_keeps_its_value_if_the_page_has_only_samples_of_it():
+def test_commit_plot_labels_a_past_follower_lag_correctly_even_if_only_samples_of_that_period_are_loaded():
     async def main():
         cluster = await cluster_with_client(seconds=100)
         away = follower_of(cluster)

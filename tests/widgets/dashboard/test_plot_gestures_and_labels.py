@@ -62,7 +62,7 @@ def test_plot_heading_reports_the_longest_outage_in_the_window():
     asyncio.run(main())
 
 
-def test_a_client_that_moves_to_a_former_leader_has_not_found_the_leader():
+def test_plot_does_not_say_that_a_stuck_client_found_the_leader_if_it_moved_to_a_former_leader():
     story = stories.call(stories.led().at(10).fault("isolate", "b"), 1, client=1)
     story.at(11).state("a", "follower", 2, "c").state("c", "leader", 2, "c")
     stories.call(story.at(15.95), 2, client=1, peer="a")

@@ -25,7 +25,7 @@ async def test_outage_label_shows_the_whole_duration_if_the_outage_began_before_
 
 
 @virtual
-async def test_shared_row_is_drawn_as_following_once_most_of_its_peers_follow_the_leader():
+async def test_leadership_plot_row_for_many_peers_shows_them_as_followers_once_most_follow_the_leader():
     cluster = Cluster(12, latency=0.01)
     cluster.link("a", "l").latency = 0.2
     cluster.timeout_now("a")

@@ -157,7 +157,7 @@ def test_commit_plot_labels_a_lagging_peer_with_its_lag_before_and_after_it_catc
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_commit_plot_explains_a_flat_curve_after_an_outage_with_the_stuck_client(seed):
+def test_commit_plot_says_that_the_client_is_stuck_if_nothing_is_committed_after_an_outage_ends(seed):
     async def main():
         async with Cluster(5, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)
@@ -380,7 +380,7 @@ def test_leadership_plot_labels_only_the_winner_as_timing_out_unless_the_vote_wa
 
 
 @pytest.mark.parametrize("check_quorum", [False, True])
-def test_old_leader_lane_appears_only_if_the_isolated_leader_does_not_step_down(check_quorum):
+def test_commit_plot_has_an_old_leader_row_only_if_the_isolated_leader_does_not_step_down(check_quorum):
     async def main():
         async with Cluster(5, machine=Counter, rules=Rules(check_quorum=check_quorum)) as cluster:
             await cluster.clock.advance(6)

@@ -172,7 +172,7 @@ async def test_peer_menu_shows_no_raft_variables_for_another_protocol():
 
 
 @virtual
-async def test_the_menu_of_a_textbook_append_names_its_arguments():
+async def test_message_menu_shows_the_append_entries_arguments_of_the_textbook_raft():
     cluster = repair()
     await cluster.clock.advance(0.0075)
     assert "prevLogIndex" not in str([answers.message(cluster, reply.number) for reply in cluster.in_flight()])
@@ -182,7 +182,7 @@ async def test_the_menu_of_a_textbook_append_names_its_arguments():
 
 
 @virtual
-async def test_the_menu_of_a_built_in_append_names_its_arguments():
+async def test_message_menu_shows_the_append_entries_arguments_of_the_built_in_raft():
     cluster = Cluster(3, machine=Counter)
     leader = await cluster.when().leader_elected()
     for _ in range(2):
@@ -197,6 +197,6 @@ async def test_the_menu_of_a_built_in_append_names_its_arguments():
     )
 
 
-def test_index_mark_within_a_folded_log_column_is_placed_proportionally():
+def test_log_index_marker_is_placed_proportionally_in_a_column_that_represents_several_entries():
     columns = [{"first": 1, "last": 10, "left": 20, "width": 50}, {"first": 11, "last": 11, "left": 70, "width": 30}]
     assert ask_node({"columns": columns, "indexes": [1, 6, 11, 12, 13]}, SCRIPT) == [20, 45, 70, 100, 100]

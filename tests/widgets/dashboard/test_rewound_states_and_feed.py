@@ -26,7 +26,7 @@ def commits_in(lines):
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed, machine", [(0, Counter), (1, KeyValue)])
-def test_commit_counts_and_time_ranges_in_the_feed_match_the_recording(seed, machine):
+def test_commit_counts_and_time_ranges_in_the_dashboard_event_list_match_the_recording(seed, machine):
     async def main():
         rng, cluster = random.Random(seed), Cluster(3, machine=machine)
         writer = FrameWriter(cluster, says=True, messages=False)
@@ -108,7 +108,7 @@ def test_rewinding_does_not_apply_commands_to_a_user_defined_state_machine():
 
 
 @virtual
-async def test_merged_feed_line_counts_each_command_names_only_a_common_one_and_spans_no_fault():
+async def test_event_list_merges_commits_with_exact_counts_names_only_a_shared_command_and_splits_at_faults():
     rng, cluster, sent = random.Random(0), Cluster(1, machine=Counter), []
     await cluster.when().leader_elected()
     for part, amounts in enumerate([[1], [1, 2], [3], [1, 2]]):

@@ -177,7 +177,7 @@ def test_ring_moves_as_few_peers_as_possible_to_group_the_sides_of_a_partition()
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @virtual
-async def test_chart_lanes_keep_their_positions_and_the_commit_label_matches_the_selected_time(seed):
+async def test_chart_rows_keep_their_positions_and_the_commit_label_matches_the_selected_time(seed):
     rng, cluster = random.Random(seed), Cluster(5, machine=Counter, seed=seed)
     writer, places, counts = FrameWriter(cluster, says=False, messages=False), {}, {}
     page = Page(writer.full(cluster))

@@ -112,7 +112,7 @@ STORIES = {
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", STORIES)
-def test_scenes_of_faults_and_repairs_show_the_expected_sentences_in_order(name):
+def test_slow_motion_shows_the_expected_captions_in_order_for_faults_and_log_repairs(name):
     options, act, story = STORIES[name]
 
     async def main(_):
@@ -141,7 +141,7 @@ def test_slow_motion_immediately_reports_that_an_isolated_leader_stepped_down(se
     in_wall_time(main)
 
 
-def test_repair_scene_ignores_messages_that_a_restarted_peer_drops_for_lack_of_a_bond():
+def test_log_repair_captions_ignore_messages_that_a_restarted_peer_drops_before_it_reconnects():
     async def main(_):
         audience = Audience(3, seed=883)
         cluster = audience.cluster
@@ -164,7 +164,7 @@ def test_repair_scene_ignores_messages_that_a_restarted_peer_drops_for_lack_of_a
     in_wall_time(main)
 
 
-def test_restart_scene_of_a_key_value_store_says_that_the_state_began_anew():
+def test_slow_motion_caption_says_that_a_restarted_key_value_store_began_with_a_fresh_state():
     async def main(_):
         audience = Audience(3, machine=KeyValue)
         cluster = await audience.begin()
@@ -180,7 +180,7 @@ def test_restart_scene_of_a_key_value_store_says_that_the_state_began_anew():
 
 
 @pytest.mark.parametrize("towards_leader", [False, True])
-def test_restart_behind_a_one_way_cut_shows_a_notice_instead_of_a_repair_scene(towards_leader):
+def test_slow_motion_shows_a_notice_instead_of_a_log_repair_if_a_peer_restarts_with_a_one_way_link(towards_leader):
     async def act(cluster):
         await restart(cluster)
         cluster.kill("a")
@@ -211,7 +211,7 @@ def test_log_repair_after_an_election_is_narrated_although_a_write_is_stuck():
     in_wall_time(main)
 
 
-def test_sentence_after_an_election_victory_says_that_the_stuck_write_is_not_committed():
+def test_slow_motion_caption_after_an_election_says_that_the_stuck_write_is_not_committed():
     async def main(_):
         sentences = await to_the_end(await audience_of(stuck_write))
         (place,) = (place for place, sentence in enumerate(sentences) if "has won the election" in sentence)
@@ -223,7 +223,7 @@ def test_sentence_after_an_election_victory_says_that_the_stuck_write_is_not_com
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", seeds(2))
-def test_repair_scene_of_five_peers_follows_one_of_them_as_an_example(seed):
+def test_slow_motion_uses_one_peer_as_the_example_when_the_logs_of_five_peers_are_repaired(seed):
     async def main(_):
         audience = Audience(11, seed, **RAFT)
         cluster = await audience.begin()
@@ -339,7 +339,7 @@ def test_slow_motion_shows_only_election_scenes_during_random_faults():
 
 
 @pytest.mark.slow
-def test_repair_scene_ends_although_a_client_keeps_writing():
+def test_slow_motion_narration_of_a_log_repair_ends_although_a_client_keeps_writing():
     async def main(_):
         audience = Audience(seed=7)
         cluster = await audience.begin()
@@ -353,7 +353,7 @@ def test_repair_scene_ends_although_a_client_keeps_writing():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(3))
-def test_repair_ends_with_the_number_of_entries_that_it_sent_if_a_write_arrives_meanwhile(seed):
+def test_log_repair_captions_agree_on_the_number_of_entries_sent_if_a_write_arrives_meanwhile(seed):
     async def main(_):
         audience = Audience(seed=seed)
         cluster = await audience.begin(slow=False)

@@ -243,7 +243,7 @@ STORIES = {
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", STORIES)
-def test_scenes_of_reads_writes_and_group_changes_show_the_expected_sentences_in_order(name):
+def test_slow_motion_shows_the_expected_captions_in_order_for_reads_writes_and_group_changes(name):
     options, act, story = STORIES[name]
 
     async def main(_):
@@ -263,7 +263,7 @@ def test_slow_motion_shows_both_the_end_of_a_repair_and_the_late_result_of_a_rea
     in_wall_time(main)
 
 
-def test_strong_read_scene_labels_the_leader_with_confirmations_and_the_follower_with_the_result():
+def test_slow_motion_strong_read_labels_the_leader_with_confirmations_and_the_follower_with_the_result():
     async def main(_):
         cluster, labels = (await audience_of(reading("a"))).cluster, []
         for _ in range(600):
@@ -288,7 +288,7 @@ def test_weak_read_is_described_as_stale_only_if_its_own_key_has_changed(key, ve
     in_wall_time(main)
 
 
-def test_stale_read_sentence_shows_the_key_or_says_that_the_full_result_differs():
+def test_slow_motion_caption_of_a_stale_read_shows_the_key_or_says_that_the_full_result_differs():
     async def main(_):
         cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
         behind, leader = followers(cluster)[0], cluster[cluster.leader()].group
@@ -306,7 +306,7 @@ def test_stale_read_sentence_shows_the_key_or_says_that_the_full_result_differs(
     in_wall_time(main)
 
 
-def test_final_sentence_of_a_membership_change_disappears_with_the_next_change():
+def test_final_slow_motion_caption_of_a_membership_change_disappears_with_the_next_change():
     async def main(_):
         cluster = await Audience(5, pace=math.inf).begin()
         first, second, *_ = followers(cluster)
@@ -366,7 +366,7 @@ def test_slow_motion_slows_only_the_first_read_of_a_cell_and_no_reads_of_a_backg
     in_wall_time(main)
 
 
-def test_final_sentence_of_a_repair_drops_the_counter_value_once_the_counter_changes():
+def test_final_caption_of_a_log_repair_stops_quoting_the_counter_value_once_the_counter_changes():
     async def main(_):
         audience = await audience_of(restart)
         assert (await to_the_end(audience))[-1].endswith("The counter reached 8.")
@@ -378,7 +378,7 @@ def test_final_sentence_of_a_repair_drops_the_counter_value_once_the_counter_cha
 
 
 @pytest.mark.slow
-def test_split_vote_scene_of_four_peers_says_that_nobody_got_three_votes():
+def test_slow_motion_caption_of_a_split_vote_among_four_peers_says_that_nobody_got_three_votes():
     async def main(_):
         audience = Audience(4, seed=7)
         cluster = await audience.begin()
@@ -391,7 +391,7 @@ def test_split_vote_scene_of_four_peers_says_that_nobody_got_three_votes():
     in_wall_time(main)
 
 
-def test_election_budget_is_refilled_only_by_a_victory_long_after_the_previous_one():
+def test_limit_on_elections_shown_in_slow_motion_is_reset_only_by_a_victory_long_after_the_previous_one():
     budget = ElectionBudget()
     budget.note_victory(1, election_timeout=2)
     budget.exhaust()
@@ -452,7 +452,7 @@ def test_clicked_read_shows_its_result_and_adds_a_script_line_without_slow_motio
     in_wall_time(main)
 
 
-def test_strong_read_scene_of_four_voters_says_that_three_confirmations_are_needed():
+def test_slow_motion_says_that_a_strong_read_among_four_voters_needs_three_confirmations():
     async def main(_):
         cluster, labels = await Audience(4, seed=7).begin(), set()
         ignore_outcome(cluster[cluster.leader()].group.query(Counter.Value()))
@@ -465,7 +465,7 @@ def test_strong_read_scene_of_four_voters_says_that_three_confirmations_are_need
     in_wall_time(main)
 
 
-def test_scene_of_a_failed_leadership_transfer_says_that_the_leader_gave_up():
+def test_slow_motion_caption_of_a_failed_leadership_transfer_says_that_the_leader_gave_up():
     async def act(cluster):
         cluster.freeze("b")
         ignore_outcome(cluster["d"].group.transfer_leadership("b"))
@@ -477,7 +477,7 @@ def test_scene_of_a_failed_leadership_transfer_says_that_the_leader_gave_up():
     in_wall_time(main)
 
 
-def test_joint_consensus_scene_reports_the_commit_only_after_the_second_entry():
+def test_slow_motion_reports_a_joint_consensus_change_as_committed_only_after_its_second_entry():
     async def main(_):
         sentences, _ = await (await audience_of(changing("change_voters", remove=["a", "b"]))).watch(36)
         assert "A second one" in sentences[-2] and "The change is committed" in sentences[-1], sentences

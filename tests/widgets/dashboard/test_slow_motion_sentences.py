@@ -131,17 +131,17 @@ def watch_a_viewer(seed, degrades=False):
 @pytest.mark.slow
 # In seed 107, the leader appends an entry during a snapshot. In seed 188, only one of two peers refuses a check.
 @pytest.mark.parametrize("seed", sorted({*seeds(14), 107, 188}))
-def test_slow_motion_sentences_stay_true_while_a_viewer_injects_faults_and_sends_requests(seed):
+def test_slow_motion_captions_stay_true_while_a_user_injects_faults_and_sends_requests(seed):
     assert watch_a_viewer(seed).checked > 20
 
 
 @pytest.mark.slow
 # In seeds 8 and 63, a candidate times out during its election. In 11 and 25, a slow disk delays a step-down.
 @pytest.mark.parametrize("seed", sorted({*seeds(14), 8, 11, 25, 63}))
-def test_slow_motion_sentences_stay_true_with_faulty_disks_latency_and_packet_loss(seed):
+def test_slow_motion_captions_stay_true_with_faulty_disks_latency_and_packet_loss(seed):
     assert watch_a_viewer(seed, degrades=True).checked > 5
 
 
 @pytest.mark.long
-def test_random_viewer_actions_produce_each_of_the_five_endings_of_a_write_scene():
+def test_random_user_actions_produce_all_five_final_slow_motion_captions_of_a_write():
     assert endings_in({caption for seed in seeds(60) for caption in watch_a_viewer(seed).captions}) == set(ENDINGS)

@@ -40,7 +40,7 @@ def test_rewinding_a_plot_links_its_time_to_the_dashboard_in_both_directions():
     in_wall_time(main)
 
 
-def test_time_link_does_not_move_other_plots_other_clusters_or_forks():
+def test_rewinding_a_linked_plot_and_dashboard_does_not_move_other_plots_other_clusters_or_forks():
     async def main(_):
         cluster, other = await failover(), await failover()
         plots = {"one": TimelinePlot(cluster), "two": TimelinePlot(cluster)}
@@ -59,7 +59,7 @@ def test_time_link_does_not_move_other_plots_other_clusters_or_forks():
     in_wall_time(main)
 
 
-def test_time_link_is_ended_by_a_new_cell_but_not_by_one_that_was_already_running(shell):
+def test_dashboard_stops_sharing_the_time_of_a_plot_after_a_new_cell_but_not_after_one_already_running(shell):
     async def main(_):
         _, plot, tab = await linked()
         shell.execution_count += 1  # This cell blocks the kernel, so the page is not notified.
@@ -122,7 +122,7 @@ def test_the_dashboard_reports_a_fault_that_happens_while_it_shows_the_past():
     in_wall_time(main)
 
 
-def test_a_fault_that_the_dashboard_missed_before_the_rewind_is_not_reported_as_new():
+def test_rewound_dashboard_does_not_report_a_fault_as_new_if_it_happened_before_the_rewind():
     async def main(_):
         cluster = await failover()
         tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
@@ -145,7 +145,7 @@ def test_a_fault_that_the_dashboard_missed_before_the_rewind_is_not_reported_as_
     ("ending", "times"),
     [("scene", [9, 9]), ("cell", [9, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
 )
-def test_watch_moves_the_plots_handle_but_not_its_trait_and_ends_at_the_expected_time(shell, ending, times):
+def test_dashboard_replay_moves_the_plot_cursor_but_not_its_trait_and_ends_at_the_right_time(shell, ending, times):
     async def main(_):
         _, plot, tab = await linked()
         tab.do("plot", rewind=9)  # This is just after the outage, so no card opens.
@@ -179,7 +179,7 @@ def test_watch_moves_the_plots_handle_but_not_its_trait_and_ends_at_the_expected
     in_wall_time(main)
 
 
-def test_watch_can_be_cancelled_reports_an_uneventful_time_and_is_hidden_after_a_drop_filter():
+def test_watch_button_can_be_cancelled_reports_if_nothing_happened_and_is_hidden_after_a_message_filter():
     async def main(_):
         cluster, _, tab = await linked()
         for time in (6.5, 9):

@@ -63,7 +63,7 @@ def test_latest_view_shows_a_short_run_in_full_and_stays_on_the_failover_of_a_lo
 
 @pytest.mark.further
 @pytest.mark.parametrize(("delay", "keeps_failover"), [(60, True), (150, False)])
-def test_latest_view_keeps_a_failover_visible_after_a_later_write_if_both_fit(delay, keeps_failover):
+def test_chart_of_the_latest_activity_keeps_a_failover_visible_after_a_later_write_if_both_fit(delay, keeps_failover):
     async def main(_):
         cluster = await failover_at(20, until=20 + delay)
         cluster[cluster.leader()].group.execute(Counter.Increment(1))
@@ -78,7 +78,7 @@ def test_latest_view_keeps_a_failover_visible_after_a_later_write_if_both_fit(de
 
 
 @pytest.mark.further
-def test_latest_view_follows_an_outage_for_30_timeouts_and_shows_its_end_with_a_margin():
+def test_chart_of_the_latest_activity_follows_an_outage_for_30_election_timeouts_and_later_shows_its_end():
     async def main(_):
         cluster = await failover_at(20, until=100)
         tab = Tab(plot=TimelinePlot(cluster))
@@ -100,7 +100,7 @@ def test_latest_view_follows_an_outage_for_30_timeouts_and_shows_its_end_with_a_
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(2))
-def test_a_headline_counts_only_the_outages_in_its_period(seed):
+def test_chart_headline_counts_only_the_outages_in_the_displayed_period(seed):
     async def main(_):
         draw, cluster = random.Random(seed), await failover_at(10, until=20, seed=seed)
         for _ in range(8):
@@ -125,7 +125,7 @@ def test_a_headline_counts_only_the_outages_in_its_period(seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("is_sampled", [False, True])
-def test_a_held_period_has_the_indexes_of_the_dataframe_after_a_reload(monkeypatch, is_sampled):
+def test_chart_of_a_past_period_shows_the_recorded_commit_indexes_after_a_reload(monkeypatch, is_sampled):
     if is_sampled:  # The period has more steps than pixels. Only its end, which has a label, must be exact then.
         monkeypatch.setattr(past, "MAX_STEPS", 4)
     monkeypatch.setattr(updates, "ROWS_AT_START", 20)
@@ -153,7 +153,7 @@ def test_a_held_period_has_the_indexes_of_the_dataframe_after_a_reload(monkeypat
 
 
 @pytest.mark.further
-def test_fault_ends_a_picked_period_or_a_close_up_but_keeps_the_view_and_its_length():
+def test_new_fault_returns_the_chart_from_a_selected_or_zoomed_period_to_its_previous_rolling_window():
     async def main(_):
         cluster = await failover_at(20, until=100)
         tab = Tab(dashboard=Dashboard(cluster))
@@ -171,7 +171,7 @@ def test_fault_ends_a_picked_period_or_a_close_up_but_keeps_the_view_and_its_len
 
 
 @pytest.mark.further
-def test_random_faults_make_whole_run_the_default_view_but_do_not_override_a_chosen_view():
+def test_chart_defaults_to_the_whole_run_during_random_faults_unless_the_user_chose_a_view():
     async def main(_):
         cluster = await failover_at(20, until=70)
         tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
@@ -190,7 +190,7 @@ def test_random_faults_make_whole_run_the_default_view_but_do_not_override_a_cho
     in_wall_time(main)
 
 
-def test_only_a_plot_without_a_window_opens_in_latest_and_no_view_changes_the_window():
+def test_plot_opens_on_the_latest_activity_only_without_a_window_and_switching_views_sets_no_window():
     async def main(_):
         cluster = await failover_at(20, until=70)
         plot, whole = TimelinePlot(cluster), TimelinePlot(cluster, window=(0, None))
@@ -215,7 +215,7 @@ def test_only_a_plot_without_a_window_opens_in_latest_and_no_view_changes_the_wi
 @pytest.mark.further
 @pytest.mark.parametrize("closed_in", ["dashboard", "plot"])
 @pytest.mark.parametrize("window", [None, (10.0, 40.0)])
-def test_back_to_now_restores_the_window_that_a_click_replaced_unless_it_has_changed(window, closed_in):
+def test_back_to_now_button_undoes_the_zoom_of_an_outage_click_unless_the_window_changed_since(window, closed_in):
     async def main(_):
         cluster = await failover_at(20, until=70)
         plot = TimelinePlot(cluster, window=window)
@@ -244,7 +244,7 @@ def test_back_to_now_restores_the_window_that_a_click_replaced_unless_it_has_cha
 
 
 @pytest.mark.further
-def test_a_plot_marks_the_dashboards_card_and_fork_without_changing_its_traits():
+def test_plot_indicates_the_dashboards_explained_outage_and_fork_without_changing_its_own_traits():
     async def main(_):
         cluster = await failover_at(20, until=70)
         plot = TimelinePlot(cluster)

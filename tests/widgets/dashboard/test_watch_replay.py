@@ -69,7 +69,7 @@ CAUSES = {
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("cause", CAUSES)
-def test_watch_replay_shows_the_same_captions_as_the_live_run(cause, seed):
+def test_slow_motion_replay_shows_the_same_captions_as_the_live_run(cause, seed):
     async def main(_):
         cluster = await paused_cluster(seed=seed, **({"node": textbook.Raft} if cause == "node" else {}))
         if cause != "node":
@@ -159,7 +159,7 @@ def test_chart_of_a_watch_replay_is_not_marked_as_a_fork():
     in_wall_time(main)
 
 
-def test_watch_replay_begins_at_the_fault_request_or_election_behind_the_chosen_time():
+def test_slow_motion_replay_begins_at_the_fault_request_or_election_that_led_to_the_chosen_time():
     async def main(_):
         cluster = await paused_cluster(size=3)
         cluster.client(every=1)
@@ -186,7 +186,7 @@ def test_watch_replay_begins_at_the_fault_request_or_election_behind_the_chosen_
     in_wall_time(main)
 
 
-def test_replay_describes_a_fault_without_a_scene_and_stops_before_the_next_fault():
+def test_slow_motion_replay_captions_a_follower_crash_and_stops_before_the_next_fault():
     async def main(_):
         cluster = await paused_cluster()
         follower = follower_of(cluster)
@@ -269,7 +269,7 @@ def test_dashboard_sends_its_progress_while_it_prepares_a_replay(monkeypatch):
     in_wall_time(main)
 
 
-def test_a_run_that_cannot_be_forked_cannot_be_replayed():
+def test_slow_motion_replay_is_unavailable_for_a_run_that_cannot_be_forked():
     async def main(_):
         cluster = await paused_cluster(1, size=3)
         assert can_replay(cluster)

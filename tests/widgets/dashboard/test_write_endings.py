@@ -108,7 +108,7 @@ CASES = {
 @pytest.mark.in_ci
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("case", CASES)
-def test_write_scene_ends_with_the_outcome_of_the_entry_and_the_result_of_the_client(case):
+def test_slow_motion_captions_of_a_write_end_with_the_outcome_of_its_entry_and_the_clients_result(case):
     story, error, value = CASES[case]
 
     async def main(_):
@@ -124,7 +124,7 @@ def test_write_scene_ends_with_the_outcome_of_the_entry_and_the_result_of_the_cl
 
 
 @pytest.mark.further
-def test_final_sentence_of_a_write_scene_stays_visible_without_slowing_the_clock():
+def test_final_slow_motion_caption_of_a_write_stays_visible_without_slowing_the_clock():
     async def main(_):
         audience = Audience(3)
         add(await audience.begin(), 3)
@@ -135,7 +135,7 @@ def test_final_sentence_of_a_write_scene_stays_visible_without_slowing_the_clock
 
 
 @pytest.mark.further
-def test_figure_8_write_scene_follows_an_entry_that_outlives_a_leader_that_lacks_it():
+def test_figure_8_slow_motion_follows_a_write_whose_entry_outlives_a_leader_that_lacks_it():
     async def main(_):
         audience = Audience(3, seed=7)
         cluster = await audience.begin()
@@ -153,7 +153,7 @@ def test_figure_8_write_scene_follows_an_entry_that_outlives_a_leader_that_lacks
 
 
 @pytest.mark.further
-def test_repair_scene_describes_a_retried_write_as_the_same_write():
+def test_log_repair_caption_describes_a_retried_write_as_the_same_write():
     async def main(_):
         audience = Audience(seed=7)
         cluster = await audience.begin()
@@ -168,7 +168,7 @@ def test_repair_scene_describes_a_retried_write_as_the_same_write():
 
 
 @pytest.mark.further
-def test_write_scene_of_a_feed_call_does_not_mention_a_waiting_client():
+def test_slow_motion_caption_of_a_fire_and_forget_write_does_not_mention_a_waiting_client():
     async def main(_):
         cluster = await Audience(3).begin()
         leader = cluster.leader()

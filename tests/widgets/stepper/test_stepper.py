@@ -86,7 +86,7 @@ def test_stepper_reports_the_step_since_which_no_violation_can_be_reached(monkey
 
 
 @pytest.mark.further
-def test_stepper_reports_no_dead_end_if_its_search_reached_the_state_limit(monkeypatch):
+def test_stepper_does_not_call_a_violation_unreachable_if_its_search_reached_the_state_limit(monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE_SLICE", 60)
     stepper = Stepper(rules=SHORT, timers=2, most_states=5)
     stepper.take(*A_LEADS)
@@ -148,7 +148,7 @@ def test_solved_puzzle_shows_the_number_of_moves_and_the_fewest_possible(given, 
 
 
 @pytest.mark.further
-def test_solved_puzzle_ignores_later_moves_and_omits_the_minimum_if_the_search_gave_up():
+def test_solved_stepper_puzzle_ignores_later_moves_and_omits_the_fewest_moves_if_the_search_gave_up():
     stepper = Stepper(**TWICE, most_states=5)
     stepper.take(*Stepping(**TWICE).hint().steps)
     stepper.take(stepper.choices[0])
@@ -163,7 +163,7 @@ def test_stepper_does_not_report_a_loaded_counterexample_or_an_exception_as_a_so
         assert stepper.violation and solved(page_of(stepper)) == ""
 
 
-def test_dead_end_search_checks_few_states_per_request_and_terminates(monkeypatch):
+def test_stepper_search_for_a_reachable_violation_checks_few_states_per_request_and_terminates(monkeypatch):
     checked = []
 
     def counting(nodes):
