@@ -11,6 +11,6 @@ AGES = {1.9: "1 s", 59.9: "59 s", 60: "1 min", 61: "1 min", 119.9: "1 min", 120:
 
 
 @pytest.mark.parametrize(("has_ended", "suffix"), [(False, "ago"), (True, "before the end")])
-def test_age_is_rounded_down_to_whole_seconds_or_minutes(has_ended, suffix):
+def test_live_chart_rounds_the_age_of_an_event_down_to_whole_seconds_or_minutes(has_ended, suffix):
     texts = ask_node({"ages": list(AGES), "hasEnded": has_ended}, SCRIPT)
     assert texts == [f"{age} {suffix}" for age in AGES.values()]

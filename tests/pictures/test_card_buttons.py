@@ -12,7 +12,7 @@ SCRIPT = Path(__file__).parents[1] / "js" / "card_buttons.js"
 
 
 @pytest.mark.parametrize("seed", seeds(2))
-def test_earlier_and_later_lead_to_the_adjacent_outages_and_skip_stuck_clients(seed):
+def test_earlier_and_later_buttons_of_an_outage_card_go_to_adjacent_outages_and_skip_stuck_clients(seed):
     starts = sorted(random.Random(seed).sample(range(100), 5))
     bands = [band for start in starts for band in ({"look": "outage", "start": start}, stuck_after(start))]
     for position, expected in enumerate(zip([None, *starts], [*starts[1:], None])):
@@ -23,5 +23,5 @@ def stuck_after(start):
     return {"look": "stuck", "start": start + 0.5}
 
 
-def test_card_is_copied_from_a_selected_field_if_the_page_has_no_clipboard_api():
+def test_outage_card_is_copied_from_a_selected_text_field_if_the_browser_has_no_clipboard_api():
     assert ask_node({"text": "**Outage**"}, SCRIPT) == [True, "**Outage**"]

@@ -27,7 +27,7 @@ def drifts(*spans, end=60):
         ([(16, 22)], False),  # it takes a tenth of the time
     ],
 )
-def test_four_or_more_short_faults_with_short_gaps_are_grouped_into_one_bar(last, is_burst):
+def test_plot_groups_four_or_more_short_faults_in_quick_succession_into_one_bar(last, is_burst):
     faults = content_of(drifts((10, 11), (12, 13), (14, 15), *last), 0, 60).faults
     texts = [bar.labels[0] for bar in with_bursts(faults, 0, 60)]
     assert [text.endswith(" 4 times") for text in texts] == ([True] if is_burst else [False] * (3 + len(last)))

@@ -41,7 +41,7 @@ def test_headline_gives_the_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.02, 0), (0.5, 1)])
-def test_pale_bar_of_an_isolated_leader_is_omitted_if_it_would_be_a_hairline(seconds, bars):
+def test_plot_omits_the_period_in_which_a_leader_was_isolated_if_it_is_too_short_to_see(seconds, bars):
     async def scenario(cluster):
         await cluster.clock.advance(5)
         cluster.isolate(leader := cluster.leader())
@@ -52,7 +52,7 @@ def test_pale_bar_of_an_isolated_leader_is_omitted_if_it_would_be_a_hairline(sec
     assert sum(getattr(shape, "opacity", 1) == 0.35 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
 
 
-def test_loss_arrow_of_a_history_that_no_peer_discards_is_at_the_end_of_its_leadership():
+def test_plot_marks_the_loss_of_writes_that_no_peer_discards_at_the_end_of_their_leadership():
     async def scenario(cluster):
         old = await cluster.when().leader_elected()
         added = [cluster.add_peer().id for _ in range(2)]
@@ -101,7 +101,7 @@ def test_summary_reports_the_whole_wait_of_a_client_that_stays_stuck_after_an_ou
     assert first.text.startswith(f"A client is stuck for {seconds:.1f} s, since 12 s: ")
 
 
-def test_each_history_has_one_label_although_one_side_overtakes_the_other():
+def test_split_brain_plot_labels_each_commit_history_once_although_one_side_overtakes_the_other():
     async def scenario(cluster):
         await cluster.clock.advance(4)
         cluster.client(every=0.2, peer="d")
@@ -119,5 +119,5 @@ def test_each_history_has_one_label_although_one_side_overtakes_the_other():
 
 
 @pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])
-def test_feed_describes_a_refused_request_without_repeating_the_refusal(reason, ending):
+def test_dashboard_event_list_describes_a_refused_request_without_repeating_that_it_was_refused(reason, ending):
     assert feed_summary((1.0, "call", "b", 1, "refused", ("refused", reason))) == f"b refuses a client{ending}"

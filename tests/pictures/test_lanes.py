@@ -67,7 +67,7 @@ def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap
             assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
 
 
-def test_different_kinds_of_fault_share_a_lane_only_in_a_short_chart():
+def test_chart_draws_different_kinds_of_fault_in_one_row_only_if_its_height_is_small():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
     assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [
@@ -121,7 +121,7 @@ def test_nearby_client_waits_are_merged_and_labelled_with_their_count_and_range(
 
 
 @pytest.mark.further
-def test_isolated_old_leader_has_its_own_lane_and_a_health_warning():
+def test_isolated_old_leader_gets_its_own_chart_row_and_a_warning_in_the_health_line():
     async def main():
         async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
             old = await cluster.when().leader_elected()
@@ -206,7 +206,7 @@ def test_leader_bar_is_split_only_if_the_interruption_is_wide_enough_to_see(seco
     assert len(lanes_of(chart_of(timeline))["Leader"]) == bars
 
 
-def test_leader_stalled_by_a_slow_disk_moves_to_the_old_leader_lane_when_the_outage_starts():
+def test_chart_moves_a_leader_stalled_by_a_slow_disk_to_the_old_leader_row_when_the_outage_starts():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             leader = await cluster.when().leader_elected()

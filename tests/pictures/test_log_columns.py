@@ -131,14 +131,14 @@ def test_columns_of_diverged_logs_stay_in_place_as_new_entries_arrive():
         assert ranges(shown) == [(1, 107), (108, 113), (114, last - 7), *newest]
 
 
-def test_log_columns_are_split_at_the_commit_index_and_at_a_new_term():
+def test_logs_panel_starts_a_new_column_after_the_commit_index_and_at_a_new_term():
     story = split(100).put("b", 208, *[(3, "write")] * 100).put("c", 208, *[(3, "write")] * 100).committed(250, "bc")
     [shown] = page_of(story, ([], 440, None))
     assert ranges(shown)[:5] == [(1, 107), (108, 113), (114, 207), (208, 250), (251, 304)]
 
 
 @pytest.mark.parametrize("count", [3, 500])
-def test_bonded_logs_differ_where_equal_entries_of_one_term_have_different_leaders(count):
+def test_logs_panel_shows_bonded_quorum_logs_as_diverged_if_equal_entries_have_different_leaders(count):
     story = Story("ab")
     for name in "ab":
         story.put(name, 1, *[(Stamp(1, "a"), "x")] * 4, *[(Stamp(2, name), "x")] * count)
@@ -211,7 +211,7 @@ def test_shortened_commands_keep_the_character_in_which_they_differ():
         assert len(shown) <= most and shown.strip("…") in text and set(shown) & set("12") == set(text) & set("12")
 
 
-def test_write_is_reported_as_appearing_twice_only_if_the_page_has_both_commands():
+def test_logs_panel_reports_a_duplicated_write_only_if_it_has_the_commands_of_both_entries():
     known, other = ({"base": 0, "entries": [[term, "+3"]], "last": 1} for term in (1, 2))
     too_old, empty = {"base": 1, "entries": [[2, "+3"]], "last": 2}, {"base": 0, "entries": [], "last": 0}
     questions = [([known, other, empty], 1), ([known, too_old], 1), ([too_old, known], 1)]

@@ -53,7 +53,7 @@ HARMS = [
 
 
 @pytest.mark.parametrize("chosen", range(1, 32))
-def test_summary_and_close_ups_start_with_the_worst_problem_regardless_of_when_it_happened(chosen):
+def test_run_summary_and_close_up_plots_start_with_the_worst_problem_whenever_it_happened(chosen):
     harms = [harm for place, harm in enumerate(HARMS) if chosen >> place & 1]
     story, times = led(quorum="bonded"), {HARMS[2]: END - 3}
     for harm in random.Random(chosen).sample(harms, len(harms)):
@@ -77,7 +77,7 @@ def test_summary_and_close_ups_start_with_the_worst_problem_regardless_of_when_i
     assert Page(whole_run(timeline)).sentence[0][1]["start"] == worst_first[0], "Zoom goes there"
 
 
-def test_a_violation_during_an_outage_shares_its_close_up():
+def test_safety_violation_during_an_outage_shares_one_close_up_plot_with_the_outage():
     story = led().at(500).state("a", "follower", 1)
     violation(story.at(505))
     timeline = story.state("a", "leader", 1, "a").at(END).timeline
@@ -93,7 +93,7 @@ def outage_then_stuck_client():
     return story
 
 
-def test_summary_ranks_a_short_outage_before_a_longer_wait_of_a_client():
+def test_run_summary_ranks_a_short_group_outage_before_a_longer_wait_of_one_client():
     story = outage_then_stuck_client()
     assert [line.split(":")[0] for line in lines(story.at(60).timeline)] == [
         "Outage of 2.0 s at 10 s",
@@ -123,7 +123,7 @@ def test_clients_with_overlapping_waits_each_have_their_own_band(answered):
     assert health_of(timeline).level == "hurt"
 
 
-def test_past_health_line_reports_a_stuck_client_only_during_its_wait():
+def test_health_line_for_a_past_time_reports_a_stuck_client_only_if_it_was_waiting_then():
     story = answer(call(led().at(10), 1, client=1).at(15), 1)
     timeline = call(story.at(20), 2, client=1).at(25).timeline
     healths = Page({**whole_run(timeline), "healths": [9.99, 10, 14.99, 15, 19.99, 20]}).healths
@@ -144,7 +144,7 @@ def test_client_that_gets_immediate_errors_is_reported_as_failing_rather_than_st
     assert lines(story.at(16).timeline)[0].startswith("A client is stuck"), "its newest call has no answer"
 
 
-def test_request_from_a_cell_is_reported_as_stuck_only_until_it_fails():
+def test_health_line_reports_a_request_from_a_notebook_cell_as_stuck_only_until_it_fails():
     story = call(led().at(10), 1).at(13)
     assert health_of(story.timeline).rests[-1] == "a request is stuck"
     timeline = fail(story, 1).at(13.5).timeline
@@ -153,7 +153,7 @@ def test_request_from_a_cell_is_reported_as_stuck_only_until_it_fails():
     )
 
 
-def test_client_symbol_and_band_show_the_same_duration_for_a_wait_that_began_in_an_outage():
+def test_client_icon_and_chart_show_the_same_duration_for_a_wait_that_began_in_an_outage():
     story = call(led().at(10), 1, client=1)
     outage(2)(story)
     timeline = story.at(17).timeline

@@ -18,7 +18,9 @@ from tests.timeline.conftest import Story
         (5, 1, {"below": ["State at a: value = 2"], "c": ["VALUE = 1", "behind"]}),
     ],
 )
-def test_ring_shows_a_shared_value_once_and_uses_bold_only_for_a_peer_that_stays_behind(since, pace, expected):
+def test_cluster_diagram_shows_a_shared_value_once_and_uses_bold_only_for_a_peer_that_stays_behind(
+    since, pace, expected
+):
     story = Story("abc", config={"election_timeout": 2.0}).everybody(1, "a").committed(1)
     frame = whole_run(story.at(since or 1).committed(2, "ab" if since else "abc").at(10).timeline)
     frame["rows"] += [[10, "machine", name, [["", "1" if since and name == "c" else "2"]]] for name in "abc"]
@@ -26,7 +28,7 @@ def test_ring_shows_a_shared_value_once_and_uses_bold_only_for_a_peer_that_stays
 
 
 @pytest.mark.parametrize("size, dead", [(2, ""), (5, "ad"), (9, "a")])
-def test_ring_shows_no_labels_for_peers_that_are_down(size, dead):
+def test_cluster_diagram_shows_no_labels_for_peers_that_are_down(size, dead):
     async def main():
         cluster = Cluster(size, machine=Counter)
         for name in dead:
@@ -38,7 +40,7 @@ def test_ring_shows_no_labels_for_peers_that_are_down(size, dead):
     run(main, seed=1)
 
 
-def test_ring_labels_a_candidate_with_its_vote_count_term_and_joint_voters():
+def test_cluster_diagram_labels_a_candidate_with_its_vote_count_term_and_joint_voters():
     frame = whole_run(Story("abc").state("a", "candidate", 1).at(1).timeline)
     frame["rows"] += [[1, "ballot", "a", [False, ["a"], []]], [1, "voters", "a", ["a", "b"], ["a", "b", "c"]]]
     assert words_of({**frame, "changing": True})["a"] == ["1 vote, needs 2", "term 1", "voters abc", "and ab"]
@@ -51,7 +53,7 @@ def test_ring_labels_a_candidate_with_its_vote_count_term_and_joint_voters():
         (5, ["ab", "cd", "e"], {**dict.fromkeys("bd", "2 pre-votes, needs 3"), "e": "1 pre-vote, needs 3"}),
     ],
 )
-def test_ring_counts_pre_votes_from_one_side_of_a_partition_against_a_majority_of_all_voters(size, sides, tallies):
+def test_cluster_diagram_counts_pre_votes_in_a_partition_against_a_majority_of_all_voters(size, sides, tallies):
     async def main():
         cluster = Cluster(size, machine=Counter)
         cluster.partition(*map(set, sides))
@@ -61,7 +63,7 @@ def test_ring_counts_pre_votes_from_one_side_of_a_partition_against_a_majority_o
     run(main, seed=1)
 
 
-def test_ring_shows_the_vote_of_a_peer_only_during_an_election():
+def test_cluster_diagram_shows_the_vote_of_a_peer_only_during_an_election():
     async def main():
         cluster = Cluster(3, node=textbook.Raft)
         leader = await cluster.when().leader_elected()
@@ -72,7 +74,7 @@ def test_ring_shows_the_vote_of_a_peer_only_during_an_election():
     run(main, seed=1)
 
 
-def test_ring_draws_isolate_as_a_partition_but_labels_a_peer_with_individually_cut_links():
+def test_cluster_diagram_draws_isolation_as_a_partition_but_labels_a_peer_cut_off_link_by_link():
     async def main():
         cluster = Cluster(3)
         cluster.isolate("c")

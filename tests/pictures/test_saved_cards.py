@@ -9,7 +9,7 @@ from groupkit.pictures.page import html_page
 
 
 @pytest.mark.further
-def test_saved_page_includes_cards_for_its_twenty_longest_outages():
+def test_exported_html_page_includes_explanations_of_its_twenty_longest_outages():
     async def main():
         cluster = Cluster(3)
         for _ in range(23):

@@ -37,7 +37,7 @@ def test_log_cell_of_a_membership_change_names_the_added_and_removed_voters():
     assert [text for _, text, *_ in log_after(story, "c")["entries"][1:]] == ["+f", "+3", "−f", "+f −a", "new only"]
 
 
-def test_log_cell_shows_the_number_of_voters_if_the_page_lacks_the_earlier_entries():
+def test_logs_panel_labels_a_membership_change_with_the_voter_count_if_it_lacks_earlier_entries():
     async def story(_, group):
         await group.execute_many([Counter.Increment(1)] * (json_data.ENTRIES_SHOWN + 1))
         await group.add_voter("f")

@@ -116,7 +116,7 @@ def test_headline_can_be_disabled_and_does_not_overlap_axes_titles(draw, figsize
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
-def test_plot_of_a_window_outside_the_run_has_no_headline(start, end, has_one):
+def test_plot_of_a_time_window_outside_the_run_has_no_outage_headline(start, end, has_one):
     ax = two_terms().plot(start=start, end=end)
     ax.figure.draw_without_rendering()
     assert any("outage" in text.get_text() for text in ax.artists[0].findobj(Text)) == has_one
@@ -162,7 +162,7 @@ async def test_consecutive_client_delays_are_merged_into_one_bar_with_a_count():
 
 
 @virtual
-async def test_history_label_lists_all_its_peers_even_if_one_changes_sides_at_the_end():
+async def test_split_brain_plot_names_all_peers_of_each_side_even_if_one_changes_sides_at_the_end():
     async with Cluster(5, machine=Counter, seed=31, quorum="bonded") as cluster:
         cluster.client(every=0.25, peer="b")
         cluster.client(every=0.5, peer="e")
@@ -193,7 +193,7 @@ def test_leader_bar_stays_in_one_row_when_leaderships_overlap():
 
 
 @virtual
-async def test_line_of_a_peer_that_stays_down_after_data_loss_drops_to_the_tip_of_the_arrow():
+async def test_plotted_commit_index_of_a_peer_that_stays_down_drops_to_the_tip_of_the_data_loss_arrow():
     async with Cluster(3, machine=Counter, seed=77, strict=False) as cluster:
         cluster.client(rate=5)
         for peer in cluster:
@@ -208,7 +208,7 @@ async def test_line_of_a_peer_that_stays_down_after_data_loss_drops_to_the_tip_o
 
 
 @pytest.mark.parametrize("lasting", [0, 1, 2, None])
-def test_merged_wait_bar_is_ongoing_if_any_of_its_clients_is_still_stuck(lasting):
+def test_plot_draws_merged_client_waits_as_ongoing_if_any_of_the_clients_is_still_stuck(lasting):
     waits = [Bar(STUCK, start, start + 2, STUCK, None, ["stuck"]) for start in (1, 2, 3)]
     if lasting is not None:
         waits[lasting] = waits[lasting]._replace(end=10, lasts=True)
@@ -216,6 +216,6 @@ def test_merged_wait_bar_is_ongoing_if_any_of_its_clients_is_still_stuck(lasting
     assert (bar.start, bar.end, bar.lasts) == ((1, 5, False) if lasting is None else (1, 10, True))
 
 
-def test_moment_text_formats_a_time_with_two_significant_digits():
+def test_point_in_time_is_formatted_with_two_significant_digits():
     times = 0, 0.0012, 0.0451, 0.5, 0.987, 0.996, 4.24, 27.4
     assert " ".join(map(moment_text, times)) == "0.0 s 0.0012 s 0.045 s 0.5 s 0.99 s 1.0 s 4.2 s 27 s"

@@ -51,7 +51,7 @@ def texts(ax):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
-def test_each_close_up_is_numbered_and_labelled_with_the_duration_of_its_outage(seed):
+def test_each_close_up_plot_is_numbered_and_labelled_with_the_duration_of_its_outage(seed):
     timeline, _ = long_run(seed)
     ax = timeline.plot(closeups=True)  # This also adds close-ups to runs without a client.
     ax.figure.draw_without_rendering()
@@ -71,7 +71,7 @@ def test_each_close_up_is_numbered_and_labelled_with_the_duration_of_its_outage(
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
-async def test_close_up_of_lost_writes_is_captioned_with_the_time_at_which_the_old_leader_drops_them(seed):
+async def test_close_up_plot_of_lost_writes_is_captioned_with_the_time_when_the_old_leader_drops_them(seed):
     async with Cluster(3, node=CommitsAlone, seed=seed, strict=False) as cluster:
         await cluster.clock.advance(40)
         old = cluster[cluster.leader()]
@@ -94,7 +94,7 @@ async def test_close_up_of_lost_writes_is_captioned_with_the_time_at_which_the_o
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
-def test_close_ups_prefer_violations_and_then_the_longest_outages(seed):
+def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outages(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 6)}
     story, longest = with_gaps(gaps, 950), sorted(gaps, key=gaps.get, reverse=True)[:3]
@@ -106,7 +106,7 @@ def test_close_ups_prefer_violations_and_then_the_longest_outages(seed):
     assert len(ax.artists[0].pane.content.outages) == len(gaps)
 
 
-def test_outage_gets_no_close_up_if_it_is_already_wide_or_too_narrow_on_the_shared_scale():
+def test_outage_gets_no_close_up_plot_if_it_is_already_readable_or_would_still_be_too_narrow():
     gaps = {100: 2, 200: 40, 400: 30, 600: 200}
     timeline = with_gaps(gaps).timeline
     assert times_in_close_ups(timeline.plot(), gaps) == [200, 400]
@@ -116,7 +116,7 @@ def test_outage_gets_no_close_up_if_it_is_already_wide_or_too_narrow_on_the_shar
 @pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
-def test_close_up_without_commits_is_omitted_unless_close_ups_are_requested(seed):
+def test_outage_without_nearby_commits_gets_a_close_up_plot_only_if_close_ups_are_requested(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 5)}
     longest = sorted(gaps, key=gaps.get, reverse=True)
@@ -130,7 +130,7 @@ def test_close_up_without_commits_is_omitted_unless_close_ups_are_requested(seed
     )
 
 
-def test_close_up_goes_to_a_short_outage_if_the_long_one_is_readable_in_the_main_plot():
+def test_short_outage_gets_the_close_up_plot_if_the_long_one_is_readable_in_the_main_plot():
     gaps = {350: 55, 800: 2}
     assert times_in_close_ups(with_gaps(gaps).timeline.plot(), gaps) == [800]
 

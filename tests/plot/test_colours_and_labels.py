@@ -102,7 +102,7 @@ async def test_label_of_grouped_faults_counts_the_injected_faults(seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("is_needed", [False, True])
 @virtual
-async def test_crowded_close_up_shows_only_the_faults_that_contributed_to_its_outage(is_needed):
+async def test_crowded_close_up_plot_shows_only_the_faults_that_contributed_to_its_outage(is_needed):
     async with quick(7) as cluster:
         cluster.client(every=0.1, peer=await cluster.when().leader_elected())
         await cluster.clock.advance(20)

@@ -356,7 +356,7 @@ def test_crash_bar_spans_its_interval_and_has_an_arrowhead_where_the_window_cuts
             assert (*(pytest.approx(x, abs=2) for x in edges), start < low, end > high) in shown
 
 
-def test_generated_run_for_the_label_checks_contains_a_split_brain_and_an_index_drop():
+def test_random_run_used_to_test_plot_labels_contains_a_split_brain_and_a_falling_commit_index():
     """Under bonded quorum, the smaller side commits entries, and its commit index later drops."""
     timeline, _ = generated(1)
     assert any(len(style.leaders) == 2 and all(strong for _, strong in style.leaders) for style in generated(1)[1])

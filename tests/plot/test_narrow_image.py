@@ -62,5 +62,5 @@ def test_plot_of_a_few_elections_gets_a_narrow_image(front):
         "timeline.plot().figure.cannot_be_copied = threading.Lock()",
     ],
 )
-def test_figure_is_left_alone_if_the_user_chose_its_size_or_it_cannot_be_copied(front, code):
+def test_notebook_shows_no_narrow_variant_of_a_figure_that_the_user_sized_or_that_cannot_be_copied(front, code):
     assert len(image_widths(front, code)) == 1

@@ -277,7 +277,7 @@ def test_lagging_peers_are_labelled_including_one_that_was_down_earlier(story: M
 
 
 @pytest.mark.further
-def test_peer_that_lags_briefly_is_not_labelled_together_with_one_that_stays_behind(story: Make) -> None:
+def test_plot_labels_a_peer_that_stays_behind_but_not_one_that_lags_briefly(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).committed(9, "a").at(2.1).committed(9, "b").at(8.0)
     assert [text for text in texts(s.timeline.plot()) if "behind" in text] == ["c behind"]
 
@@ -320,7 +320,7 @@ def test_plots_accept_either_a_figsize_or_a_subfigure_but_not_both(run: Make) ->
         timeline.plot(figsize=5)
 
 
-def test_short_names_abbreviates_long_lists_of_peers() -> None:
+def test_long_list_of_peer_names_is_abbreviated_in_plot_labels() -> None:
     assert short_names(["a", "b", "c", "e"]) == "a b c e"
     assert short_names(LETTERS) == "a–y"
     assert short_names(["n1", "n2"]) == "n1 n2"

@@ -90,7 +90,7 @@ def test_state_bars_match_the_live_nodes_and_equal_states_have_the_same_colour(s
         (50, (9, 15), "view=7, status=normal"),
     ],
 )
-def test_state_bars_omit_attributes_that_change_too_often(count, window, label):
+def test_plot_of_custom_node_state_omits_attributes_that_change_too_often(count, window, label):
     assert [bar for bar in bars_of(views(count, 2), *window) if bar.subject == "a"][-1].labels[0] == label
 
 

@@ -80,7 +80,7 @@ async def test_bars_of_cut_links_are_correct_if_the_run_was_read_incrementally(s
     assert content_of(cluster.timeline, 0, 12).faults == content_of(replay(cluster.timeline).timeline, 0, 12).faults
 
 
-def test_merged_mark_is_styled_as_a_violation_if_any_of_its_marks_is_one():
+def test_merged_plot_marker_is_styled_as_a_safety_violation_if_any_of_its_events_is_one():
     for styles in product([MARK, VIOLATION], repeat=3):
         bars = [Bar("a", 1.0, 1.0, style, None, [name]) for name, style in zip("xyz", styles)]
         (mark,) = merged_marks(bars, Scale(0, 2, 0, 200))

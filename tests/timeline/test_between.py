@@ -41,7 +41,7 @@ def cut(frame, start, end, names):
 @pytest.mark.further
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
-def test_dataframes_of_between_equal_those_of_the_whole_run_cut_to_the_window(kind, seed):
+def test_dataframes_of_timeline_between_equal_those_of_the_whole_run_cut_to_the_window(kind, seed):
     whole, random = whole_run(kind, seed), Random(seed)
     moments = [*whole.faults()["time"], *(random.uniform(0, SECONDS) for _ in range(8))]  # An edge may be on a row.
     for _ in range(8 if seed else 2):
@@ -58,7 +58,7 @@ def test_dataframes_of_between_equal_those_of_the_whole_run_cut_to_the_window(ki
             assert cut(getattr(part, name)(), 0, inf, columns) == cut(getattr(whole, name)(), start, end, columns)
 
 
-def test_between_includes_events_at_both_ends_of_the_window():
+def test_timeline_between_includes_events_at_both_ends_of_the_window():
     whole = whole_run("members")
     kill = whole.faults().query("verb == 'kill'")["time"].iloc[0]
     for window in (kill, kill), (kill - 1, kill), (kill, kill + 1):
@@ -80,20 +80,20 @@ def test_between_includes_events_at_both_ends_of_the_window():
         ((-99, None), (0, 24)),
     ],
 )
-def test_between_clips_the_window_to_the_run(window, expected):
+def test_timeline_between_clips_the_time_window_to_the_run(window, expected):
     part = whole_run("members").between(*window)
     assert (part.start, part.end) == expected
     assert part.committed(every=1).index.tolist() == list(range(expected[0], expected[1] + 1))
     assert part.committed().iloc[-1].equals(whole_run("members").until(expected[1]).committed().iloc[-1])
 
 
-def test_between_on_an_excerpt_clips_the_window_to_the_excerpt():
+def test_timeline_between_on_an_excerpt_clips_the_time_window_to_the_excerpt():
     part = whole_run("members").between(10, 20)
     for window, expected in {(5, 15): (10, 15), (1, 2): (10, 10), (12, 99): (12, 20)}.items():
         assert (part.between(*window).start, part.between(*window).end) == expected
 
 
-def test_between_rejects_invalid_arguments_with_a_hint():
+def test_timeline_between_rejects_invalid_arguments_with_a_hint():
     whole = whole_run("members")
     with pytest.raises(ValueError, match=r"the start 9 is after the end 4: write between\(4, 9\)"):
         whole.between(9, 4)
@@ -108,7 +108,7 @@ def test_between_rejects_invalid_arguments_with_a_hint():
 
 
 @virtual
-async def test_between_reads_few_rows_for_a_late_window_of_a_long_run():
+async def test_timeline_between_reads_few_recorded_events_for_a_late_window_of_a_long_run():
     cluster = Cluster(3)
     cluster.client(every=0.05)
     await cluster.clock.advance(30)
@@ -145,7 +145,7 @@ def test_timeline_subclass_still_uses_the_getattr_of_its_other_base_class():
 
 
 @virtual
-async def test_accessing_the_latency_of_a_bond_raises_an_error_that_points_to_its_link():
+async def test_accessing_latency_on_a_peer_bond_raises_an_error_that_points_to_the_network_link():
     cluster, leader = await led()
     other = others(cluster, leader)[0]
     bond = cluster[leader].group.bonds()[other]

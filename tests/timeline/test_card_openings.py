@@ -78,7 +78,7 @@ def seconds_without_majority(timeline):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", seeds(8))
-def test_the_opening_names_each_fault_without_which_the_majority_returns_sooner(seed):
+def test_outage_explanation_opens_with_each_fault_without_which_the_majority_returns_sooner(seed):
     draw = random.Random(seed)
     stops = {}  # peer -> its fault and its repair
     for peer in draw.sample("abcde", 4):
@@ -154,14 +154,14 @@ OPENINGS = {
 
 @pytest.mark.further
 @pytest.mark.parametrize("name", OPENINGS)
-def test_the_opening_of_a_long_outage_says_where_the_time_went_and_why(name):
+def test_explanation_of_a_long_outage_opens_with_where_the_time_went_and_why(name):
     faults, options, pattern = OPENINGS[name]
     assert re.search(pattern, opening_of(scheduled(faults, **options)))
 
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", seeds(6))
-def test_the_opening_of_a_crash_is_one_sentence_unless_an_election_failed(seed):
+def test_explanation_of_a_leader_crash_opens_with_a_single_sentence_unless_an_election_failed(seed):
     async def script(cluster):
         cluster.kill(cluster.leader())
         await cluster.clock.advance(8)
@@ -171,7 +171,7 @@ def test_the_opening_of_a_crash_is_one_sentence_unless_an_election_failed(seed):
     assert bool(re.fullmatch(r"The leader . was killed\.", opening_of(timeline))) == is_normal
 
 
-def test_the_card_of_a_power_cut_leads_with_its_lost_writes_failed_restart_and_wipe():
+def test_explanation_of_a_power_cut_opens_with_its_lost_writes_failed_restart_and_wiped_disk():
     faults = [call for peer in "abc" for call in ((4, "unsynced_disk", peer, 9), (10, "kill", peer))]
     faults += [(13, "fail_disk", "b"), (14, "restart", "b"), (15, "restart", "a", True), (22, "restart", "c")]
     timeline = scheduled(faults, until=26)
@@ -209,7 +209,7 @@ def with_slow_transfer(finish, has_client=True):
 
 
 @pytest.mark.further
-def test_the_opening_mentions_a_transfer_that_outlived_its_leader():
+def test_outage_explanation_mentions_a_leadership_transfer_begun_before_the_leader_crashed():
     async def kill_leader(cluster, leader, transfer):
         await cluster.clock.advance(0.9)
         transfer.cancel()
@@ -220,7 +220,7 @@ def test_the_opening_mentions_a_transfer_that_outlived_its_leader():
 
 @pytest.mark.further
 @pytest.mark.parametrize("has_client, effect", [(False, "it still took effect"), (True, "b still started an election")])
-def test_the_opening_mentions_a_transfer_that_took_effect_after_it_had_failed(has_client, effect):
+def test_outage_explanation_mentions_a_leadership_transfer_that_took_effect_after_it_had_failed(has_client, effect):
     """A client's writes resume after the failure, and leave the target too far behind to win."""
 
     async def await_failure(cluster, leader, transfer):
@@ -232,7 +232,7 @@ def test_the_opening_mentions_a_transfer_that_took_effect_after_it_had_failed(ha
 
 @pytest.mark.further
 @pytest.mark.parametrize("victims", ["ab", "abde"], ids=["decisive", "irrelevant"])
-def test_the_opening_mentions_a_change_of_voters_only_if_the_former_voters_had_a_majority(victims):
+def test_outage_explanation_mentions_removed_voters_only_if_the_former_voters_had_a_majority(victims):
     async def script(cluster):
         await cluster["a"].group.remove_voter("d")
         await cluster["a"].group.remove_voter("e")
@@ -249,19 +249,19 @@ def test_the_opening_mentions_a_change_of_voters_only_if_the_former_voters_had_a
 
 
 @pytest.mark.further
-def test_a_candidate_that_is_behind_in_term_and_log_causes_no_failed_election():
+def test_outage_explanation_counts_no_failed_election_for_a_candidate_behind_in_term_and_log():
     explanation = play(with_random_faults(8862, 20), seed=3746, config=FAST).explain(at=19.3)
     assert round(explanation.start, 2) == 19.23 and "failed_election" not in set(explanation.phases.phase)
 
 
 @pytest.mark.further
-def test_a_split_vote_states_the_gap_between_the_candidates_that_split_it():
+def test_explanation_of_a_split_vote_states_how_close_in_time_the_candidates_started():
     timeline = play(with_random_faults(1207, 52), peers=5, seed=9931, rules=Rules(pre_vote=False))
     assert "c and e had started elections for that term within 3 ms of each other" in text_of(timeline)
 
 
 @pytest.mark.further
-def test_the_opening_blames_all_slow_disks_if_that_of_the_leader_is_too_fast_to_cause_an_outage():
+def test_outage_explanation_blames_all_slow_disks_if_the_leaders_disk_alone_would_cause_no_outage():
     def with_slow_disks(only_leader):
         async def script(cluster):
             for peer in [cluster.leader()] if only_leader else cluster:
@@ -275,19 +275,19 @@ def test_the_opening_blames_all_slow_disks_if_that_of_the_leader_is_too_fast_to_
 
 
 @pytest.mark.further
-def test_an_unchanged_latency_is_mentioned_only_if_it_is_long_enough_to_defeat_elections():
+def test_outage_explanation_mentions_an_unchanged_latency_only_if_it_makes_elections_fail():
     assert "round trip" not in text_of(scheduled([(5, "set_loss", 0.9)], until=7, seed=7, config=FAST))
     assert "because a round trip took 0.6 s" in opening_of(scheduled([], until=5, config=FAST, latency=0.3))
 
 
 @pytest.mark.further
-def test_a_quick_election_does_not_mention_the_latency_of_a_voter_that_it_did_not_need():
+def test_explanation_of_a_quick_election_omits_the_latency_of_a_voter_that_was_not_needed():
     timeline = scheduled([(4, "set_latency", 0.3, "e"), KILL], until=9, peers=5)
     election = timeline.explain().phases.iloc[-1]
     assert election.duration < 0.1 and "round trip" not in election.why
 
 
-def test_a_drop_rule_is_not_named_by_its_internal_number():
+def test_outage_explanation_names_a_message_drop_rule_by_its_function_and_not_by_a_number():
     def from_leader(message):
         return message.src == "a"
 
@@ -296,13 +296,13 @@ def test_a_drop_rule_is_not_named_by_its_internal_number():
 
 @pytest.mark.further
 @pytest.mark.parametrize("peer", [None, "b"])
-def test_a_latency_within_the_usual_range_is_a_repair_and_not_a_fault(peer):
+def test_outage_explanation_treats_a_return_to_normal_latency_as_a_repair_and_not_as_a_fault(peer):
     timeline = scheduled([(3, "set_latency", 0.2, peer), (4, "set_latency", 0.01, peer), KILL], until=8)
     assert "latency" not in text_of(timeline)
     assert "No fault was active" in str(timeline.explain(at=4.5))
 
 
-def test_the_card_of_a_time_before_all_peers_left_names_the_leader():
+def test_explain_names_the_leader_at_a_time_before_all_peers_left_the_group():
     async def script(cluster):
         for peer in cluster:
             await peer.group.leave()
@@ -313,7 +313,7 @@ def test_the_card_of_a_time_before_all_peers_left_names_the_leader():
 
 
 @pytest.mark.further
-def test_a_count_of_failed_writes_says_if_it_covers_only_a_part_of_the_wait():
+def test_outage_explanation_says_if_its_count_of_failed_writes_covers_only_part_of_a_clients_wait():
     async def script(cluster):
         cluster.client(every=0.2, peer="a", timeout=1)
         cluster.kill("a")
@@ -324,7 +324,7 @@ def test_a_count_of_failed_writes_says_if_it_covers_only_a_part_of_the_wait():
 
 
 @pytest.mark.further
-def test_a_step_does_not_call_a_leader_active_after_it_has_stepped_down():
+def test_outage_explanation_does_not_call_a_leader_active_after_it_has_stepped_down():
     timeline = scheduled([(5, "set_latency", 3), (14, "set_latency", None)], peers=5)
     (step,) = [step for step in longest_card(timeline).steps if step.phase == "old_leader"]
     assert timeline.leadership().end.iloc[0] < step.start and step.title == "Delayed heartbeats"
@@ -344,7 +344,7 @@ def test_a_split_vote_is_not_blamed_on_a_fault_that_began_after_the_votes_were_c
 
 
 @pytest.mark.further
-def test_only_the_minority_is_said_to_be_cut_off_by_a_partition_whose_end_is_mentioned():
+def test_outage_explanation_says_that_a_partition_cut_off_only_the_minority_and_when_it_ended():
     faults = [KILL, (6, "partition", ["b", "d"]), (9, "kill", "d"), (13, "set_loss", 0.6, "c"), (13, "restart", "a")]
     text = text_of(scheduled([*faults, (22, "heal")], until=25, peers=5, seed=11))
     cut_off = re.findall(r"\. ([^.]*) asked for votes, but could not reach a majority because of the partition", text)
@@ -352,7 +352,7 @@ def test_only_the_minority_is_said_to_be_cut_off_by_a_partition_whose_end_is_men
 
 
 @pytest.mark.further
-def test_the_opening_does_not_report_a_handover_to_a_peer_that_was_not_elected():
+def test_outage_explanation_reports_no_leadership_handover_to_a_peer_that_was_not_elected():
     async def script(cluster):
         cluster.at(0.03, "isolate", "b")
         transfer = cluster["a"].group.transfer_leadership("b")
@@ -365,7 +365,7 @@ def test_the_opening_does_not_report_a_handover_to_a_peer_that_was_not_elected()
 
 
 @pytest.mark.further
-def test_an_election_is_not_said_to_include_a_write_that_is_longer_than_itself():
+def test_outage_explanation_does_not_say_that_an_election_included_a_disk_write_longer_than_itself():
     disks = [call for peer in "abc" for call in ((5, "slow_disk", peer, 3), (24, "mend_disk", peer))]
     timeline = scheduled([*disks, (5, "set_loss", 0.05), (6, "kill", "d")], until=26, peers=5, seed=12)
     election = timeline.explain().phases.iloc[-1]
@@ -381,7 +381,7 @@ def test_a_split_vote_that_a_late_voter_could_have_decided_says_so():
 
 
 @pytest.mark.further
-def test_a_leader_that_loses_its_majority_without_a_fault_has_a_card():
+def test_outage_is_explained_if_the_leader_loses_its_majority_because_the_followers_leave():
     async def script(cluster):
         await cluster["b"].group.leave()
         await cluster["c"].group.leave()

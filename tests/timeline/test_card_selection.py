@@ -33,7 +33,7 @@ def test_explain_at_a_time_prefers_the_outage_that_contains_it_to_a_longer_one_n
     assert timeline.explain(at=shorter.start + 0.001).start == shorter.start
 
 
-def test_card_reports_the_longest_of_several_waits():
+def test_outage_explanation_reports_the_longest_of_several_client_waits():
     # The client at b cannot write again until b restarts, long after the other client has.
     clients = [{"every": 0.2, "peer": "a"}, {"every": 0.2, "peer": "b"}]
     steps = 4, kill_all, 6, lambda cluster: [cluster.restart(name) for name in "ac"], 15, recover
@@ -48,7 +48,7 @@ def test_card_reports_the_longest_of_several_waits():
 
 
 @pytest.mark.parametrize("seed", seeds(3))
-def test_round_trip_uses_the_latency_that_was_set_last(seed):
+def test_outage_explanation_computes_round_trip_times_from_the_most_recently_set_latency(seed):
     everywhere, on_link = random.Random(seed).sample([0.02, 0.05, 0.1, 0.2], 2)
     timeline = story(
         3,
@@ -63,7 +63,7 @@ def test_round_trip_uses_the_latency_that_was_set_last(seed):
     assert evidence.round_trip("a", "c", 5) == pytest.approx((2 * everywhere, 2 * everywhere))
 
 
-def test_saved_page_keeps_the_cards_of_the_longest_outages(monkeypatch):
+def test_exported_html_page_keeps_the_explanations_of_the_longest_outages_if_it_cannot_keep_all(monkeypatch):
     monkeypatch.setattr(card_data, "MAX_SAVED_CARDS", 2)
     steps = []
     for start, seconds_down in (4, 5), (14, 1), (20, 8), (34, 2):
@@ -72,6 +72,6 @@ def test_saved_page_keeps_the_cards_of_the_longest_outages(monkeypatch):
     assert sorted(card["start"] for card in cards) == [4, 20]
 
 
-def test_interval_without_an_outage_ends_where_the_latency_is_lowered():
+def test_explain_ends_a_period_without_outages_at_the_time_when_the_latency_is_lowered():
     timeline = story(8, lambda cluster: cluster.set_latency(0.001), clients=[{"every": 0.5}], end=12)
     assert (timeline.explain(at=6).end, timeline.explain(at=10).start) == (8, 8)

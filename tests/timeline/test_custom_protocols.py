@@ -112,7 +112,7 @@ def test_digest_and_diff_work_for_messages_with_custom_fields(beats: Any) -> Non
     assert whole.diff(half).time == 2.0
 
 
-def test_summary_of_dropped_rows_preserves_the_shown_attributes(beats: Any) -> None:
+def test_trimming_a_recording_preserves_the_displayed_attributes_of_custom_nodes(beats: Any) -> None:
     kept = summarise(beats.recorder.rows, "abc", 5.0)
     assert RunState.after(kept, "abc").peers["a"].values == (("suspects", ("b",)), ("beats", 1))
     assert RunState.after(kept, "abc").peers["a"].term is None

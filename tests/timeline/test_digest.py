@@ -27,7 +27,7 @@ def test_equal_runs_have_equal_digests(story: Make) -> None:
     assert len(one) == 64
 
 
-def test_digest_depends_on_rows_messages_and_message_fates(story: Make) -> None:
+def test_timeline_digest_depends_on_events_messages_and_whether_the_messages_were_delivered(story: Make) -> None:
     base = small_run(story).timeline.digest()
     rows, sent, fate = small_run(story), small_run(story), small_run(story)
     rows.row("online", "a", True)

@@ -109,7 +109,7 @@ def test_discard_marks_are_merged_if_they_are_close_in_time(story, times, texts)
 
 @pytest.mark.parametrize("height", [160, 300])
 @pytest.mark.parametrize("times", [[10.0, 20.0, 30.0, 40.0, 100.0], [50.0, 52.0, 54.0]])
-def test_discard_mark_is_not_red_and_does_not_displace_the_label_of_a_fault(story, times, height):
+def test_plot_marker_for_discarded_entries_is_not_red_and_does_not_displace_the_label_of_a_fault(story, times, height):
     s = discarding(story, times)
     s.recorder.rows += [(49.0, "fault", "f", "freeze", ()), (55.0, "fault", "f", "thaw", ())]
     s.recorder.rows.sort(key=lambda row: row[0])

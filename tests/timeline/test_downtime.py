@@ -30,7 +30,7 @@ def peers_in(text):
 
 
 @on_random_runs
-def test_downtime_phases_and_card_steps_cover_their_outage_exactly(seed):
+def test_downtime_phases_and_the_steps_of_an_outage_explanation_cover_the_outage_exactly(seed):
     timeline = watched_run(seed).timeline
     rows = timeline.downtime()
     assert set(rows.outage) == set(timeline.outages().index)
@@ -154,7 +154,7 @@ def test_downtime_does_not_depend_on_the_checkpoint_interval(seed, monkeypatch):
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(2))
-def test_a_running_cluster_has_the_same_cards_as_a_fresh_copy_of_its_recording(seed):
+def test_explain_gives_the_same_text_for_a_running_cluster_as_for_a_copy_of_its_recording(seed):
     async def main():
         async with Cluster(5, seed=seed) as cluster:
             cluster.client(every=0.7)
@@ -168,7 +168,7 @@ def test_a_running_cluster_has_the_same_cards_as_a_fresh_copy_of_its_recording(s
 
 
 @pytest.mark.slow
-def test_a_card_names_each_fault_without_which_a_fork_recovers_much_sooner():
+def test_outage_explanations_name_nearly_all_faults_without_which_a_rerun_recovers_much_sooner():
     words = {"freeze": "frozen|thaw", "kill": "down|killed|restart", "isolate": "isolat", "cut": "cut"}
 
     async def decisive_faults(seed):

@@ -115,7 +115,7 @@ def assert_headline_agrees(part, whole):
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(12))
-def test_an_excerpt_has_the_outages_waits_and_events_of_the_whole_run(seed, tmp_path):
+def test_timeline_excerpt_has_the_same_outages_client_waits_and_events_as_the_whole_run(seed, tmp_path):
     whole = generated_run(seed)
     for start, end in windows_of(whole, seed, 3):
         part = whole.between(start, end)
@@ -147,7 +147,7 @@ async def leader_fails(fault):
 
 
 @virtual
-async def test_between_includes_an_outage_that_was_detected_later_but_until_does_not():
+async def test_timeline_between_includes_an_outage_that_was_detected_later_but_timeline_until_does_not():
     whole = (await leader_fails("slow_disk")).timeline
     assert whole.between(5, 7.5).outages()[["start", "end", "open"]].values.tolist() == [[6, 7.5, True]]
     assert whole.until(7.5).outages().empty and whole.between(5, 12).until(7.5).outages().empty
@@ -206,7 +206,7 @@ async def test_excerpt_that_begins_without_a_majority_reports_when_it_is_regaine
 
 
 @virtual
-async def test_excerpt_counts_only_its_own_commits_and_until_cannot_go_before_its_start():
+async def test_timeline_excerpt_counts_only_its_own_commits_and_cannot_be_cut_to_before_its_start():
     whole = (await leader_fails("isolate")).timeline
     part = whole.between(7, 12)
     highest = part.committed(every=1).max(axis=1)
@@ -218,7 +218,7 @@ async def test_excerpt_counts_only_its_own_commits_and_until_cannot_go_before_it
 
 
 @virtual
-async def test_cost_of_between_for_an_early_window_does_not_grow_with_the_run():
+async def test_cost_of_timeline_between_for_an_early_window_does_not_grow_with_the_run():
     def count_calls(timeline):
         timeline.between(5, 10)
         calls = []

@@ -99,7 +99,7 @@ class Listing(StateMachine):
         return [len(self.taken), [query]]
 
 
-def test_plain_data_of_every_kind_survives_save_and_load(tmp_path: Path) -> None:
+def test_commands_and_queries_made_of_nested_containers_survive_saving_and_loading_a_timeline(tmp_path: Path) -> None:
     """Covers commands, queries and results, in logs, in submissions and in the messages that carry them."""
     commands = [
         1, "x", (1,), ((1, 2),), frozenset({(1,)}), Holds(1), Holds((Holds(2),)),  # immutable values

@@ -32,7 +32,7 @@ def cells_of(html, column):
 
 
 @pytest.mark.parametrize("method", ["outages", "downtime", "elections"])
-def test_why_is_displayed_in_full_and_escaped_without_changing_an_option(timeline, method):
+def test_why_column_is_displayed_in_full_and_escaped_without_changing_a_pandas_option(timeline, method):
     frame = getattr(timeline, method)()
     frame.loc[0, "why"] = "<td>a_b</tr> & " * 9 + "end"
     html = frame._repr_html_()
@@ -50,7 +50,7 @@ def test_long_table_is_shortened_as_the_options_of_pandas_say(timeline):
         assert timeline.faults()._repr_html_() is None
 
 
-def test_stalls_are_counted_in_a_footer_but_remain_rows(timeline):
+def test_faults_dataframe_keeps_its_stall_rows_but_displays_only_their_count_in_a_footer(timeline):
     faults = timeline.faults()
     html = faults._repr_html_()
     assert re.findall("<td>(isolate|heal|stall)</td>", html) == ["isolate", "heal"] * 3
@@ -59,7 +59,7 @@ def test_stalls_are_counted_in_a_footer_but_remain_rows(timeline):
 
 
 @pytest.mark.parametrize("method", ["outages", "downtime", "elections", "faults"])
-def test_result_is_a_plain_dataframe_that_can_be_changed_in_place(timeline, method):
+def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(timeline, method):
     frame = getattr(timeline, method)()
     assert type(frame) is pd.DataFrame
     assert b"groupkit" not in pickle.dumps(frame)

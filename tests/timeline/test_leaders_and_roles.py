@@ -214,7 +214,7 @@ async def test_single_voter_wins_its_pre_vote_and_election_instantly():
 
 
 @virtual
-async def test_reason_for_a_repeated_election_says_only_that_the_peers_own_attempt_timed_out():
+async def test_elections_dataframe_says_only_that_a_repeated_candidates_own_last_attempt_timed_out():
     cluster = Cluster(3, seed=1)
     cluster.isolate("b")
     await cluster.clock.advance(6)

@@ -285,7 +285,7 @@ class AnswersRetries(textbook.Raft):
 
 
 @pytest.mark.parametrize("node", [CommitsInGroups, AnswersRetries])
-def test_requests_that_share_an_entry_are_lost_with_it(node):
+def test_requests_that_share_a_log_entry_are_all_reported_as_lost_if_the_entry_is_lost(node):
     async def main():
         async with Cluster(3, node=node, seed=1, strict=False) as cluster:
             leader = cluster[await cluster.when().leader_elected()]

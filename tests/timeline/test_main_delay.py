@@ -4,7 +4,7 @@ from groupkit.timeline.postmortem import card_at
 from tests.timeline.outage_scenarios import story
 
 
-def test_opening_reports_the_long_lack_of_a_majority_but_not_the_normal_election_after_it():
+def test_outage_explanation_opens_with_the_long_lack_of_a_majority_and_not_the_normal_election():
     timeline = story(5, lambda cluster: cluster.kill("a", "b"), 25, lambda cluster: cluster.recover(), end=30)
     opening = "".join(card_at(timeline, 15).cause)
 

@@ -99,7 +99,7 @@ def test_each_outage_after_a_non_fatal_fault_has_a_reason_and_lists_the_faults_i
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
-def test_last_preserves_the_outages_caused_by_non_fatal_faults(seed):
+def test_timeline_last_preserves_the_outages_caused_by_non_fatal_faults(seed):
     timeline, _ = generated(seed)
     for seconds in range(1, 20):
         assert_is_the_end(timeline.last(seconds + 0.03 * seconds), timeline)

@@ -103,7 +103,7 @@ def test_boolean_arguments_of_dataframe_methods_use_the_truth_value_of_other_obj
     assert timeline.messages(details=switch).columns.equals(timeline.messages(details=bool(switch)).columns)
 
 
-def test_last_until_and_plot_reject_a_numpy_timedelta_instead_of_reading_it_as_seconds(timeline):
+def test_timeline_last_until_and_plot_reject_a_numpy_timedelta_instead_of_reading_it_as_seconds(timeline):
     for call in (timeline.last, timeline.until, lambda time: timeline.plot(around=time)):
         with pytest.raises(TypeError, match=r"seconds, not .*timedelta64"):
             call(np.timedelta64(2, "ns"))
@@ -125,7 +125,7 @@ def test_melted_committed_dataframe_merges_with_roles(timeline, melted):
     assert both["time"].between(both["start"], both["end"]).all()
 
 
-def test_added_columns_that_are_not_peers_survive_melting(timeline):
+def test_column_that_a_user_adds_to_the_committed_dataframe_survives_melt(timeline):
     assert set(timeline.committed().assign(most=1).melt()["peer"]) == {*timeline.peers, "most"}
 
 

@@ -124,7 +124,7 @@ async def test_empty_queries_dataframe_of_a_custom_protocol_points_to_commands()
 
 
 @virtual
-async def test_a_query_at_a_dead_peer_is_listed_only_in_its_own_group():
+async def test_query_at_a_dead_peer_is_listed_only_in_the_timeline_of_the_queried_group():
     network = Network(seed=7)
     peer = network.peer("a")
     groups = [peer.groups().with_key(GroupKey.from_secret(key)).with_state_machine(Counter()).join() for key in "xyz"]

@@ -121,7 +121,7 @@ def errors_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
 
 
 @pytest.mark.further
-def test_every_row_pattern_in_the_source_fits_the_schema() -> None:
+def test_every_match_pattern_for_recorded_events_in_the_source_fits_the_event_schema() -> None:
     mistakes, files = [], set()
     for path in [*(ROOT / "groupkit").rglob("*.py"), *(ROOT / "widgets").rglob("*.py")]:
         source = path.read_text(encoding="utf-8")
@@ -150,7 +150,7 @@ def test_every_row_pattern_in_the_source_fits_the_schema() -> None:
         ("action", '(_, "query", peer, query) | (_, "kill", peer, query)', ""),
     ],
 )
-def test_row_pattern_checker_reports_patterns_that_do_not_fit_the_schema(
+def test_match_pattern_checker_reports_patterns_that_do_not_fit_the_schema_of_recorded_events(
     subject: str, pattern: str, mistake: str
 ) -> None:
     patterns = row_patterns(f"match {subject}:\n    case {pattern}: pass")
@@ -299,17 +299,17 @@ def test_sample_runs_contain_every_kind_of_row_in_the_schema() -> None:
 
 @pytest.mark.further
 @pytest.mark.parametrize("name", LIVE)
-def test_all_readers_handle_the_rows_of_a_live_run(name: str) -> None:
+def test_all_timeline_analyses_handle_the_recorded_events_of_a_live_run(name: str) -> None:
     check_readers(live(name))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STORED)
-def test_all_readers_handle_the_rows_of_a_stored_run(name: str) -> None:
+def test_all_timeline_analyses_handle_the_recorded_events_of_a_stored_run(name: str) -> None:
     check_readers(stored(name))
 
 
-def test_all_readers_handle_the_short_violation_row_of_early_file_formats(tmp_path: Path) -> None:
+def test_all_timeline_analyses_handle_the_shorter_violation_record_of_early_file_formats(tmp_path: Path) -> None:
     """Such a row has only the property and the reason. No stored file contains one, so the test creates it."""
     early = live("violation").until(1.0)
     rows = early.recorder.rows

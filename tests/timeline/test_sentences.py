@@ -142,13 +142,13 @@ def test_every_recorded_reason_has_a_template_with_one_placeholder_per_value() -
     assert len(codes) > 12
 
 
-def test_reason_text_falls_back_to_plain_text_for_reasons_from_other_versions() -> None:
+def test_event_explanation_in_the_format_of_another_release_is_displayed_as_plain_text() -> None:
     assert reason_text("text of an early file") == "text of an early file"
     assert reason_text(("novelty", 3, "x")) == "novelty 3, 'x'"
     assert reason_text(("voted",)) == "voted"
 
 
-def test_first_few_lists_three_commands_and_counts_the_rest() -> None:
+def test_long_list_of_commands_is_abbreviated_to_the_first_three_and_a_count_of_the_rest() -> None:
     assert first_few([1, 2, 3]) == "1, 2, 3"
     assert first_few(list(range(1000))) == "0, 1, 2, … 997 more"
     assert first_few([]) == ""
@@ -184,7 +184,7 @@ def test_file_format_documentation_lists_every_kind_of_row() -> None:
     assert set(ROWS) | set(NODE_ROWS) <= documented
 
 
-def test_sentence_for_the_end_of_a_random_cut_says_that_other_cuts_remain() -> None:
+def test_event_text_for_the_end_of_a_random_link_cut_says_that_other_cuts_remain() -> None:
     for peers, fault in [(("a",), "isolation of a"), (("a", "b"), "cut of a and b")]:
         row = (5.0, "fault", "a", "end_cut", (4.0, peers, (("a", "b"), ("b", "a"))))
         assert sentence(row) == f"the random {fault} ended; other cuts stay"
@@ -195,7 +195,7 @@ def test_command_text_does_not_alter_plus_and_minus_signs_inside_a_value() -> No
 
 
 @pytest.mark.parametrize("stored", [lambda command: command, lambda command: decode(encode(command))])
-def test_only_groupkits_own_voters_are_labelled_as_a_membership_change(stored):
+def test_users_command_class_named_voters_is_not_labelled_as_a_membership_change(stored):
     users_command = make_dataclass("Voters", ["count"], frozen=True)(3)
     assert text_and_voters(stored(users_command)) == ("Voters(count=3)", None)
     assert text_and_voters(stored(Voters(Names("a"), Names("ab")))) == ("voters ab", [["a", "b"]])
@@ -218,7 +218,7 @@ def test_leader_that_refuses_a_vote_gives_being_the_leader_as_its_reason():
 
 
 @pytest.mark.parametrize("seed", seeds(2))
-def test_the_label_of_a_refusal_says_whether_its_sender_is_the_leader(seed, tmp_path):
+def test_label_of_a_refused_vote_says_whether_the_refusing_peer_is_the_leader(seed, tmp_path):
     async def main():
         cluster = Cluster(3, seed=seed, latency=0.05)
         leader = await cluster.when().leader_elected()

@@ -9,7 +9,7 @@ from groupkit import Cluster, Counter, Timeline
 from groupkit.sim.entries import SharedEntries, shared_copy, shared_prefix
 
 
-def test_shared_entries_behave_as_tuples():
+def test_log_copies_that_share_entries_in_memory_behave_like_plain_tuples():
     chance, log, shared, copies = random.Random(1), [], (), []
     for term in range(80):
         del log[max(0, len(log) - chance.choice([0, 0, 3, 200])) :]

@@ -28,7 +28,7 @@ ONE = Counter.Increment(1)
 
 @pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_each_diverging_history_is_drawn_as_one_line_with_its_peers_and_commit_index(kind, seed):
+def test_plot_draws_each_side_of_a_split_brain_as_one_line_with_its_peers_and_commit_index(kind, seed):
     split = played(kind, seed)
     whole, (second_poll, _) = split.timeline, split.ledger[1]
     for timeline in whole, split.during, whole.last(whole.end - second_poll + 0.001):
@@ -52,7 +52,7 @@ def test_each_diverging_history_is_drawn_as_one_line_with_its_peers_and_commit_i
 
 @pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_each_lost_history_gets_one_arrow_and_the_group_line_drops_nowhere_else(kind, seed):
+def test_split_brain_plot_has_one_arrow_per_losing_side_and_its_commit_line_drops_nowhere_else(kind, seed):
     split = played(kind, seed)
     timeline = split.timeline
     commits = content_of(timeline, 0, timeline.end).commits
@@ -74,7 +74,7 @@ def test_each_lost_history_gets_one_arrow_and_the_group_line_drops_nowhere_else(
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_losing_side_of_a_split_brain_is_labelled_as_a_history_and_not_as_lagging(kind, seed):
+def test_plot_labels_the_losing_side_of_a_split_brain_as_a_separate_history_and_not_as_lagging(kind, seed):
     split = played(kind, seed)
     timeline, (start, _) = split.during, split.ledger[-4]
     figure = labels(figure_shapes(timeline, start))
@@ -264,7 +264,7 @@ def test_restart_from_a_snapshot_draws_no_spike_in_the_peers_commit_line(story):
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_loss_arrow_and_its_bar_move_to_the_end_of_a_history_that_is_dropped_within_a_second(kind, seed):
+def test_plot_draws_a_loss_of_writes_at_the_end_of_the_losing_branch_if_that_is_within_a_second(kind, seed):
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
     if kind == "two copies":
@@ -342,7 +342,7 @@ def test_sides_of_a_split_brain_keep_their_own_lines_when_they_overtake_each_oth
     assert branch.line.values == sorted(branch.line.values)
 
 
-def test_group_line_is_labelled_with_its_peers_if_it_follows_the_side_that_loses():
+def test_main_commit_line_is_labelled_with_its_peers_if_it_follows_the_losing_side_of_a_split_brain():
     async def main():
         async with Cluster(5, machine=Counter, seed=1, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
             await cluster.clock.advance(3)

@@ -85,7 +85,7 @@ def test_status_dataframe_equals_the_status_of_the_live_peers(kind, seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 @pytest.mark.parametrize("kind", KINDS)
-def test_status_dataframe_is_preserved_by_load_fork_and_last(kind, seed, tmp_path):
+def test_status_dataframe_is_the_same_in_a_loaded_timeline_a_forked_run_and_an_excerpt(kind, seed, tmp_path):
     timeline, _ = generated(kind, seed)
     whole = timeline.status()
     timeline.save(tmp_path / "run.jsonl.gz")

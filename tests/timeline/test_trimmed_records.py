@@ -29,7 +29,7 @@ def trimmed(s: Any, gone: int) -> Timeline:
     return Timeline(recorder)
 
 
-def test_summary_of_dropped_rows_restates_the_final_state_of_each_peer(story: Make) -> None:
+def test_trimming_a_recording_preserves_the_latest_state_of_each_peer(story: Make) -> None:
     s = story("ab").everybody(1, "a").row("bond", "a", "b", True, "").row("online", "a", True)
     s.at(1.0).put("a", 1, (1, "x"), (1, "y")).committed(1, "a").committed(2, "a")
     s.fault("kill", "b").state("b", "down", 1).fault("kill", "a").fault("restart", "a")
@@ -45,7 +45,7 @@ def test_summary_of_dropped_rows_restates_the_final_state_of_each_peer(story: Ma
     assert summarise([], "ab", 5.0) == []
 
 
-def test_summary_of_dropped_rows_keeps_the_latest_link_and_clock_settings(story: Make) -> None:
+def test_trimming_a_recording_preserves_the_latest_link_and_clock_settings(story: Make) -> None:
     s = story("abc").fault("link", "a", "b", "latency", (0.1, 0.2)).fault("link", "a", "b", "loss", 0.5)
     s.fault("drift", "b", 2.0).fault("drift", "c", 2.0).fault("set_latency", None, 0.3, 0.4)
     s.fault("link", "c", "a", "latency", (0.5, 0.5)).fault("drift", "c", 1.0)
@@ -58,7 +58,7 @@ def test_summary_of_dropped_rows_keeps_the_latest_link_and_clock_settings(story:
     ]
 
 
-def test_summary_of_dropped_rows_keeps_the_remaining_cuts_of_a_partly_healed_partition(story: Make) -> None:
+def test_trimming_a_recording_preserves_the_remaining_cuts_of_a_partly_healed_partition(story: Make) -> None:
     s = story("abcd").fault("partition", None, ("a", "b"), ("c", "d")).fault("heal", "a", "c").fault("heal", "b", "d")
     s.fault("cut", "d", "b", "one way")
     after = Links("abcd")

@@ -22,7 +22,7 @@ def parts_of(run):
 @pytest.mark.parametrize("value", VALUES)
 @pytest.mark.parametrize("key", ["window", "restated"])
 @virtual
-async def test_users_meta_item_is_saved_and_does_not_affect_the_run_or_its_excerpts(key, value, tmp_path):
+async def test_users_item_in_timeline_meta_is_saved_and_does_not_affect_the_run_or_its_excerpts(key, value, tmp_path):
     async with Cluster(3, seed=7) as cluster:
         await cluster.clock.advance(4)
         cluster.kill(cluster.leader())

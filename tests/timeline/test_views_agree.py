@@ -33,7 +33,7 @@ def read_by_plots(timeline: Timeline) -> dict[str, Any]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_storm(quorum: str) -> None:
+def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_fault_storm(quorum: str) -> None:
     for seed in range(5):
         cluster = storm(seed, quorum=quorum, seconds=10, shrink=False).cluster
         assert cluster is not None

@@ -127,7 +127,7 @@ def test_violation_and_its_events_survive_save_and_load(tmp_path: Any) -> None:
     run(main)
 
 
-def test_feed_reports_a_violation_together_with_its_peers() -> None:
+def test_dashboard_event_list_names_the_peers_of_a_safety_violation() -> None:
     async def main() -> None:
         cluster = two_leaders()
         await cluster.clock.advance(0.1)
@@ -224,7 +224,7 @@ def test_commit_index_beyond_the_log_is_reported_as_a_violation_without_crashing
     run(main)
 
 
-def test_until_returns_a_timeline_that_does_not_change_as_the_run_continues() -> None:
+def test_timeline_until_returns_a_copy_that_does_not_change_as_the_run_continues() -> None:
     async def main() -> None:
         cluster = Cluster(3, seed=1)
         await cluster.when().converged()

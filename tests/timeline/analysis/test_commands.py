@@ -10,7 +10,7 @@ from groupkit.timeline.analysis.spans import submissions
 Make = Callable[..., Any]
 
 
-def test_submission_records_when_it_was_submitted_indexed_and_committed(story: Make) -> None:
+def test_command_record_has_the_times_at_which_it_was_submitted_given_an_index_and_committed(story: Make) -> None:
     s = story("ab").at(1.0).row("command", "a", 1, "submitted", (2, ("x", "y")))
     s.at(1.5).row("command", "a", 1, "indexed", (3, 7, 2)).at(2.0).row("command", "a", 1, "committed", (3, 7, 2))
     (only,) = submissions(s.recorder.rows)
@@ -19,7 +19,7 @@ def test_submission_records_when_it_was_submitted_indexed_and_committed(story: M
     assert (only.term, only.index, only.outcome, only.why) == (3, 7, "committed", "")
 
 
-def test_submission_can_be_lost_unknown_offline_reverted_or_pending(story: Make) -> None:
+def test_outcome_of_a_submitted_command_can_be_lost_unknown_offline_reverted_or_pending(story: Make) -> None:
     s = story("a").at(1.0)
     for ident, what in enumerate(("lost", "unknown", "offline", "reverted")):
         s.row("command", "a", ident, "submitted", (1, ("x",)))
@@ -33,7 +33,7 @@ def test_submission_can_be_lost_unknown_offline_reverted_or_pending(story: Make)
     assert found[3].committed == 1.0
 
 
-def test_submission_is_listed_even_if_its_first_rows_were_dropped(story: Make) -> None:
+def test_submitted_command_is_listed_even_if_the_recorder_dropped_its_first_events(story: Make) -> None:
     s = story("a").at(2.0).row("command", "a", 5, "committed", (1, 4, 3))
     (only,) = submissions(s.recorder.rows)
     assert (only.submitted, only.committed, only.count, only.index) == (None, 2.0, 3, 4)

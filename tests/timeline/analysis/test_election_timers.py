@@ -144,7 +144,7 @@ def test_cluster_starts_if_nothing_is_recorded() -> None:
     run(main, seed=1)
 
 
-def test_until_drops_later_election_timers() -> None:
+def test_timeline_until_drops_the_election_timers_after_the_given_time() -> None:
     async def main() -> Timeline:
         async with Cluster(3) as cluster:
             await cluster.clock.advance(9.0)

@@ -60,7 +60,7 @@ def test_pairs_cut_returns_the_directed_links_of_a_cut_isolation_or_partition() 
     assert len(pairs_cut("partition", None, (("a",), ("b", "c")), "abc")) == 4
 
 
-def test_undrop_ends_one_drop_rule_and_stalls_and_drifts_have_no_duration(story: Make) -> None:
+def test_removing_a_message_drop_rule_ends_one_fault_and_stalls_and_clock_drifts_have_no_duration(story: Make) -> None:
     s = (
         story("a")
         .at(1.0)

@@ -15,7 +15,7 @@ class Rows(list):
 
 @pytest.mark.parametrize("seed", range(3))
 @virtual
-async def test_cached_reader_receives_each_row_once_even_if_the_recorder_is_trimmed(seed):
+async def test_incremental_analysis_receives_each_recorded_event_once_even_if_old_events_are_dropped(seed):
     cluster, random, readers = Cluster(3, machine=Counter), Random(seed), ReaderCache(lambda recorder: Rows())
     recorder = cluster.recorder
     recorder.keep_rows = 40

@@ -20,7 +20,7 @@ def intervals_after(frame, start, *names):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", [0, 1])
 @pytest.mark.parametrize("duration", [3.3, 12.1, 21.7])
-def test_dataframes_of_last_equal_the_end_of_those_of_the_whole_run(seed, duration, tmp_path):
+def test_dataframes_of_timeline_last_equal_the_end_of_those_of_the_whole_run(seed, duration, tmp_path):
     whole = generated(seed)
     last, start = whole.last(duration), whole.end - duration
     assert (last.start, last.end, last.note) == (start, whole.end, "")
@@ -38,7 +38,9 @@ def test_dataframes_of_last_equal_the_end_of_those_of_the_whole_run(seed, durati
 
 
 @pytest.mark.parametrize("checkpoint", [1, 1000])
-def test_health_line_of_last_equals_that_of_the_whole_run_at_every_time(checkpoint, monkeypatch, tmp_path):
+def test_health_line_of_an_excerpt_from_timeline_last_always_equals_that_of_the_whole_run(
+    checkpoint, monkeypatch, tmp_path
+):
     monkeypatch.setattr(excerpts, "CHECKPOINT_ROWS", checkpoint)
     story = Story("abcd", voters=list("abcd"), config={"election_timeout": 9.0})
     steps = [
@@ -60,24 +62,24 @@ def test_health_line_of_last_equals_that_of_the_whole_run_at_every_time(checkpoi
     assert sentence_of(Timeline.load(tmp_path / "last.jsonl"), [])[0].text == "Log Matching was violated at 8.0 s: why"
 
 
-def test_last_returns_the_whole_run_if_the_duration_is_longer():
+def test_timeline_last_returns_the_whole_run_if_the_duration_is_longer_than_the_run():
     whole = generated(0)
     assert whole.last(1000).digest() == whole.digest()
 
 
-def test_last_rejects_a_negative_duration():
+def test_timeline_last_rejects_a_negative_duration():
     whole = generated(0)
     with pytest.raises(ValueError, match=r"last\(duration\).*-1"):
         whole.last(-1)
 
 
-def test_replay_rejects_an_excerpt_from_last():
+def test_replay_rejects_a_timeline_excerpt_that_lacks_the_beginning_of_the_run():
     whole = generated(0)
     with pytest.raises(ValueError, match=r"missing the beginning of its run: pass the whole timeline.* to replay"):
         replay(whole.last(5))
 
 
-def test_last_reads_only_a_fraction_of_the_rows_of_a_long_run():
+def test_timeline_last_reads_only_a_fraction_of_the_recorded_events_of_a_long_run():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             for _ in range(600):
@@ -91,7 +93,7 @@ def test_last_reads_only_a_fraction_of_the_rows_of_a_long_run():
     run(main, seed=1)
 
 
-def test_excerpt_keeps_its_lost_writes_when_last_or_until_is_applied_again():
+def test_timeline_excerpt_still_reports_its_lost_writes_after_it_is_shortened_again():
     async def main():
         cluster = Cluster(1, machine=Counter)
         await cluster.clock.advance(5)

@@ -50,7 +50,7 @@ async def test_recorded_majority_changes_agree_with_the_live_cluster(seed: int) 
 
 
 @virtual
-async def test_no_majority_change_is_reported_under_bonded_quorum() -> None:
+async def test_loss_of_the_majority_is_not_reported_as_an_event_under_bonded_quorum() -> None:
     cluster, _ = await led(3, quorum="bonded")
     cluster.kill("a", "b")
     assert not list(majority_changes(cluster.timeline))

@@ -74,7 +74,7 @@ def disturb(cluster, random):
 @pytest.mark.parametrize("seed", range(30))
 @pytest.mark.parametrize("setting", SETTINGS)
 @virtual
-async def test_quick_check_never_hides_a_lost_write_under_random_faults(setting, seed):
+async def test_quick_check_for_lost_writes_misses_no_loss_that_the_full_search_finds_under_random_faults(setting, seed):
     random = Random(f"{setting} {seed}")
     config = ConsensusConfig(**QUICK, snapshot_every=random.choice([None, None, 7]))
     async with Cluster(3, machine=Journal, config=config, seed=seed, **SETTINGS[setting]) as cluster:
@@ -92,7 +92,7 @@ async def test_quick_check_never_hides_a_lost_write_under_random_faults(setting,
 @pytest.mark.parametrize("is_back", [False, True])
 @pytest.mark.parametrize("cause", [cause for cause in CAUSES if not cause.startswith(("node", "random"))])
 @virtual
-async def test_quick_check_fails_for_a_run_that_lost_acknowledged_writes(cause, is_back):
+async def test_quick_check_for_lost_writes_flags_a_run_that_lost_acknowledged_writes(cause, is_back):
     play = await lossy_run(cause, seed=0, is_back=is_back)
     growth, _ = compare_with_search(play.timeline.meta, play.timeline.recorder.rows)
     assert any(play.lost) and not growth.holds

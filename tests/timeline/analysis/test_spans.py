@@ -62,12 +62,12 @@ def test_no_leader_intervals_fill_the_gaps_between_leaderships(story: Make) -> N
     assert periods_of(story("abc").recorder).bands(NO_LEADER, 3.0) == [Band("", 0.0, 3.0)]
 
 
-def test_union_merges_overlapping_and_adjacent_bands() -> None:
+def test_overlapping_and_adjacent_time_intervals_are_merged_together_with_their_labels() -> None:
     bands = [Band("a", 3.0, 5.0), Band("b", 1.0, 2.0), Band("a", 4.0, 6.0), Band("c", 6.0, 7.0)]
     assert union(bands) == [Band("b", 1.0, 2.0), Band("a, c", 3.0, 7.0)]
 
 
-def test_bond_interval_lasts_only_while_both_peers_hold_the_bond(story: Make) -> None:
+def test_recorded_bond_between_two_peers_lasts_only_while_both_consider_themselves_connected(story: Make) -> None:
     s = story("ab").at(1.0).row("bond", "b", "a", True, "").at(2.0).row("bond", "a", "b", True, "")
     s.at(3.0).row("bond", "b", "a", False, "missed 10 heartbeats of a").at(4.0).row("bond", "a", "b", False, "good-bye")
     s.at(5.0).row("bond", "a", "b", True, "").row("bond", "b", "a", True, "")

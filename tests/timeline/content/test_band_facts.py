@@ -40,13 +40,13 @@ def test_outage_that_ends_with_the_same_leader_reports_no_election():
 
 
 @pytest.mark.parametrize(("rest", "grade"), [(0, None), (1.9, "lingering"), (2, "marked")])
-def test_client_wait_is_graded_by_how_long_it_outlasts_an_outage(rest, grade):
+def test_client_wait_is_classified_by_how_long_it_continues_after_a_group_outage(rest, grade):
     story = isolate_leader(call(led().at(10), 1, client=1), 10, 13)
     bands = newest_bands(answer(story.at(13 + rest), 1).at(30).timeline, None)
     assert [band.grade for band in bands.marked + bands.lingering] == ([grade] if grade else [])
 
 
-def test_brief_client_wait_is_drawn_in_the_figure_but_gets_no_band_in_the_chart():
+def test_brief_client_wait_is_drawn_in_the_matplotlib_figure_but_not_shaded_in_the_widget_chart():
     timeline = waited(led(), 10, 10.9).at(20).timeline
     assert not bands_of(timeline) and len(content_of(timeline, 0, 20).stuck) == 1
 
@@ -58,25 +58,25 @@ def test_client_wait_that_spans_several_outages_is_marked_and_named_in_the_headl
     assert "stuck for 8.5 s" in headline_of(timeline).texts[0]
 
 
-def test_headline_omits_a_marked_wait_that_is_shorter_than_a_lingering_one():
+def test_headline_omits_a_stuck_client_if_a_wait_that_only_just_outlasted_an_outage_was_longer():
     story = answer(isolate_leader(call(led().at(10), 1, client=1), 10, 18).at(19.9), 1)
     timeline = waited(isolate_leader(story, 25, 28), 30, 39.2, number=2).at(50).timeline
     assert headline_of(timeline).kind == "outage" and "9.2 s" not in headline_of(timeline).texts[0]
 
 
-def test_lingering_wait_is_omitted_if_it_overlaps_the_marked_wait_of_another_client():
+def test_chart_omits_a_wait_that_only_just_outlasts_an_outage_if_another_client_is_stuck_longer():
     story = isolate_leader(call(call(led().at(10), 1, client=1), 2, client=2), 10, 13)
     bands = newest_bands(answer(answer(story.at(14), 1).at(17), 2).at(30).timeline, None)
     assert [band.end for band in bands.marked] == [17] and not bands.lingering
 
 
-def test_client_wait_that_is_detected_late_is_inserted_before_already_settled_bands():
+def test_chart_lists_a_client_wait_that_is_detected_late_before_an_outage_that_began_after_it():
     story = call(led(latency=(1, 1)).at(10), 1, client=1)  # With this latency, a request may take 8 s.
     assert len(bands_of(isolate_leader(story, 11, 12).at(17).timeline)) == 1
     assert [band.start for band in bands_of(story.at(30).timeline)] == [10, 11]
 
 
-def test_outage_that_is_backdated_into_an_earlier_one_corrects_bands_roles_and_leader_bars():
+def test_chart_corrects_outages_roles_and_leaders_if_a_new_outage_proves_to_continue_an_earlier_one():
     story = led().at(10).fault("isolate", "a").at(11).state("b", "follower", 1).state("c", "follower", 1)
     story.at(12).fault("heal").at(15).state("a", "leader", 2, "a").at(20)
     news = RoleNews()
@@ -94,7 +94,7 @@ def test_outage_that_is_backdated_into_an_earlier_one_corrects_bands_roles_and_l
 
 
 @pytest.mark.parametrize(("repaired_at", "next_peer"), [(11, "a"), (15.9, "")])
-def test_switching_peers_is_credited_with_ending_a_wait_only_if_no_repair_could_have_ended_it(repaired_at, next_peer):
+def test_client_wait_is_said_to_end_by_switching_peers_only_if_no_repair_could_have_ended_it(repaired_at, next_peer):
     story = call(led().at(10).fault("isolate", "b"), 1, client=1).at(repaired_at).fault("heal")
     call(story.at(15.95), 2, client=1, peer="a")
     [wait] = bands_of(answer(story.at(16), 2, peer="a").at(20).timeline)

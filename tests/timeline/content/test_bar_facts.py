@@ -50,7 +50,7 @@ def test_fault_bar_fields_describe_partial_healing_link_settings_and_earlier_sta
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(6))
-def test_bars_stored_by_older_releases_regain_the_fields_needed_to_draw_them(seed):
+def test_plot_bars_pickled_by_older_releases_regain_the_fields_needed_to_draw_them(seed):
     def needed(bar):
         return bar.leader, bar.causes, bar.is_partly_healed, bar.setting and bar.setting.value_label
 

@@ -130,7 +130,7 @@ def test_health_line_does_not_count_the_loser_of_an_election_as_a_failure():
     assert health_of(story.timeline).rests == ["d is down"]
 
 
-def test_shortened_health_line_keeps_the_facts_that_the_ring_does_not_show():
+def test_shortened_health_line_keeps_the_facts_that_the_cluster_diagram_does_not_show():
     story = Story("abcde", voters=list("abcde")).everybody(1, "a").state("d", "down", 1).fault("freeze", "e")
     assert health_of(story.timeline).rests == [f"d is down, e is frozen, {LIMIT}", f"d is down, {LIMIT}", LIMIT]
 
@@ -185,7 +185,7 @@ def test_health_line_names_the_first_violation_even_if_others_follow():
         assert health_of(story.timeline.last(0.1)).head == f"{order[0]} was violated"
 
 
-def test_health_line_reports_both_leaders_of_a_partitioned_bonded_group():
+def test_health_line_reports_both_leaders_of_a_partitioned_group_under_bonded_quorum():
     async def main():
         cluster = Cluster(5, machine=Counter, quorum="bonded", seed=7)
         await cluster.clock.advance(5)
@@ -221,7 +221,7 @@ def test_health_line_is_red_for_two_leaders_of_one_term_even_if_one_has_no_major
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_page_without_the_oldest_rows_knows_the_health_at_its_earliest_time(seed, monkeypatch):
+def test_dashboard_that_lacks_the_oldest_events_knows_the_cluster_health_at_its_earliest_time(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)
 
     async def main():

@@ -52,7 +52,7 @@ def follower_of(cluster):
 
 @pytest.mark.parametrize("seed", seeds(2))
 @virtual
-async def test_incidents_are_the_actions_and_outages_joined_across_short_pauses(seed):
+async def test_live_chart_groups_user_actions_and_outages_into_one_incident_across_short_pauses(seed):
     draw, cluster = random.Random(seed), await settled_cluster(seed=seed)
     action_times = []
 
@@ -84,7 +84,7 @@ async def test_incidents_are_the_actions_and_outages_joined_across_short_pauses(
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(2))
 @virtual
-async def test_incidents_found_step_by_step_equal_those_found_in_one_pass(seed):
+async def test_live_chart_finds_the_same_incidents_incrementally_as_in_one_pass_over_the_run(seed):
     draw, cluster = random.Random(seed), await settled_cluster(every=1, seed=seed)
     for _ in range(5):
         draw.choice([lambda: cluster.set_loss(0.3), lambda: cluster.isolate("a"), cluster.random_faults])()
@@ -99,13 +99,13 @@ async def test_incidents_found_step_by_step_equal_those_found_in_one_pass(seed):
 
 
 @virtual
-async def test_setting_up_a_cluster_is_not_an_incident():
+async def test_live_chart_does_not_treat_the_startup_of_a_cluster_as_an_incident():
     cluster = await settled_cluster(every=1)
     assert incidents(cluster.timeline) == []
 
 
 @virtual
-async def test_a_failover_is_not_extended_while_the_old_leader_stays_down():
+async def test_live_chart_ends_a_failover_incident_even_if_the_old_leader_stays_down():
     cluster = await settled_cluster(every=0.5)
     cluster.kill(cluster.leader())
     await cluster.clock.advance(65)
@@ -116,7 +116,7 @@ async def test_a_failover_is_not_extended_while_the_old_leader_stays_down():
 
 
 @virtual
-async def test_a_long_outage_is_cut_short_and_its_repair_refers_to_its_start():
+async def test_live_chart_stops_following_a_long_outage_and_links_the_later_repair_to_its_start():
     cluster = await settled_cluster()
     victims = sorted([cluster.leader(), follower_of(cluster)])
     for victim in victims:
@@ -133,7 +133,7 @@ async def test_a_long_outage_is_cut_short_and_its_repair_refers_to_its_start():
 @pytest.mark.further
 @pytest.mark.parametrize("fault", ["loss", "latency"])
 @virtual
-async def test_a_fault_that_delays_writes_is_followed_for_a_limited_time(fault):
+async def test_live_chart_follows_a_fault_that_delays_writes_only_for_a_limited_time(fault):
     cluster = await settled_cluster(every=0.25)
     if fault == "loss":
         cluster.set_loss(0.2)
@@ -147,7 +147,7 @@ async def test_a_fault_that_delays_writes_is_followed_for_a_limited_time(fault):
 
 
 @virtual
-async def test_an_incident_is_named_after_its_faults_rather_than_an_earlier_client():
+async def test_live_chart_names_an_incident_after_its_faults_rather_than_the_earlier_start_of_a_client():
     cluster = await settled_cluster()
     cluster.client(every=1)
     await cluster.clock.advance(1)
@@ -160,7 +160,7 @@ async def test_an_incident_is_named_after_its_faults_rather_than_an_earlier_clie
 
 
 @virtual
-async def test_requests_stop_counting_once_they_are_a_steady_load():
+async def test_live_chart_stops_treating_requests_as_an_incident_once_they_are_a_steady_load():
     cluster = await settled_cluster()
     for _ in range(12):
         cluster[cluster.leader()].group.execute(Counter.Increment(1))
@@ -170,7 +170,7 @@ async def test_requests_stop_counting_once_they_are_a_steady_load():
 
 
 @virtual
-async def test_a_fork_has_an_incident_from_its_start_to_the_end_of_the_outage_that_it_avoids():
+async def test_live_chart_of_a_forked_run_has_an_incident_from_the_fork_to_the_end_of_the_avoided_outage():
     cluster = await settled_cluster()
     cluster.kill(cluster.leader())
     await cluster.clock.advance(10)
@@ -181,7 +181,7 @@ async def test_a_fork_has_an_incident_from_its_start_to_the_end_of_the_outage_th
 
 
 @virtual
-async def test_starting_and_stopping_a_client_are_both_incidents():
+async def test_live_chart_treats_both_the_start_and_the_stop_of_a_client_as_incidents():
     cluster = await settled_cluster()
     client = cluster.client(every=1)
     await cluster.clock.advance(10)
@@ -193,7 +193,7 @@ async def test_starting_and_stopping_a_client_are_both_incidents():
 
 
 @virtual
-async def test_the_count_of_the_users_faults_includes_scheduled_ones_but_not_random_ones():
+async def test_count_of_faults_injected_by_the_user_includes_scheduled_faults_but_not_random_ones():
     cluster = await settled_cluster()
     cluster.random_faults(1)
     cluster.at(15, "heal")

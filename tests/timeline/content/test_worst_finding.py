@@ -133,7 +133,7 @@ async def test_two_leaders_under_bonded_quorum_are_reported_as_a_split_brain_eve
 
 @seeds(6)
 @virtual
-async def test_slowdown_names_all_overlapping_faults_but_is_not_extended_by_a_harmless_one(seed):
+async def test_headline_names_all_faults_during_a_slowdown_but_does_not_date_it_from_a_harmless_one(seed):
     async with quick(5, seed) as cluster:
         cluster.client(every=0.05)
         await cluster.clock.advance(3)
@@ -438,7 +438,7 @@ async def test_cause_of_a_slowdown_moves_to_the_second_headline_line_if_there_is
 @pytest.mark.further
 @seeds(30, main=range(6))
 @virtual
-async def test_clients_search_for_a_new_leader_is_not_reported_as_a_slowdown(seed):
+async def test_headline_does_not_report_a_clients_search_for_the_new_leader_as_a_drop_in_throughput(seed):
     async with Cluster(5, machine=Counter, seed=seed) as cluster:
         cluster.client(every=0.2)
         await cluster.clock.advance(12)
