@@ -44,7 +44,7 @@ def run_as_command(folder, *words, hash_seed="0", encoding="utf-8", **more):
 @pytest.mark.sampled(2)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
-def test_demo_has_three_leaders_and_the_same_final_counter_for_every_seed(seed):
+def test_command_line_demo_has_three_successive_leaders_and_the_same_final_counter_for_every_seed(seed):
     text, timeline, moments = play_demo(seed)
     assert [chapter for chapter, _, _ in moments] == CHAPTERS
     first, second, third = timeline.leadership()["leader"]

@@ -45,7 +45,7 @@ def test_key_value_supports_put_append_delete_get_and_items() -> None:
     assert table.query(KeyValue.Items()) == {"new": (1,)} and reported["k"] == "xy", "what was answered stays as it was"
 
 
-def test_noop_machine_accepts_any_command_and_query() -> None:
+def test_noop_state_machine_accepts_any_command_and_query() -> None:
     assert apply_all(NoOp(), 1, "two", (3,)).query("anything") is None
 
 

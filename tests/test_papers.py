@@ -55,7 +55,7 @@ def test_simulated_downtime_after_a_leader_crash_is_close_to_figure_16():
 
 
 @pytest.mark.parametrize(("shorter", "drift"), [(0, 0.0), (2, 0.0), (2, 0.3), (3, 0.0)])
-def test_crash_scenario_synchronises_heartbeats_and_leaves_the_requested_number_of_short_logs(shorter, drift):
+def test_leader_crash_experiment_synchronises_heartbeats_and_leaves_the_requested_number_of_short_logs(shorter, drift):
     """As in section 9.3 of the Raft paper, the last heartbeats are simultaneous and the logs differ in length."""
     row = quiet(papers.crash, {"low": [0.150], "high": [0.300], "shorter": [shorter], "drift": [drift]}, [3]).iloc[0]
     timeline = rerun(row)
@@ -131,7 +131,7 @@ def test_partition_scenario_refuses_an_unknown_shape_and_lists_the_valid_ones():
 @pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("shape", papers.SHAPES)
-def test_metrics_of_the_partition_scenario_match_its_timeline(shape, quorum):
+def test_availability_and_recovery_time_of_the_partition_experiment_match_its_timeline(shape, quorum):
     row = quiet(papers.divided, {"shape": [shape], "quorum": [quorum], "seconds": [2.0]}, 1).iloc[0]
     timeline = rerun(row)
     start, end = timeline.faults().loc[0, ["start", "end"]]

@@ -196,7 +196,9 @@ def test_teardown(database):
 
 
 @pytest.mark.slow
-def test_plugin_reports_failures_after_skipped_seeds_in_teardown_and_in_unread_violations(tmp_path: Path) -> None:
+def test_pytest_plugin_reports_failures_after_skipped_seeds_or_in_teardown_and_unchecked_violations(
+    tmp_path: Path,
+) -> None:
     (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert ".FFs.F....E" in printed and "2 warnings" in printed
@@ -306,7 +308,7 @@ class Case(unittest.TestCase):
 
 
 @pytest.mark.slow
-def test_each_seed_gets_its_own_captured_output_and_test_class_instance(tmp_path: Path) -> None:
+def test_pytest_plugin_gives_each_seed_its_own_captured_output_and_test_class_instance(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OWN_SEED, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert re.findall(r"(?:printed|logged) \d", printed) == ["printed 3", "logged 3"]

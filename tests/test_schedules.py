@@ -21,14 +21,14 @@ SAFETY = {
 }
 
 
-def test_every_raft_rule_has_a_schedule_that_cites_the_paper_or_the_dissertation() -> None:
+def test_every_raft_rule_has_a_counterexample_scenario_that_cites_the_paper_or_the_dissertation() -> None:
     assert set(schedules.ALL) == {field.name for field in fields(Rules)}
     for schedule in schedules.ALL.values():
         assert schedule.section.startswith(("Raft", "dissertation")), schedule
 
 
 @pytest.mark.parametrize("rule", schedules.ALL)
-def test_schedule_causes_the_expected_harm_when_its_raft_rule_is_off(rule: str) -> None:
+def test_counterexample_scenario_causes_the_expected_failure_when_its_raft_rule_is_off(rule: str) -> None:
     schedule = schedules.ALL[rule]
 
     async def main() -> None:
@@ -51,7 +51,7 @@ def test_schedule_causes_the_expected_harm_when_its_raft_rule_is_off(rule: str) 
 @pytest.mark.in_ci
 @pytest.mark.parametrize("rule", schedules.ALL)
 @pytest.mark.parametrize("seed", [1, 2, 3])
-def test_schedule_causes_no_harm_when_its_raft_rule_is_on(rule: str, seed: int) -> None:
+def test_counterexample_scenario_causes_no_failure_when_its_raft_rule_is_on(rule: str, seed: int) -> None:
     schedule = schedules.ALL[rule]
 
     async def main() -> None:

@@ -12,7 +12,7 @@ from tests.helpers import others, virtual
 from tests.repository import tree
 
 
-def test_textbook_module_has_at_most_200_lines():
+def test_textbook_raft_implementation_has_at_most_200_lines():
     assert len((tree.ROOT / "groupkit" / "textbook.py").read_text(encoding="utf-8").splitlines()) <= 200
 
 

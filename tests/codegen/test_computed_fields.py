@@ -51,7 +51,7 @@ def test_dataclass_is_written_as_source_only_if_evaluating_the_source_gives_the_
     assert eval(source) == value if isinstance(value, Checked) else writer.unwritten == [value]
 
 
-def test_repeatability_warning_is_issued_again_for_a_class_after_it_was_ignored_once():
+def test_warning_about_a_node_class_that_uses_global_random_is_repeated_after_being_ignored_once():
     class Draws(Node):
         def draw(self):
             return random.random()

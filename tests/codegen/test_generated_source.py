@@ -104,7 +104,9 @@ print(groupkit.storm(1, node=Setter, requests=ask, invariants=checks, faults=["c
 
 
 @pytest.mark.slow
-def test_storm_script_runs_alone_because_it_copies_the_definitions_from_the_users_script(tmp_path: Path) -> None:
+def test_script_that_reproduces_a_fault_storm_includes_the_users_definitions_and_runs_on_its_own(
+    tmp_path: Path,
+) -> None:
     """The generated script must not copy the user's call of ``storm``."""
     (tmp_path / "own.py").write_text(SCRIPT, encoding="utf-8")
     printed = [SCRIPT]
@@ -182,7 +184,7 @@ def test_lambdas_on_the_same_line_are_written_as_source_with_their_own_defaults(
 
 
 @pytest.mark.parametrize("definition", ["class In: pass", "In = 3", "In = 'a'", "In = [1]"])
-def test_definitions_are_found_in_a_script_that_reuses_the_name_of_ipythons_input_history(
+def test_script_generator_finds_the_users_definitions_even_if_one_is_named_like_ipythons_in_list(
     definition, tmp_path, monkeypatch
 ):
     script = tmp_path / "script.py"

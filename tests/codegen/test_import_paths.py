@@ -36,7 +36,9 @@ def is_in_path_line(folder):
 
 
 @pytest.mark.parametrize("kind", [ModuleType, Lazy])
-def test_sys_path_line_is_updated_when_a_module_is_reloaded_from_another_folder(load, tmp_path, kind):
+def test_sys_path_line_of_a_generated_script_follows_a_module_that_is_reloaded_from_another_folder(
+    load, tmp_path, kind
+):
     old, new = tmp_path / "old", tmp_path / "new"
     load("my_protocol", tmp_path)
     assert is_in_path_line(tmp_path) and not is_in_path_line(old)
@@ -48,7 +50,9 @@ def test_sys_path_line_is_updated_when_a_module_is_reloaded_from_another_folder(
     assert is_in_path_line(new) and not is_in_path_line(old)
 
 
-def test_second_call_of_path_lines_does_not_examine_all_modules_again(load, tmp_path, monkeypatch):
+def test_generating_the_sys_path_lines_of_a_script_again_does_not_rescan_all_imported_modules(
+    load, tmp_path, monkeypatch
+):
     load("my_protocol", tmp_path)
     first, examined = path_lines(["my_protocol"]), set()
     monkeypatch.setattr(import_paths, "is_library", examined.add)

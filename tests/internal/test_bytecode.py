@@ -37,6 +37,6 @@ def test_bytecode_analysis_detects_functions_that_can_fail_are_empty_or_return_n
     assert bytecode.returns_nothing(code(body)) != body.startswith("return")
 
 
-def test_same_instructions_is_false_for_functions_that_differ_only_in_a_constant():
+def test_bytecode_comparison_distinguishes_functions_that_differ_only_in_a_constant():
     one, same, other = (code(f"return lambda: self.x < {limit}") for limit in (1000, 1000, 2000))
     assert bytecode.same_instructions(one, same) and not bytecode.same_instructions(one, other)

@@ -9,18 +9,18 @@ from groupkit.internal.printing import silence
 from tests.front_end import front_end
 
 
-def test_hint_is_one_log_line_outside_a_kernel(caplog):
+def test_advice_to_the_user_is_logged_as_one_warning_outside_jupyter(caplog):
     hint("100% of the links use the default")
     assert caplog.record_tuples == [("groupkit", logging.WARNING, "100% of the links use the default")]
 
 
-def test_hint_is_not_logged_while_output_is_silenced(caplog):
+def test_advice_to_the_user_is_not_logged_while_output_is_silenced(caplog):
     with silence():
         hint("advice")
     assert caplog.messages == []
 
 
-def test_note_escapes_markup_and_shows_backticks_as_code():
+def test_html_notice_escapes_markup_and_shows_backticks_as_code():
     html = note_html("<b>$1 & $2</b>\ncall `f(a<b)`")
     assert "&lt;b&gt;$1 &amp; $2&lt;/b&gt;<br>call <code" in html
     assert ">f(a&lt;b)</code>" in html
@@ -28,7 +28,7 @@ def test_note_escapes_markup_and_shows_backticks_as_code():
 
 
 @pytest.mark.slow
-def test_hint_in_a_kernel_is_displayed_instead_of_logged_unless_the_logger_is_turned_off(tmp_path):
+def test_advice_to_the_user_is_displayed_in_jupyter_instead_of_logged_unless_the_logger_is_off(tmp_path):
     with front_end(tmp_path) as page:
         page.run("import logging; from groupkit.internal.notes import hint; logging.basicConfig()")
         request = page.finish(page.start("hint('advice')"))

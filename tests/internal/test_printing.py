@@ -42,7 +42,7 @@ async def in_app(speak):
 
 @pytest.mark.parametrize("one", [in_handler, in_app])
 @pytest.mark.parametrize("other", [in_handler, in_app])
-def test_runs_in_two_threads_each_record_only_their_own_printed_lines(one, other, capsys):
+def test_simulations_in_two_threads_each_record_only_their_own_printed_lines(one, other, capsys):
     def begin(main, name):
         inside, go_on = Event(), Event()
 
@@ -80,7 +80,7 @@ def test_silence_suppresses_the_output_of_a_nested_run_but_not_of_another_thread
     assert capsys.readouterr().out == "loud\n"
 
 
-def test_printed_line_is_recorded_only_by_the_innermost_capture(capsys):
+def test_printed_line_is_recorded_only_by_the_innermost_of_nested_stdout_captures(capsys):
     outer, inner = Capture(), Capture()
     outer.call(lambda: (inner.call(print, ("in",), {}), print("out")), (), {})
     assert (inner.text, outer.text, capsys.readouterr().out) == ("in\n", "out\n", "in\nout\n")
@@ -92,7 +92,7 @@ def test_printed_lines_are_recorded_when_sys_stdout_is_none(monkeypatch):
     assert sys.stdout is None
 
 
-def test_events_run_with_the_context_variables_of_the_cell_that_caused_them():
+def test_state_machine_sees_the_context_variables_of_the_cell_that_submitted_the_command():
     cell, seen = ContextVar("cell"), []
 
     class Notes(NoOp):

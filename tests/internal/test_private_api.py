@@ -73,7 +73,7 @@ def private_names(source):
 
 
 @pytest.mark.habit
-def test_borrowed_internals_table_lists_exactly_the_private_names_that_groupkit_uses():
+def test_documentation_lists_exactly_the_private_names_of_other_libraries_that_groupkit_uses():
     paths = tree.sources("groupkit", "widgets")
     found = {tree.name_of(path): private_names(tree.parse(path)) for path in paths}
     own = set().union(*(defined for defined, _ in found.values()))
@@ -83,7 +83,7 @@ def test_borrowed_internals_table_lists_exactly_the_private_names_that_groupkit_
     assert OWNERS.keys() <= words and all(why for _, _, why in ROWS)
 
 
-def test_private_name_guard_turns_repeated_errors_into_one_compatibility_warning():
+def test_repeated_errors_from_another_librarys_private_api_become_one_compatibility_warning():
     guard = PrivateNameGuard("pytest", "there is no tea")
     with warnings.catch_warnings(record=True, action="error") as shown:
         for _ in range(2):
@@ -96,7 +96,7 @@ def test_private_name_guard_turns_repeated_errors_into_one_compatibility_warning
 
 
 @pytest.mark.parametrize("stop", [KeyboardInterrupt, SystemExit, asyncio.CancelledError, GeneratorExit])
-def test_private_name_guard_does_not_swallow_interrupts_exits_or_cancellation(stop):
+def test_guard_around_another_librarys_private_api_does_not_swallow_interrupts_exits_or_cancellation(stop):
     guard = PrivateNameGuard("pytest", "there is no tea")
     with pytest.raises(stop), guard:
         raise stop
@@ -147,7 +147,7 @@ IN_KERNELS = {"_ready", "_fut_waiter", "nest-asyncio", "IPython", "ipykernel", "
 
 
 @pytest.mark.parametrize("name", cases(IN_KERNELS, "_fut_waiter"))
-def test_readme_example_runs_in_a_kernel_with_one_warning_if_a_private_name_is_missing(name, tmp_path):
+def test_readme_example_runs_in_jupyter_with_one_warning_if_a_dependency_lacks_a_private_api(name, tmp_path):
     with front_end(tmp_path, **without(name, tmp_path)) as front:
         text = run_in_kernel(front)
     (warning,) = re.findall("CompatibilityWarning: .*", text)
@@ -170,7 +170,7 @@ kernel._publish_status("busy", "control", None, more=2)
 
 
 @pytest.mark.slow
-def test_wrapper_of_a_private_kernel_method_forwards_unknown_arguments(tmp_path):
+def test_patched_private_method_of_the_jupyter_kernel_forwards_unknown_arguments(tmp_path):
     with front_end(tmp_path) as front:
         assert "Warning" not in front.run(OTHER_ARGUMENTS) + run_in_kernel(front)
 

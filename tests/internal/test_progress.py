@@ -74,7 +74,7 @@ async def test_each_stage_of_a_slow_call_reports_its_progress_as_a_fraction(name
         assert max(share for _, share in of_stage) > 0.5, stage
 
 
-def test_replay_inside_a_sweep_shows_no_progress_bar_of_its_own(monkeypatch):
+def test_replay_inside_a_parameter_sweep_shows_no_progress_bar_of_its_own(monkeypatch):
     async def again(seed):
         await replay(await record_run()).close()
         return {"done": True}

@@ -14,7 +14,7 @@ from groupkit.plain.aliasing import cuts_ties
 
 @pytest.mark.parametrize("memory", [bytearray(4), array("B", bytes(4)), np.zeros(4, "B")])
 @pytest.mark.parametrize("other", [lambda one: one, deepcopy, lambda one: np.frombuffer(one, "B")])
-def test_cuts_ties_is_true_exactly_if_a_deep_copy_separates_attributes_that_shared_memory(memory, other):
+def test_aliasing_check_detects_exactly_when_a_deep_copy_separates_attributes_that_shared_memory(memory, other):
     def tied(attributes):
         attributes["one"][0] += 1
         return attributes["one"][0] == attributes["other"][0]

@@ -229,7 +229,7 @@ def save_and_load(cluster, folder):
 @pytest.mark.parametrize("trusted", [None, False])
 @pytest.mark.parametrize("machine", MACHINES)
 @virtual
-async def test_machine_of_any_class_style_keeps_its_state_through_snapshots_restarts_and_replay(
+async def test_state_machine_keeps_its_state_through_snapshots_restarts_and_replay_however_it_is_defined(
     machine, trusted, tmp_path
 ):
     random, plain, total = Random(machine.__name__), machine(), 0
@@ -254,14 +254,14 @@ async def test_machine_of_any_class_style_keeps_its_state_through_snapshots_rest
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
-def test_storms_pass_for_a_correct_machine_of_any_class_style(machine, seeds):
+def test_fault_storms_pass_for_a_correct_state_machine_however_its_class_is_defined(machine, seeds):
     for seed in seeds:
         assert storm(seed, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
 
 @pytest.mark.parametrize("node", styles(Server))
 @virtual
-async def test_node_of_any_class_style_keeps_its_durable_state_through_restarts_and_replay(node):
+async def test_custom_node_keeps_its_durable_state_through_restarts_and_replay_however_it_is_defined(node):
     cluster, random, total = Cluster(1, node=node), Random(node.__name__), 0
     for _ in range(12):
         before = cluster.status()
@@ -290,7 +290,7 @@ class Jobs(StateMachine):
 
 
 @virtual
-async def test_machine_with_a_queue_of_equal_strings_can_be_replayed_and_reopened_from_disk(tmp_path):
+async def test_state_machine_with_a_queue_of_equal_strings_can_be_replayed_and_reopened_from_disk(tmp_path):
     """The strings are one object in the run but separate objects in its replay, so the pickled snapshots differ."""
     options = {"config": ConsensusConfig(snapshot_every=2), "storage": lambda name: SqliteLog(tmp_path / name)}
     async with Cluster(3, machine=Jobs, **options) as cluster:
@@ -338,7 +338,7 @@ class Ruler(Node):
 
 
 @virtual
-async def test_runs_saved_by_0_3_0_with_various_class_styles_still_replay():
+async def test_runs_saved_by_release_0_3_0_still_replay_with_various_kinds_of_user_defined_classes():
     """Version 0.3.0 omitted slots from snapshots, treated equal sets as unequal, and saved the ``repr`` of a role."""
     folder = Path(__file__).parents[1] / "data" / "styles-0.3.0"
     for machine in (MACHINES[0], SetAsList, Copied):
@@ -358,7 +358,9 @@ def on_disk(machine, folder):
 
 @pytest.mark.parametrize("machine", STORED)
 @virtual
-async def test_sqlite_disks_written_by_0_4_0_with_various_class_styles_still_open(machine, tmp_path, monkeypatch):
+async def test_sqlite_files_written_by_release_0_4_0_still_open_with_various_kinds_of_state_machine_classes(
+    machine, tmp_path, monkeypatch
+):
     """The stored machines have added the numbers 1 to 7.
 
     Their snapshots refer to slots, list items, methods, lambdas, a lock and a sentinel.
@@ -400,7 +402,7 @@ class UnequalClosures(Container):
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
-def test_storm_fails_for_a_machine_that_is_nondeterministic_or_has_a_faulty_snapshot(machine):
+def test_fault_storm_fails_for_a_state_machine_that_is_nondeterministic_or_has_a_faulty_snapshot(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
 

@@ -42,7 +42,7 @@ class InSlots(InDict):
 
 
 @pytest.mark.parametrize("kind", [InDict, InSlots])
-def test_replace_state_removes_attributes_that_are_not_in_the_new_state(kind):
+def test_replacing_the_state_of_an_object_removes_attributes_that_are_not_in_the_new_state(kind):
     machine = kind()
     replace_state(machine, {"kept": 3})
     assert attributes(machine) == {"kept": 3}

@@ -122,7 +122,7 @@ FORMS = [
 
 
 @pytest.mark.further
-def test_can_fail_predicts_whether_a_check_fails_on_an_invalid_node():
+def test_static_analysis_predicts_whether_a_users_invariant_is_able_to_fail():
     wrong = object.__new__(Account)
     wrong.balance = -1
     for form, line in itertools.product(FORMS, FAILING + IDLE):
@@ -135,7 +135,7 @@ def test_can_fail_predicts_whether_a_check_fails_on_an_invalid_node():
         assert failed == (line in FAILING) == can_fail(names["check"], Account), form.format(line)
 
 
-def test_explore_gives_no_cannot_fail_warning_if_the_invariant_calls_a_method_that_asserts():
+def test_explore_does_not_warn_that_an_invariant_cannot_fail_if_it_calls_a_method_that_asserts():
     def verified(nodes):
         for node in nodes:
             node.verify()
@@ -148,7 +148,7 @@ def test_explore_gives_no_cannot_fail_warning_if_the_invariant_calls_a_method_th
     assert "forgets_return cannot fail" in notes and "verified" not in notes
 
 
-def test_explore_accepts_a_settled_condition_that_calls_a_method_that_asserts():
+def test_explore_accepts_a_final_state_condition_that_calls_a_method_that_asserts():
     class Paid(Account):
         def verify(self):
             assert self.balance == 1

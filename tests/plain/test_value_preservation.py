@@ -106,7 +106,7 @@ def mutate(random, log):
 @pytest.mark.sampled(4)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(40))
-def test_durable_save_stores_every_change_to_a_long_list_without_altering_earlier_copies(seed):
+def test_saving_durable_node_state_stores_every_change_to_a_long_list_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
     durable = Durable(node, ("log",))
     leaves = [1, 1, 1, 0.0, "a", {}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}]
@@ -125,7 +125,7 @@ def test_durable_save_stores_every_change_to_a_long_list_without_altering_earlie
 @pytest.mark.sampled(2)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
-def test_durable_save_stores_every_change_to_a_long_dict_without_altering_earlier_copies(seed):
+def test_saving_durable_node_state_stores_every_change_to_a_long_dict_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}
     durable = Durable(node, ("slots",))
     leaves = [1, True, 0.0, (1, "a"), (True, "a")]
@@ -145,7 +145,7 @@ def test_durable_save_stores_every_change_to_a_long_dict_without_altering_earlie
         assert described(disk["slots"]) == described(node.slots) and described(before) == expected
 
 
-def test_durable_save_copies_few_values_after_a_small_change_to_a_long_dict():
+def test_saving_durable_node_state_copies_few_values_after_a_small_change_to_a_long_dict():
     node, disk = types.SimpleNamespace(slots={slot: [slot] for slot in range(1000)}), {}
     durable = Durable(node, ("slots",))
     durable.save(node, disk)
@@ -208,7 +208,7 @@ def test_cluster_statuses_are_unequal_exactly_if_a_value_in_a_node_has_changed(p
     run(main)
 
 
-def test_cancel_matches_timer_arguments_that_are_peer_ids_numpy_ints_or_mutated_objects():
+def test_cancelling_a_timer_matches_arguments_that_are_peer_ids_numpy_ints_or_mutated_objects():
     class Task:
         def __init__(self, steps):
             self.steps = steps

@@ -84,13 +84,13 @@ def test_peer_ids_indexes_and_numpy_scalars_are_shown_and_encoded_as_plain_value
     assert stable_repr(Fraction(1, 3)) == "Fraction(1, 3)"
 
 
-def test_packed_command_is_shown_and_encoded_as_the_value_that_it_wraps() -> None:
+def test_serialised_command_is_shown_and_encoded_as_its_original_value() -> None:
     packed = Packed({"k": {2, 1}})
     assert stable_repr(packed) == "{'k': {1, 2}}"
     assert decode(encode(packed)) == {"k": {1, 2}}
 
 
-def test_stamped_term_keeps_its_leader_after_a_round_trip_through_json() -> None:
+def test_term_tagged_with_its_leader_keeps_the_leader_after_a_round_trip_through_json() -> None:
     back = decode(json.loads(json.dumps(encode((Stamp(3, "a"),)))))
     assert back == (Stamp(3, "a"),)
     assert back != (Stamp(3, "b"),)

@@ -101,7 +101,7 @@ def test_heartbeat_jitter_shortens_the_interval_by_at_most_half() -> None:
     assert ConsensusConfig(heartbeat_interval=0.1).heartbeat_range == (0.05, 0.1)
 
 
-def test_every_rule_is_on_and_can_be_switched_off_by_name() -> None:
+def test_every_raft_rule_is_on_by_default_and_can_be_switched_off_by_name() -> None:
     names = [field.name for field in dataclasses.fields(Rules)]
     assert Rules().off() == ()
     for name in names:
@@ -143,7 +143,7 @@ def test_cluster_honours_explicit_config_settings_after_copying_pickling_and_rep
     assert used.bootstrap_delay == named.get("bootstrap_delay", 0)
 
 
-def test_config_exposes_its_defaults_and_treats_a_positional_argument_as_explicit() -> None:
+def test_consensus_config_exposes_its_defaults_and_counts_a_positional_argument_as_set_by_the_user() -> None:
     assert ConsensusConfig().quorum is Quorum.BONDED
     assert ConsensusConfig(0.5, 0.15, 10, 2.0, 0.5, 3.0).delay_named
     assert inspect.signature(ConsensusConfig).parameters["bootstrap_delay"].default == 3.0

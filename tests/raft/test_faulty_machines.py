@@ -32,7 +32,7 @@ class Moody(StateMachine):
         self.mood = data
 
 
-def test_nondeterministic_machine_violates_machines_equal_at_the_first_differing_index() -> None:
+def test_nondeterministic_state_machine_is_reported_at_the_first_index_where_the_replicas_differ() -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Moody, seed=2)
         leader = await cluster.when().leader_elected()
@@ -48,7 +48,7 @@ def test_nondeterministic_machine_violates_machines_equal_at_the_first_differing
     run(main)
 
 
-def test_strict_cluster_raises_a_machines_equal_violation_in_the_awaiting_code() -> None:
+def test_strict_cluster_raises_in_the_awaiting_code_when_state_machines_diverge() -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Moody, seed=2, strict=True)
         leader = await cluster.when().leader_elected()
@@ -98,6 +98,6 @@ class Closed(StateMachine):
         return (n for n in range(3))
 
 
-def test_a_machine_whose_state_cannot_be_stored_is_refused_immediately() -> None:
+def test_state_machine_whose_snapshot_cannot_be_stored_is_refused_when_the_cluster_is_created() -> None:
     with pytest.raises(TypeError, match=r"Closed.snapshot\(\) cannot be kept .*: let it return plain data"):
         Cluster(1, machine=Closed)

@@ -103,7 +103,7 @@ def test_different_states_have_different_fingerprints(name: str) -> None:
     assert fingerprint(one)[0] != fingerprint(other)[0]
 
 
-def test_opaque_objects_can_be_fingerprinted() -> None:
+def test_state_that_contains_iterators_and_lambdas_can_be_fingerprinted() -> None:
     assert fingerprint([iter([1]), lambda: 1])[1] > 0
 
 
@@ -156,7 +156,7 @@ async def violations_after_restarts(machine: Any, path: Any, every: int | None, 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
-async def test_objects_without_eq_do_not_violate_machines_equal_after_a_snapshot_or_restart(
+async def test_state_machines_holding_objects_without_eq_still_count_as_equal_after_a_snapshot_or_restart(
     every: int | None, tmp_path: Any
 ) -> None:
     assert await violations_after_restarts(Bank, tmp_path, every, lambda number: "always the same text") == []
@@ -177,7 +177,7 @@ async def test_nan_in_a_command_causes_no_violation_after_a_snapshot_or_restart(
 
 
 @virtual
-async def test_objects_that_differ_between_peers_violate_machines_equal(tmp_path: Any) -> None:
+async def test_state_machines_holding_objects_that_differ_between_peers_are_reported_as_diverged(tmp_path: Any) -> None:
     assert await violations_after_restarts(Diary, tmp_path, 5, str) == ["Machines Equal"]
 
 
@@ -195,7 +195,7 @@ class Stamped(StateMachine):
 
 
 @virtual
-async def test_index_restored_as_a_plain_int_does_not_violate_machines_equal() -> None:
+async def test_log_index_restored_as_a_plain_int_does_not_count_as_state_machine_divergence() -> None:
     cluster = Cluster(3, machine=Stamped, config=ConsensusConfig(snapshot_every=2))
     await cluster["a"].group.execute_many(["x", "y", "z"])
     cluster.kill("a")
@@ -207,5 +207,5 @@ async def test_index_restored_as_a_plain_int_does_not_violate_machines_equal() -
 
 @pytest.mark.parametrize("wrap", [lambda v: {"k": v}, lambda v: {v: 0}, lambda v: [{"k": {"a": 1.5, "b": v}}]])
 @pytest.mark.parametrize(("plain", "derived"), [(1, Index(1)), ("it's", PeerId("it's"))])
-def test_index_and_peer_id_in_a_dict_have_the_same_fingerprint_as_int_and_str(wrap, plain, derived) -> None:
+def test_state_fingerprint_treats_log_indexes_and_peer_ids_in_a_dict_like_int_and_str(wrap, plain, derived) -> None:
     assert fingerprint(wrap(plain)) == fingerprint(wrap(derived)) != fingerprint(wrap(plain * 2))

@@ -118,7 +118,7 @@ async def test_7_snapshot_from_the_leader_is_restored_into_a_fresh_state_machine
 
 
 @virtual
-async def test_machine_instance_passed_to_the_builder_is_reset_and_reused_after_a_restart() -> None:
+async def test_state_machine_instance_passed_when_joining_a_group_is_reset_and_reused_after_a_restart() -> None:
     network, machines = Network(seed=1), {name: Once() for name in "ab"}
     key = GroupKey.from_secret("once")
     groups = {

@@ -40,7 +40,7 @@ async def led(items, **options):
 
 @pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.slow)])
 @virtual
-async def test_machines_equal_is_violated_exactly_if_a_command_made_the_machines_differ(seeds):
+async def test_divergence_is_reported_exactly_if_a_command_made_the_state_machines_differ(seeds):
     for seed in seeds:
         random = Random(seed)
         cluster, group = await led(random.choice([0, 10, 100, 1000]))
@@ -63,7 +63,7 @@ async def test_machines_equal_is_violated_exactly_if_a_command_made_the_machines
 
 @pytest.mark.parametrize("then", ["idle", "close", "load"])
 @virtual
-async def test_strict_cluster_raises_for_differing_machines_when_idle_closed_or_under_load(then):
+async def test_strict_cluster_raises_for_diverged_state_machines_when_idle_closed_or_under_load(then):
     cluster, group = await led(10, strict=True)
     await group.execute_many(["right"] * 301)  # from now on, all commits end at odd indexes
     await group.execute_many(["wrong", "right"])
@@ -77,7 +77,7 @@ async def test_strict_cluster_raises_for_differing_machines_when_idle_closed_or_
 
 
 @virtual
-async def test_machines_equal_violation_found_by_reading_violations_is_saved_and_replayed(tmp_path):
+async def test_state_machine_divergence_detected_on_reading_the_violations_list_is_saved_and_replayed(tmp_path):
     cluster, group = await led(100)
     await group.execute_many(["right", "wrong", "right"])
     await cluster.when().converged()
@@ -94,7 +94,7 @@ async def test_machines_equal_violation_found_by_reading_violations_is_saved_and
 @pytest.mark.parametrize("items", [0, 10])
 @pytest.mark.parametrize("writes", [5, 33, 300, 317])
 @virtual
-async def test_machines_equal_detects_a_difference_in_the_last_command_after_many_reads(writes, items):
+async def test_state_machine_divergence_caused_by_the_last_command_is_detected_after_many_reads(writes, items):
     cluster, group = await led(items)
     for _ in range(writes):
         await group.execute("right")
@@ -130,7 +130,9 @@ CACHES = [
 @pytest.mark.parametrize("in_condition", [False, True])
 @pytest.mark.parametrize("fill", CACHES)
 @virtual
-async def test_cache_filled_by_an_invariant_or_condition_neither_causes_nor_hides_a_violation(fill, in_condition):
+async def test_state_machine_cache_filled_by_an_invariant_or_condition_neither_fakes_nor_hides_divergence(
+    fill, in_condition
+):
     class Cached(shop(40)):
         def __init__(self):
             super().__init__()
@@ -177,7 +179,9 @@ class Memo(StateMachine):
 
 @pytest.mark.parametrize("seed", range(12))
 @virtual
-async def test_cache_that_outlives_a_new_leaders_noop_neither_causes_nor_hides_a_violation(seed, monkeypatch):
+async def test_state_machine_cache_that_outlives_a_new_leaders_noop_neither_fakes_nor_hides_divergence(
+    seed, monkeypatch
+):
     random = Random(seed)
     cluster = Cluster(3, machine=Memo, seed=seed)
     old = cluster[await cluster.when().leader_elected()]
@@ -200,7 +204,7 @@ def fills_the_leader(nodes):
 
 
 @virtual
-async def test_query_before_a_restart_does_not_hide_a_later_machines_equal_violation(monkeypatch):
+async def test_state_machine_that_diverges_after_a_restart_is_reported_even_if_it_was_queried_before(monkeypatch):
     cluster = Cluster(3, machine=Memo, seed=1)
     leader = await cluster.when().leader_elected()
     await cluster[leader].group.execute_many(["other"] * 300 + ["write"])
@@ -214,7 +218,7 @@ async def test_query_before_a_restart_does_not_hide_a_later_machines_equal_viola
 
 
 @virtual
-async def test_query_before_a_snapshot_arrives_does_not_hide_a_faulty_restore_method():
+async def test_faulty_restore_method_of_a_state_machine_is_detected_even_if_it_was_queried_before():
     class Forgets(Memo):
         def restore(self, data):
             self.total, self.memo = 0, None

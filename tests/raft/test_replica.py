@@ -90,7 +90,7 @@ def test_snapshot_is_not_affected_by_later_changes_to_the_machine() -> None:
     assert machine.lines == [(1, 1, ["x", "scribble"])]
 
 
-def test_machine_signature_defaults_to_the_class_name_and_is_not_inherited() -> None:
+def test_state_machine_signature_defaults_to_the_class_name_and_is_not_inherited() -> None:
     class Other(Notebook):
         signature = "mine"
 

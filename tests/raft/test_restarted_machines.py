@@ -42,7 +42,7 @@ async def restart_all(cluster, commands):
 
 
 @pytest.mark.parametrize("machine", [Hall, partial(Hall, 5), lambda: Hall(6)])
-def test_aliased_attributes_stay_aliased_after_a_restart(machine):
+def test_state_machine_attributes_that_share_an_object_still_share_it_after_a_restart(machine):
     async def main():
         async with Cluster(3, machine=machine, seed=1) as cluster:
             await restart_all(cluster, range(4))
@@ -82,7 +82,7 @@ class Tied(StateMachine):
 
 
 @pytest.mark.parametrize("tie", TIES)
-def test_restart_calls_the_machine_factory_again_only_if_copying_would_break_an_alias(tie):
+def test_restart_calls_the_state_machine_factory_again_only_if_a_copy_would_break_shared_references(tie):
     made = []
 
     async def main():
@@ -94,7 +94,7 @@ def test_restart_calls_the_machine_factory_again_only_if_copying_would_break_an_
     assert len(made) == (7 if tie in ("closure", "default", "partial of a method") else 3)
 
 
-def test_restart_warns_if_copying_breaks_aliases_and_the_machine_factory_is_exhausted():
+def test_restart_warns_if_copying_a_state_machine_breaks_shared_references_and_its_factory_is_empty():
     async def main():
         await restart_all(Cluster(3, machine=[Hall() for _ in range(3)].pop, seed=1), [0])
 
@@ -102,7 +102,7 @@ def test_restart_warns_if_copying_breaks_aliases_and_the_machine_factory_is_exha
         run(main)
 
 
-def test_restart_does_not_consume_a_machine_from_a_factory_with_a_limited_pool():
+def test_restart_does_not_consume_a_state_machine_from_a_factory_with_a_limited_pool():
     pool = [Counter() for _ in range(4)]
 
     async def main():
@@ -126,7 +126,7 @@ class Named(Counter):
 
 
 @pytest.mark.parametrize("count", [3, 30])
-def test_each_peer_keeps_its_own_machine_after_a_restart_if_the_factory_returns_different_ones(count):
+def test_each_peer_keeps_its_own_state_machine_after_a_restart_if_the_factory_returns_different_ones(count):
     async def main():
         machines = [Named(str(number)) for number in range(count)]
         async with Cluster(3, machine=partial(next, iter(machines)), seed=1) as cluster:
@@ -137,7 +137,7 @@ def test_each_peer_keeps_its_own_machine_after_a_restart_if_the_factory_returns_
     run(main)
 
 
-def test_machine_instances_returned_by_a_factory_are_still_updated_after_restarts():
+def test_state_machine_instances_returned_by_a_factory_are_still_updated_after_restarts():
     made = []
 
     async def main():
@@ -166,7 +166,9 @@ class Stock(StateMachine):
         (20, ["Stock.counts['pear'] is", "0 on b", "missing on "]),
     ],
 )
-def test_machines_equal_violation_shows_the_attribute_both_values_and_a_hint_about_queries(items, said, tmp_path):
+def test_state_machine_divergence_report_shows_the_attribute_both_values_and_a_hint_about_queries(
+    items, said, tmp_path
+):
     async def main():
         async with Cluster(3, machine=Stock, seed=1, strict=False) as cluster:
             await cluster["a"].group.execute_many([f"item {number}" for number in range(items)])

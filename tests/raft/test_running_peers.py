@@ -19,7 +19,7 @@ async def test_heartbeat_interval_follows_the_clock_drift_of_the_leader(rate):
 
 @pytest.mark.parametrize("has_own_entry", [False, True])
 @virtual
-async def test_7_snapshot_triggers_when_log_reverted_only_if_it_discards_an_entry(has_own_entry):
+async def test_7_installing_a_snapshot_signals_a_reverted_log_only_if_it_discards_an_entry(has_own_entry):
     cluster, first = await led(config=ConsensusConfig(snapshot_every=2))
     group = cluster[first].group
     reverted = group.when().log().reverted()

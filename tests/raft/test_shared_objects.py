@@ -63,7 +63,7 @@ class WithSnapshot(Audited):
 
 @pytest.mark.parametrize("kind", [Audited, WithSnapshot])
 @pytest.mark.parametrize("place", range(len(PLACES)))
-def test_object_shared_by_all_machines_is_not_replaced_by_a_copy_at_a_restart(kind, place):
+def test_object_shared_by_all_state_machines_is_not_replaced_by_a_copy_at_a_restart(kind, place):
     async def main(random):
         audit = Audit()
         pool = [kind(audit, place) for _ in range(3)]
@@ -93,7 +93,7 @@ class Collects(StateMachine):
 
 
 @pytest.mark.parametrize("snapshot_every", [None, 2])
-def test_machine_state_that_is_not_shared_is_reset_at_a_restart(snapshot_every):
+def test_state_machine_data_that_is_not_shared_with_other_peers_is_reset_at_a_restart(snapshot_every):
     async def main():
         pool = [Collects() for _ in range(3)]
         cluster = Cluster(3, machine=pool.pop, config=ConsensusConfig(snapshot_every=snapshot_every))

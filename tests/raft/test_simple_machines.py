@@ -83,7 +83,7 @@ def compared(first, second):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_machines_are_equal_exactly_if_their_values_are_equivalent(kind):
+def test_state_machines_compare_equal_exactly_if_their_attribute_values_are_equivalent(kind):
     for row, other_row in product(ROWS, repeat=2):
         for value, other in product(row, other_row):
             _, found = compared(replica_of(kind, {"x": value}), replica_of(kind, {"x": other}))
@@ -103,7 +103,7 @@ def generated_outcome(seed):
     return compared(replica_of(kind, state), replica_of(other_kind, other))
 
 
-def test_fast_path_for_simple_machines_gives_the_same_result_as_the_full_comparison(monkeypatch):
+def test_fast_comparison_of_simple_state_machines_gives_the_same_result_as_the_full_comparison(monkeypatch):
     outcomes = [generated_outcome(seed) for seed in range(500)]
     assert 100 < sum(found is None for _, found in outcomes) < 400
 
@@ -111,7 +111,7 @@ def test_fast_path_for_simple_machines_gives_the_same_result_as_the_full_compari
     assert outcomes == [generated_outcome(seed) for seed in range(500)]
 
 
-def test_equal_simple_machines_are_compared_without_a_second_fingerprint_or_a_snapshot(monkeypatch):
+def test_equal_simple_state_machines_are_compared_without_a_second_fingerprint_or_a_snapshot(monkeypatch):
     first, second = (replica_of(Plain, {"x": 1, "y": "a", "z": None}) for _ in range(2))
     expected = fingerprint_of(first)
     monkeypatch.delattr(machine_equality, "fingerprint")
@@ -121,12 +121,12 @@ def test_equal_simple_machines_are_compared_without_a_second_fingerprint_or_a_sn
     assert fingerprint_of(second, like=expected) is expected
 
 
-def test_machines_differ_if_their_attribute_keys_are_equal_but_of_different_types():
+def test_state_machines_differ_if_their_attribute_keys_are_equal_but_of_different_types():
     first, second = replica_of(Plain, {}), replica_of(Plain, {})
     vars(first.machine)[1] = vars(second.machine)[True] = 0
     assert not machine_equality.machines_equal(first, second)
 
 
-def test_fingerprinting_a_machine_fails_if_an_attribute_shadows_its_snapshot_method():
+def test_fingerprinting_a_state_machine_fails_if_an_attribute_shadows_its_snapshot_method():
     with pytest.raises(ApplyError):
         fingerprint_of(replica_of(Plain, {"snapshot": None}))

@@ -50,7 +50,7 @@ def test_aligned_election_timers_expire_simultaneously_and_not_before_their_mini
     assert stood == {peer.id for peer in cluster if peer.alive}
 
 
-def test_spread_election_timers_are_evenly_spaced_and_keep_their_order() -> None:
+def test_spreading_the_election_timers_spaces_them_evenly_and_keeps_their_order() -> None:
     cluster = cluster_with_killed_leader()
     before = timers(cluster)
     cluster.spread_timers()
@@ -78,7 +78,7 @@ def test_align_timers_skips_frozen_and_killed_peers() -> None:
     assert "spread_timers" not in faults(cluster), "a single timer is neither aligned nor spread"
 
 
-def test_a_heartbeat_resets_an_aligned_timer() -> None:
+def test_heartbeats_reset_election_timers_that_were_aligned_to_expire_together() -> None:
     cluster = Cluster(3, machine=Counter)
     world = cluster._world
     world.run(5.0, 100_000)
@@ -88,7 +88,7 @@ def test_a_heartbeat_resets_an_aligned_timer() -> None:
     assert len({due for _, due in timers(cluster).values()}) == 2 and cluster.leader() is not None
 
 
-def test_align_timers_includes_a_reluctant_peer_and_a_peer_with_a_slow_clock() -> None:
+def test_aligning_election_timers_includes_peers_with_a_longer_timeout_or_a_slow_clock() -> None:
     class Slow(Counter):
         leadership = reluctant(5.0)
         signature = "Counter"
@@ -114,7 +114,7 @@ def test_align_timers_and_spread_timers_consume_no_random_numbers() -> None:
         assert one == other, name
 
 
-def test_spread_timers_is_refused_if_the_election_timeout_has_no_jitter() -> None:
+def test_spreading_the_election_timers_is_refused_if_the_election_timeout_has_no_jitter() -> None:
     cluster = Cluster(4, config=ConsensusConfig(election_timeout_jitter=0))
     with pytest.raises(
         ValueError, match=r"election_timeout_jitter, which is 0 s in this group: make one with Consensus"
@@ -126,7 +126,7 @@ def test_spread_timers_is_refused_if_the_election_timeout_has_no_jitter() -> Non
     assert faults(cluster) == [], "they are aligned from the beginning, and that is why nobody may wait for them"
 
 
-def test_align_timers_aligns_each_group_of_a_network_separately() -> None:
+def test_election_timers_are_aligned_separately_for_each_raft_group_of_a_network() -> None:
     network = Network(seed=3)
     for name in "abcd":
         key = GroupKey.from_secret("one" if name in "ab" else "two")
@@ -152,7 +152,7 @@ def test_set_latency_applies_to_all_links() -> None:
     assert cluster.link("a", "b").latency == (0.01, 0.01)
 
 
-def test_set_latency_applies_to_later_links_and_the_view_lists_only_changed_links() -> None:
+def test_set_latency_applies_to_links_added_later_and_the_network_view_lists_only_changed_links() -> None:
     network = Network(seed=1, latency=0.02)
     network.peer("a"), network.peer("b")
     network.set_latency(0.3)
@@ -165,7 +165,7 @@ def test_set_latency_applies_to_later_links_and_the_view_lists_only_changed_link
 
 @pytest.mark.parametrize("quorum", ["bonded", "members"])
 @virtual
-async def test_lone_leader_keeps_its_term_whenever_a_second_voter_is_added(quorum: str) -> None:
+async def test_lone_leader_keeps_its_term_no_matter_when_a_second_voter_is_added(quorum: str) -> None:
     for tenths in range(20):  # a whole election timeout
         cluster = Cluster(1, machine=Counter, quorum=quorum, seed=1, latency=0.05)
         group = cluster["a"].group

@@ -42,7 +42,7 @@ def test_index_and_term_refuse_invalid_values_and_show_them_in_the_error(kind: A
     assert repr(bad) in str(caught.value)
 
 
-def test_indexes_and_terms_have_zero_and_one_and_saturate_at_their_limits() -> None:
+def test_log_index_and_term_types_have_zero_and_one_constructors_and_indexes_saturate_at_their_limits() -> None:
     assert (Index.zero(), Index.one(), Term.zero(), Term.one()) == (0, 1, 0, 1)
     assert Index.zero().prev() == 0 and Index(LARGEST).next() == LARGEST
 
@@ -57,7 +57,7 @@ def test_cursors_are_ordered_by_term_then_index(t1: int, i1: int, t2: int, i2: i
     assert pickle.loads(pickle.dumps(one)) == one
 
 
-def test_cursor_is_immutable_hashable_and_converts_to_its_index() -> None:
+def test_log_cursor_of_term_and_index_is_immutable_hashable_and_converts_to_its_index() -> None:
     cursor = Cursor(2, 5)
     with pytest.raises(AttributeError, match="frozen"):
         cursor.index = 3  # type: ignore[misc]
@@ -116,6 +116,6 @@ def test_enum_arguments_also_accept_strings() -> None:
         choice(Consistency, "strongish")
 
 
-def test_error_for_an_index_range_without_results_mentions_execute_many() -> None:
+def test_reading_results_from_an_index_range_that_has_none_raises_and_suggests_execute_many() -> None:
     with pytest.raises(LookupError, match="execute_many"):
         _ = IndexRange(1, 2).results

@@ -32,7 +32,7 @@ def test_messages_in_flight_are_ordered_by_arrival() -> None:
     assert {m.payload["last_index"] for m in flying} == {0} and "request for term 1" in flying[0].brief
 
 
-def test_messages_in_flight_are_the_same_without_recording_except_for_their_send_times() -> None:
+def test_turning_off_recording_leaves_messages_in_flight_unchanged_except_for_their_send_times() -> None:
     one, other = (
         links.in_flight(run_until_first_message()[1]),
         links.in_flight(run_until_first_message(record=False)[1]),
@@ -104,7 +104,7 @@ def test_a_postponed_election_timer_does_not_fire_at_its_old_deadline() -> None:
 
 
 @virtual
-async def test_drop_rule_that_raises_is_switched_off_and_its_removal_is_recorded() -> None:
+async def test_message_drop_rule_that_raises_is_switched_off_and_its_removal_is_recorded() -> None:
     cluster = Cluster(3, seed=1)
     cluster.drop(lambda message: message.payload["missing"])
     with pytest.warns(Warning, match="switched off"):

@@ -72,7 +72,7 @@ def check_recording(cluster, random):
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
-async def test_a_link_is_cut_while_any_fault_cuts_it(seed):
+async def test_network_link_stays_cut_until_all_overlapping_faults_that_cut_it_have_ended(seed):
     cluster = Cluster(3 + seed % 2)
     model, expected = Model(cluster, seed), {}
     for _ in range(30):
@@ -111,9 +111,7 @@ async def test_random_faults_heal_their_own_cuts_but_not_manual_cuts(seed, tmp_p
 @pytest.mark.parametrize("verb, repair", [("kill", "restart"), ("freeze", "thaw")])
 @pytest.mark.parametrize("repaired", [False, True])
 @virtual
-async def test_random_faults_do_not_undo_a_manual_kill_or_freeze_of_a_peer_that_they_had_stopped(
-    verb, repair, repaired
-):
+async def test_random_fault_injection_does_not_revive_a_peer_that_the_user_also_killed_or_froze(verb, repair, repaired):
     cluster = Cluster(3)
     cluster.random_faults(1)
     while not (stopped := [row[2] for row in cluster.recorder.rows if row[1] == "fault" and row[3] == verb]):
@@ -127,7 +125,7 @@ async def test_random_faults_do_not_undo_a_manual_kill_or_freeze_of_a_peer_that_
 
 
 @virtual
-async def test_inspecting_links_does_not_change_the_digest_of_the_run():
+async def test_inspecting_network_links_does_not_change_the_recorded_timeline():
     digests = set()
     for look in (cut_links, lambda cluster: None):
         cluster = Cluster(4, seed=1)

@@ -58,7 +58,7 @@ def test_end_random_faults_repairs_all_active_faults_and_causes_no_new_ones(seed
     run(main)
 
 
-def test_random_faults_do_not_repair_manual_faults() -> None:
+def test_random_fault_injection_does_not_repair_faults_that_the_user_caused() -> None:
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=3)
         cluster.cut("a", "b")
@@ -97,7 +97,7 @@ def test_random_faults_refuses_invalid_arguments_immediately_even_when_scheduled
     assert faults(cluster) == [] and cluster.recorder.inputs == []
 
 
-def test_a_run_with_random_faults_replays() -> None:
+def test_simulation_with_random_faults_replays_to_the_same_timeline() -> None:
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=6)
         cluster.at(2.0, "random_faults", 9)
@@ -136,7 +136,9 @@ def test_ending_random_faults_before_the_first_fault_repairs_and_records_nothing
 
 
 @pytest.mark.parametrize(("seed", "verb"), [(1, "freeze"), (22, "isolate")])
-def test_wait_for_convergence_ends_at_the_random_fault_that_takes_out_the_lagging_peer(seed: int, verb: str) -> None:
+def test_wait_for_convergence_ends_as_soon_as_a_random_fault_takes_out_the_only_lagging_peer(
+    seed: int, verb: str
+) -> None:
     async def main() -> None:
         cluster = Cluster(3, machine=Counter, seed=1)
         leader = await cluster.when().leader_elected()

@@ -26,7 +26,7 @@ def test_events_run_in_order_of_time_and_then_of_scheduling() -> None:
     assert world.now == 2.0 and world.next_time() == 3.0
 
 
-def test_event_sees_its_own_time_on_the_clock_and_can_schedule_further_events() -> None:
+def test_simulator_event_sees_its_own_time_on_the_clock_and_can_schedule_further_events() -> None:
     world, seen = World(), []
 
     def tick() -> None:
@@ -41,7 +41,7 @@ def test_event_sees_its_own_time_on_the_clock_and_can_schedule_further_events() 
     assert seen == [1.0, 1.5, 2.0, 2.5, 3.0] and world.next_time() == float("inf")
 
 
-def test_the_world_stops_after_an_event_that_wakes_a_task() -> None:
+def test_simulator_pauses_after_an_event_that_wakes_an_asyncio_task() -> None:
     world, seen = World(), []
 
     def wake() -> None:
@@ -55,7 +55,7 @@ def test_the_world_stops_after_an_event_that_wakes_a_task() -> None:
     assert seen == ["later"]
 
 
-def test_an_error_in_an_event_does_not_leave_the_world_busy() -> None:
+def test_exception_in_an_event_does_not_leave_the_simulator_marked_as_running() -> None:
     world = World()
     world.at(1.0, [].pop)
     with pytest.raises(IndexError):
@@ -63,7 +63,7 @@ def test_an_error_in_an_event_does_not_leave_the_world_busy() -> None:
     assert not world.busy and world.now == 1.0
 
 
-def test_alarm_fires_after_the_events_of_the_same_time_and_uses_no_serial_number() -> None:
+def test_simulator_alarm_fires_after_simultaneous_events_and_does_not_affect_event_numbering() -> None:
     world, seen = World(), []
     world.set_alarm(1.0, lambda: seen.append("alarm"))
     serial = world.serial
@@ -122,7 +122,9 @@ def test_link_loses_duplicates_and_reorders_messages_according_to_its_probabilit
 
 
 @pytest.mark.parametrize(("name", "count"), [("loss", 0), ("duplicate", 20), ("reorder", 10)])
-def test_link_with_a_fault_probability_of_1_delivers_the_expected_number_of_messages(name: str, count: int) -> None:
+def test_link_that_always_drops_duplicates_or_reorders_delivers_the_expected_message_count(
+    name: str, count: int
+) -> None:
     world = World()
     setattr(world.link("a", "b"), name, 1.0)
     assert len(_sent(world, 10)) == count
@@ -135,7 +137,7 @@ def test_a_cut_link_carries_nothing_in_that_direction_only() -> None:
     assert world.link("b", "a").cut is None
 
 
-def test_parcel_exposes_the_kind_term_and_a_copy_of_the_payload_of_its_message() -> None:
+def test_intercepted_message_exposes_its_kind_its_term_and_a_copy_of_its_payload() -> None:
     heartbeat = Parcel("a", "b", Append(3, 5, 2, (), 4, 9))
     assert (heartbeat.kind, heartbeat.term, heartbeat.src, heartbeat.dst) == ("heartbeat", 3, "a", "b")
     assert heartbeat.payload["prev_index"] == 5 and heartbeat.payload["round"] == 9
@@ -145,6 +147,6 @@ def test_parcel_exposes_the_kind_term_and_a_copy_of_the_payload_of_its_message()
     assert Parcel("a", "b", Append(3, 5, 2, ((3, "x", None),), 4, 9)).kind == "append"
 
 
-def test_a_new_process_is_alive_and_has_no_clock_drift() -> None:
+def test_new_simulated_process_is_alive_and_has_no_clock_drift() -> None:
     process = Process("a")
     assert (process.alive, process.frozen, process.rate, process.boots) == (True, False, 1.0, 1)

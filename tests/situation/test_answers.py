@@ -84,12 +84,12 @@ def test_5_4_2_entry_of_term_2_can_be_overwritten_in_figure_8c_but_not_in_figure
         (["1", ""], {"committed": 1}, "no majority has the entry"),
     ],
 )
-def test_past_explains_which_rule_makes_a_situation_impossible(logs, options, why):
+def test_reachability_check_explains_which_raft_rule_makes_the_given_logs_impossible(logs, options, why):
     answer = Situation(logs, **options).past()
     assert not answer and why in answer.why and answer.assumptions
 
 
-def test_past_and_overwrite_consider_terms_and_elections_that_the_logs_do_not_show():
+def test_analysis_of_given_logs_considers_terms_and_elections_that_left_no_entries():
     assert Situation(["1 1", "1 1", "2"]).past().why.endswith("here by term 3.")
     assert len(Situation("1 2 8 / 1 4 7 / 1 2 8 / 5 / (empty)").overwrite(1, 1).story) == 2
     logs = ["1 2", "1 2", "1 2", "1", "1"]
@@ -98,14 +98,14 @@ def test_past_and_overwrite_consider_terms_and_elections_that_the_logs_do_not_sh
     assert Situation(logs, term={"a": 4, "b": 4, "c": 4, "e": 3}, leader="e").overwrite(2)
 
 
-def test_overwrite_and_entries_point_out_that_the_given_logs_cannot_arise():
+def test_overwrite_analysis_points_out_that_the_given_logs_cannot_arise_in_raft():
     given = Situation("1 / 2 / 3")
     assert "cannot arrive" in given.overwrite(1, 2).assumptions[0]
     with pytest.warns(ExploreWarning, match="Raft cannot arrive at them"):
         given.entries()
 
 
-def test_situation_answer_that_gave_up_raises_when_it_is_used_as_a_bool():
+def test_log_analysis_that_timed_out_raises_when_its_answer_is_used_as_a_bool():
     for answer in (FIGURE_8C.past(seconds=1e-12), Situation(FIGURE_7).overwrite(1, seconds=1e-12)):
         assert answer.verdict == "gave up"
         with pytest.raises(ValueError, match=r"neither yes nor no.*seconds="):
@@ -113,7 +113,7 @@ def test_situation_answer_that_gave_up_raises_when_it_is_used_as_a_bool():
 
 
 @pytest.mark.slow
-def test_random_situations_are_distinct_can_arise_and_contain_an_open_entry():
+def test_random_log_exercises_are_distinct_reachable_and_have_an_entry_that_may_survive_or_be_lost():
     questions = [Situation.random(seed, peers) for seed in range(6) for peers in (3, 5)]
     assert len(set(questions)) == 12 and Situation.random(0) == questions[1]
     for given in questions:
@@ -157,7 +157,7 @@ SIZES = pytest.mark.parametrize(
 
 
 @SIZES
-def test_situation_past_agrees_with_a_brute_force_search(terms, leader, longest, count):
+def test_reachability_check_of_given_logs_agrees_with_a_brute_force_search(terms, leader, longest, count):
     possible, random, verdicts = reachable(terms, leader, longest + 1), Random(0), []
     logs = [log for n in range(longest + 1) for log in combinations_with_replacement(range(1, max(terms) + 1), n)]
     while len(verdicts) < count:
@@ -175,7 +175,9 @@ def test_situation_past_agrees_with_a_brute_force_search(terms, leader, longest,
 
 
 @SIZES
-def test_fates_of_entries_and_overwrite_agree_with_a_brute_force_search(terms, leader, longest, count):
+def test_predictions_of_which_log_entries_can_be_overwritten_agree_with_a_brute_force_search(
+    terms, leader, longest, count
+):
     everybody, last = range(len(terms)), max(terms)
     for logs in Random(0).choices(sorted(reachable(terms, leader, longest)), k=count // 5):
         states = {logs}
@@ -205,7 +207,7 @@ def test_fates_of_entries_and_overwrite_agree_with_a_brute_force_search(terms, l
     "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(seeds(4, first=1), marks=pytest.mark.long)]
 )
 @virtual
-async def test_situation_past_accepts_all_logs_that_occur_in_live_runs(seeds):
+async def test_reachability_check_accepts_all_logs_that_occur_in_simulated_raft_runs(seeds):
     seen = {}
     for seed in seeds:
         random = Random(seed)
@@ -246,7 +248,9 @@ def reached(protocol, **limits):
         pytest.param(Situation(["1", "", ""]), {"timers": 2, "requests": {"b": 0}}, 20, marks=pytest.mark.long),
     ],
 )
-def test_states_reached_by_explore_can_arise_and_agree_with_the_predicted_fates(start, limits, sample):
+def test_logs_found_by_explore_pass_the_reachability_check_and_match_the_predicted_entry_survival(
+    start, limits, sample
+):
     situations = set()
     for logs, terms, leaders in reached(start, **limits):
         for leader in leaders or [None]:

@@ -46,24 +46,24 @@ def parse_logs(text):
         ("1 2 4 / 1 2 4 / 1 5 / 3", (1, 1), 4),  # with four peers, that leader must first append an entry
     ],
 )
-def test_5_4_1_overwrite_finds_a_story_that_needs_several_successive_leaders(text, entry, terms):
+def test_5_4_1_log_analysis_finds_a_way_to_overwrite_an_entry_that_needs_several_successive_leaders(text, entry, terms):
     answer = Situation(text, term=6).overwrite(*entry)
     assert len(answer.story) == terms and all(log[:1] != (1,) for log in answer.logs[-1].values())
     assert fates(parse_logs(text)) == plain_search.fates(parse_logs(text))
 
 
-def test_5_4_1_entry_is_open_if_its_log_can_win_only_after_other_leaders_overwrite_logs():
+def test_5_4_1_entry_may_survive_if_its_peer_can_be_elected_only_after_other_logs_are_overwritten():
     logs = parse_logs("3 3 / 1 1 1 / 1 2 4 / 1 5 5 / 1 5 5")
     assert fates(logs) == plain_search.fates(logs, appends=0) and fates(logs)[3, 1] == "open"
 
 
-def test_entry_is_open_rather_than_lost_if_its_peer_can_win_a_later_election():
+def test_log_entry_is_not_classified_as_lost_if_its_peer_can_win_a_later_election():
     table = Situation("1 2 / 3 / 1 2 / 1 2 / 1 1").entries()
     assert table.query("index == 2 and term == 1")["fate"].item() == "open"
 
 
 @pytest.mark.parametrize("peers, count, appends", [(2, 10, 1), (3, 20, 1), (4, 25, 1), (5, 60, 0), (6, 15, 0)])
-def test_fates_of_entries_in_random_logs_agree_with_a_brute_force_search(peers, count, appends):
+def test_predicted_survival_of_entries_in_random_logs_agrees_with_a_brute_force_search(peers, count, appends):
     random = Random(peers)
     for _ in range(count):
         logs = branching_logs(random, peers)
@@ -72,14 +72,16 @@ def test_fates_of_entries_in_random_logs_agree_with_a_brute_force_search(peers, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("peers, terms, longest, appends", [(3, 4, 2, 2), (4, 4, 2, 1), (5, 4, 2, 0)])
-def test_fates_of_entries_in_all_small_sets_of_logs_agree_with_a_brute_force_search(peers, terms, longest, appends):
+def test_predicted_survival_of_entries_in_all_small_sets_of_logs_agrees_with_a_brute_force_search(
+    peers, terms, longest, appends
+):
     for logs in plain_search.small_sets(peers, terms, longest):
         assert fates(logs) == plain_search.fates(logs, appends=appends), logs
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count, played", [(30, 3), pytest.param(400, 200, marks=pytest.mark.long)])
-def test_fates_and_stories_agree_with_brute_force_given_gone_peers_and_a_stale_leader(count, played):
+def test_predicted_survival_of_entries_agrees_with_brute_force_given_dead_peers_and_a_stale_leader(count, played):
     random, changed = Random(0), 0
     for number in range(count):
         size = random.choice((3, 4, 5, 5))
@@ -101,13 +103,13 @@ def test_fates_and_stories_agree_with_brute_force_given_gone_peers_and_a_stale_l
 
 
 @pytest.mark.parametrize("term_of_c, fate", [(7, "open"), (8, "lost")])
-def test_5_1_stale_leader_in_a_situation_can_overwrite_only_peers_that_are_not_in_a_later_term(term_of_c, fate):
+def test_5_1_log_analysis_lets_a_stale_leader_overwrite_only_peers_that_are_not_in_a_later_term(term_of_c, fate):
     logs, terms = parse_logs("2 / 3 4 / 1 5 / 1 5"), [7, 8, term_of_c, 8]
     assert fates(logs, [3], 0, terms) == plain_search.fates(logs, [3], 0, terms)
     assert fates(logs, [3], 0, terms)[1, 3] == fate
 
 
-def test_5_4_2_entry_in_figure_8_is_safe_if_the_rival_peer_is_gone_but_not_if_it_is_only_down():
+def test_5_4_2_entry_in_figure_8_is_safe_only_if_the_rival_peer_is_down_permanently():
     logs = ["1 2 4", "1 2", "1 2", "1", "1 3"]
     assert list(Situation(logs, down="e").entries()["fate"]) == ["safe", "open", "open", "open"]
     assert list(Situation(logs, gone="e").entries()["fate"]) == ["safe", "safe", "lost", "open"]
@@ -117,7 +119,7 @@ def test_5_4_2_entry_in_figure_8_is_safe_if_the_rival_peer_is_gone_but_not_if_it
 # -- commits
 
 
-def test_5_4_2_past_rejects_a_commit_index_that_the_peer_cannot_have_learned_from_any_leader():
+def test_5_4_2_reachability_check_rejects_a_commit_index_that_no_leader_could_have_sent_to_the_peer():
     logs = "1 3 / 1 4 / 1 4 / 2 / -"
     answer = Situation(logs, committed={"a": 1}).past()
     assert Situation(logs).past() and not answer and "commit index 1 at a" in answer.why and "5.4.2" in answer.why
@@ -136,7 +138,7 @@ def test_5_4_2_past_rejects_a_commit_index_that_the_peer_cannot_have_learned_fro
         pytest.param((3, 3, 3, 3), 600, marks=pytest.mark.long),
     ],
 )
-def test_5_4_2_past_with_a_given_commit_index_agrees_with_a_brute_force_search(terms, count):
+def test_5_4_2_reachability_of_logs_with_a_given_commit_index_agrees_with_a_brute_force_search(terms, count):
     possible, random, verdicts = plain_search.commits(terms, 2), Random(0), Counter()
     for logs in random.choices([logs for logs in sorted(possible) if all(logs)], k=count):
         given = {p: random.randint(1, len(logs[p])) for p in random.sample(range(len(logs)), 1)}
@@ -168,7 +170,7 @@ def test_5_4_2_past_with_a_given_commit_index_agrees_with_a_brute_force_search(t
         (["1", "1 1"], {"committed": 3}, "its log ends at index 2"),
     ],
 )
-def test_impossible_situation_gets_a_no_from_past_and_an_error_from_other_calls(logs, options, why):
+def test_impossible_raft_state_fails_the_reachability_check_and_makes_other_analyses_raise(logs, options, why):
     given = Situation(logs, **options)
     answer = given.past()
     assert not answer and why in answer.why and "(5." in answer.why
@@ -182,7 +184,7 @@ def test_impossible_situation_gets_a_no_from_past_and_an_error_from_other_calls(
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_situation_with_first_behaves_like_the_same_logs_after_a_common_prefix(seed):
+def test_logs_given_from_a_later_first_index_are_analysed_like_full_logs_with_a_common_prefix(seed):
     logs = [[term + seed % 2 for term in log] for log in Situation.random(seed, 3).logs.values()]
     later, whole = Situation(logs, first=3, committed=2), Situation([[1, 1, *log] for log in logs], committed=2)
     assert later.elections().equals(whole.elections())
@@ -195,7 +197,7 @@ def test_situation_with_first_behaves_like_the_same_logs_after_a_common_prefix(s
     assert [tuple(term for term, _ in node.log) for node in play.nodes] == list(whole.logs.values())
 
 
-def test_explanation_from_past_counts_indexes_from_the_first_argument():
+def test_explanation_of_why_logs_are_impossible_counts_indexes_from_the_given_first_index():
     assert "at index 11 of a" in Situation(["3 2", "3", "3"], first=10).past().why
     assert "with no entry at index 10" in Situation(["2", "3", "4"], first=10).past().why
 
@@ -204,7 +206,7 @@ def test_explanation_from_past_counts_indexes_from_the_first_argument():
 
 
 @virtual
-async def test_5_4_1_peer_in_a_situation_has_not_voted_for_the_leader_if_it_must_have_refused():
+async def test_5_4_1_vote_inferred_from_given_logs_is_not_for_the_leader_if_the_peer_must_have_refused():
     given = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a")
     nodes = Stepping(given).nodes
     assert nodes["a"].votes == set("abcd") and [node.vote for node in nodes] == [*"aaaa", None]
@@ -222,7 +224,7 @@ def test_5_1_elections_table_shows_that_a_candidate_in_an_older_term_fails_its_f
 # -- random questions
 
 
-def test_situation_random_keeps_returning_the_same_logs_for_each_seed():
+def test_random_log_exercises_stay_the_same_for_each_seed():
     questions = [Situation.random(seed, peers).logs for seed in range(25) for peers in (3, 4, 5, 7)]
     assert sha256(repr(questions).encode()).hexdigest()[:12] == "0fe5a46184ba"
 
@@ -243,7 +245,7 @@ def traps(given):
 
 
 @pytest.mark.parametrize("peers", [3, 4, 5])
-def test_situation_random_contains_the_requested_trap(peers):
+def test_random_log_exercise_contains_the_requested_kind_of_pitfall(peers):
     for trap in ("longest", "shorter", "majority"):
         assert all(trap in traps(Situation.random(seed, peers, trap=trap)) for seed in range(3))
     found = [traps(Situation.random(seed, peers, trap=True)) for seed in range(8)]

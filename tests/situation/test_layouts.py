@@ -76,7 +76,7 @@ def parse_or_suggestions(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [400, pytest.param(8000, marks=pytest.mark.long)])
-def test_situation_parses_each_layout_exactly_or_suggests_the_intended_call(number):
+def test_log_parser_reads_each_text_layout_exactly_or_suggests_the_intended_call(number):
     random = Random(0)
     for _ in range(number):
         text, logs, first, is_clear = random_layout(random)
@@ -103,7 +103,7 @@ def test_situation_parses_each_layout_exactly_or_suggests_the_intended_call(numb
         ("S1: 1\nS2: 1\nLeader: 2", "{'S1': '1', 'S2': '1', 'Leader': '2'}", "{'S1': '1', 'S2': '1'}"),
     ],
 )
-def test_ambiguous_situation_text_is_read_literally_with_a_warning_that_shows_both_readings(text, plain, other):
+def test_ambiguous_log_text_is_parsed_literally_with_a_warning_that_shows_both_interpretations(text, plain, other):
     with pytest.warns(ReadingWarning, match="The first of these interpretations was used") as caught:
         given = Situation(text)
     assert str(caught[0].message).splitlines()[1:-1] == [f"  Situation({plain})", f"  Situation({other})"]
@@ -118,7 +118,7 @@ def test_ambiguous_situation_text_is_read_literally_with_a_warning_that_shows_bo
         ("cmd: x y\na: 1 1\nb: 1", ["['1 1', '1']"]),
     ],
 )
-def test_situation_text_with_an_implausible_literal_reading_raises_and_suggests_calls(text, calls):
+def test_log_text_whose_literal_meaning_is_implausible_raises_and_suggests_corrected_calls(text, calls):
     with pytest.raises(ValueError, match="Use the call that you intended") as error:
         Situation(text)
     assert str(error.value).split("\n  ")[1:] == [f"Situation({call})" for call in calls]
@@ -148,7 +148,7 @@ def test_unambiguous_situation_text_is_parsed_without_a_warning(text):
 
 @pytest.mark.parametrize("names", ["a b c d e", "A B C D E", "S1 S2 S3 S4 S5", "n08 n09 n10 n11 n12"])
 @pytest.mark.parametrize("between", [", ", ",", "/", " and ", " & ", " ", "-", "–", "..", " to "])
-def test_situation_row_that_names_several_peers_gets_a_suggestion_with_one_log_per_peer(names, between):
+def test_log_parser_suggests_one_log_per_peer_for_a_row_that_names_several_peers(names, between):
     random = Random(0)
     for _ in range(5):
         logs = dict(zip(names.split(), sorted(random.choices(["1 1 2", "1 1", "1"], k=5))))
@@ -163,16 +163,16 @@ def test_situation_row_that_names_several_peers_gets_a_suggestion_with_one_log_p
 
 @pytest.mark.parametrize("form", LINES)
 @pytest.mark.parametrize("remark", ["leader", "down", "term 3"])
-def test_situation_refuses_a_remark_next_to_a_peer_name_and_suggests_keyword_arguments(form, remark):
+def test_log_parser_refuses_a_remark_next_to_a_peer_name_and_suggests_keyword_arguments(form, remark):
     with pytest.raises(ValueError, match="contains more than a name and a log: pass the rest as term="):
         Situation(f"{LINES[form](f'S1 ({remark})', ['1', '2'])}\n{LINES[form]('S2', ['1'])}")
 
 
-def test_first_argument_makes_situation_read_a_matching_top_row_as_indexes():
+def test_log_parser_reads_the_top_row_as_indexes_if_it_starts_at_the_given_first_index():
     assert Situation("10 11\n3 3\n3", first=10) == Situation(["3 3", "3"], first=10) != Situation(["3 3", "3"])
 
 
-def test_situation_can_be_recreated_from_its_str_and_its_repr():
+def test_hand_written_raft_state_can_be_recreated_from_its_str_and_its_repr():
     random = Random(0)
     for _ in range(60):
         logs = {
@@ -188,7 +188,7 @@ def test_situation_can_be_recreated_from_its_str_and_its_repr():
         assert repr(Situation(str(given))) == repr(given) and eval(repr(given)) == given, str(given)
 
 
-def test_situation_arguments_override_comments_and_an_ignored_comment_causes_a_warning():
+def test_log_parser_lets_arguments_override_comments_and_warns_about_an_ignored_comment():
     text = str(Situation(["1 2", "1", "1"], leader="a", down="c"))
     assert repr(Situation(text, down="a", term=3)) == "Situation(['1 2', '1', '1'], term=3, down=['a'])"
     with pytest.warns(ReadingWarning, match="the comment 'the leader' was ignored"):
@@ -214,12 +214,12 @@ def test_situation_arguments_override_comments_and_an_ignored_comment_causes_a_w
     ],
     ids=count(),
 )
-def test_situation_refuses_endless_or_huge_input_with_a_short_message(logs, options):
+def test_log_parser_refuses_endless_or_huge_input_with_a_short_message(logs, options):
     with pytest.raises(ValueError, match=r"^.{,400}$"):
         Situation(logs, **options)
 
 
-def test_row_of_indexes_below_the_logs_is_not_silently_parsed_as_a_peer():
+def test_log_parser_does_not_silently_read_a_row_of_indexes_below_the_logs_as_a_peer():
     random = Random(0)
     for first in (1, 10, 98) * 5:
         logs = list(random_logs(random, "abc").values())
@@ -237,7 +237,7 @@ def suggested_logs(text):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_situation_suggests_the_intended_call_for_dash_separators_and_several_logs_on_a_line(seed):
+def test_log_parser_suggests_the_intended_call_for_dash_separators_and_several_logs_on_a_line(seed):
     random = Random(seed)
     logs = [tuple(sorted(random.choices([1, 3, 5], k=random.randint(2, 5)))) for _ in range(3)]
     words = [list(map(str, log)) for log in logs]
@@ -251,7 +251,7 @@ def test_situation_suggests_the_intended_call_for_dash_separators_and_several_lo
         Situation(" ".join(f"S{n}{':' * (seed % 2)} {' '.join(words[0])}" for n in (1, 2, 3)))
 
 
-def test_situation_parses_a_dash_as_a_gap_if_only_some_logs_have_one():
+def test_log_parser_reads_a_dash_as_a_missing_entry_if_only_some_logs_have_one():
     assert Situation("S1 - 1 1\nS2 1 - 1\nS3 1 1").logs == {"S1": (0, 1, 1), "S2": (1, 0, 1), "S3": (1, 1)}
 
 
@@ -259,6 +259,6 @@ def test_situation_parses_a_dash_as_a_gap_if_only_some_logs_have_one():
     "argument", [{"leader": 2}, {"down": [2]}, {"gone": 2}, {"term": {2: 1}}, {"committed": {2: 1}}]
 )
 @pytest.mark.parametrize("stem", ["", "S"])
-def test_situation_suggests_the_peer_name_if_a_number_is_passed_instead(stem, argument):
+def test_log_parser_suggests_the_peer_name_if_a_number_is_passed_instead(stem, argument):
     with pytest.raises(ValueError, match=f"must be a string, such as '{stem}2', not int"):
         Situation({f"{stem}{n}": [1] for n in (1, 2, 3)}, **argument)

@@ -41,11 +41,11 @@ LINES = ["S1: 1 1 12", "S2:", "S3: 1 2"]
         '"S1": "1 1 12",\n"S2": "",\n"S3": "1 2",',
     ],
 )
-def test_situation_parses_lists_dicts_csv_markdown_and_plain_text_to_the_same_logs(given):
+def test_log_parser_reads_lists_dicts_csv_markdown_and_plain_text_as_the_same_logs(given):
     assert Situation(given).logs == LOGS
 
 
-def test_situation_names_unnamed_logs_alphabetically_and_keeps_given_names_in_order():
+def test_log_parser_names_unnamed_logs_alphabetically_and_keeps_given_names_in_order():
     for given in ("1 2 3\n-\n?", "1 2 3 / (empty) / ?", ["1 2 3", "", "?"], "(a) 1 2 3\n(b)\n(c) ?"):
         assert Situation(given).logs == {"a": (1, 2, 3), "b": (), "c": None}
     assert list(Situation("Server 2: 1\nleader: 1\nServer 1: 1").logs) == ["Server 2", "leader", "Server 1"]
@@ -95,7 +95,7 @@ def test_situation_names_unnamed_logs_alphabetically_and_keeps_given_names_in_or
         (["1", "1"], {"node": Counter}, "textbook.Raft or a subclass"),
     ],
 )
-def test_situation_refuses_invalid_logs_and_options_with_an_explanation(logs, options, text):
+def test_log_parser_refuses_invalid_logs_and_options_with_an_explanation(logs, options, text):
     with pytest.raises((TypeError, ValueError), match=re.escape(text)):
         Situation(logs, **options)
 
@@ -113,12 +113,12 @@ def test_situation_refuses_invalid_logs_and_options_with_an_explanation(logs, op
         (lambda: Situation.random(0, peers=2), "from 3 to 15"),
     ],
 )
-def test_situation_methods_refuse_invalid_questions_with_an_explanation(ask, text):
+def test_log_analysis_methods_refuse_invalid_arguments_with_an_explanation(ask, text):
     with pytest.raises(ValueError, match=re.escape(text)):
         ask()
 
 
-def test_situation_keeps_its_details_in_repr_pickle_and_plot_and_escapes_peer_names():
+def test_hand_written_raft_state_keeps_its_details_in_repr_pickle_and_plot_and_escapes_peer_names():
     given = Situation({"$x$": [12], "<b>": [12], "c": ""}, term={"c": 3}, leader="$x$", down="c", committed=1)
     assert eval(repr(given)) == pickle.loads(pickle.dumps(given)) == given != Situation(given.logs)
     assert Situation(str(Situation(LOGS, leader="S1"))).logs == LOGS
@@ -127,6 +127,6 @@ def test_situation_keeps_its_details_in_repr_pickle_and_plot_and_escapes_peer_na
     assert {r"\$x\$ leads", "c is down", "12", "term 12, committed 1", "term 3"} <= set(texts)
 
 
-def test_situation_warns_if_the_only_number_on_a_line_could_be_a_name_or_a_term():
+def test_log_parser_warns_if_the_only_number_on_a_line_could_be_a_peer_name_or_a_term():
     with pytest.warns(Warning, match="could be a name or a term"):
         assert list(Situation("11 11\n12\n13 13").logs.values()) == [(11, 11), (12,), (13, 13)]

@@ -24,14 +24,14 @@ def test_randomly_generated_logs_can_arise_in_raft(names):
         assert Situation(logs, term=max(sum(logs.values(), ()))).past(), seed
 
 
-def test_overwrite_lists_the_assumption_that_peers_that_are_down_come_back():
+def test_overwrite_analysis_states_its_assumption_that_peers_that_are_down_come_back():
     for down in ["", "a", "c", "ac"]:
         notes = Situation(["1 2", "1", "1"], down=list(down)).overwrite(2).assumptions
         expected = [f"the peers that are down come back: {', '.join(down)}"] if down else []
         assert [note for note in notes if "down" in note] == expected
 
 
-def test_past_mentions_the_last_term_of_its_story_exactly_if_no_log_contains_that_term():
+def test_explanation_of_how_logs_arose_mentions_the_final_term_exactly_if_no_log_contains_it():
     for logs in product(["1", "1 1", "2"], repeat=3):
         if answer := Situation(logs).past():
             last = int(answer.story[-1].split(":")[0].removeprefix("term "))
@@ -39,13 +39,13 @@ def test_past_mentions_the_last_term_of_its_story_exactly_if_no_log_contains_tha
 
 
 @pytest.mark.parametrize("entry", [(), (1,), (1, "x", "y")])
-def test_situation_refuses_a_tuple_entry_that_is_not_a_term_and_a_command(entry):
+def test_log_parser_refuses_a_tuple_entry_that_is_not_a_term_and_a_command(entry):
     with pytest.raises(ValueError, match="entry 1 of a is"):
         Situation({"a": [entry], "b": [(1, "x")]})
 
 
 @pytest.mark.parametrize("logs", [["1"], ["1 1 2 3", "1", ""], ["1 " * 12] * 5])
-def test_situation_plot_keeps_all_text_inside_the_axes_and_lists_peers_from_the_top(logs):
+def test_plot_of_given_logs_keeps_all_text_inside_the_axes_and_lists_peers_from_the_top(logs):
     ax = Situation(logs).plot(ax=Figure().subplots())
     places = {text.get_text(): ax.transLimits.transform(text.get_position()) for text in ax.texts}
     assert all(0 <= x <= 1 and 0 <= y <= 1 for x, y in places.values())
@@ -53,7 +53,7 @@ def test_situation_plot_keeps_all_text_inside_the_axes_and_lists_peers_from_the_
     assert heights == sorted(heights, reverse=True)
 
 
-def test_following_the_text_of_a_story_from_past_reproduces_the_given_logs():
+def test_following_the_explanation_of_how_given_logs_arose_reproduces_those_logs():
     for seed in range(12):
         wanted = random_logs(Random(seed), "abcde")
         logs = dict.fromkeys(wanted, ())
@@ -68,19 +68,19 @@ def test_following_the_text_of_a_story_from_past_reproduces_the_given_logs():
 
 
 @pytest.mark.parametrize("first", [1, 10, 998])
-def test_situation_plot_numbers_its_columns_from_the_first_index(first):
+def test_plot_of_given_logs_numbers_its_columns_from_the_first_index(first):
     ax = Situation(["7 7 7", "7", "7 8"], first=first).plot(ax=Figure().subplots())
     numbers = sorted((text.get_position()[0], text.get_text()) for text in ax.texts if text.get_text().isdigit())
     assert [int(text) for _, text in numbers if text not in "78"] == [first, first + 1, first + 2]
 
 
-def test_peer_in_a_situation_has_voted_for_the_leader_of_its_own_term():
+def test_vote_inferred_from_given_logs_is_for_the_leader_of_the_peers_own_term():
     nodes = Stepping(Situation(["1 3", "1 3", "1 3", "1 2 2", "1 2"], term={"d": 2, "e": 2}, leader="a")).nodes
     assert [node.vote for node in nodes] == [*"aaadd"]
 
 
 @virtual
-async def test_replay_of_a_run_from_a_situation_uses_the_class_passed_as_node():
+async def test_replay_of_a_run_that_started_from_given_logs_uses_the_class_passed_as_node():
     cluster = Cluster(Situation(["1 2", "1", "1"]), seed=1)
     await cluster.clock.advance(0.1)
 
@@ -91,13 +91,13 @@ async def test_replay_of_a_run_from_a_situation_uses_the_class_passed_as_node():
         assert {peer.node.mark for peer in replay(cluster.timeline, node=node)} == {"mine"}
 
 
-def test_plotting_a_negative_situation_answer_raises_an_error_with_the_reason():
+def test_plotting_the_history_of_impossible_logs_raises_an_error_that_says_why_they_are_impossible():
     answer = Situation(["1 2", "2 1", "1"]).past()
     with pytest.raises(ValueError, match=re.escape(f"this answer is 'no': {answer.why}")):
         answer.plot()
 
 
-def test_situation_elections_refuses_a_node_class_without_an_election_timer():
+def test_election_analysis_of_given_logs_refuses_a_node_class_without_an_election_timer():
     class Timeless(textbook.Raft):
         def on_start(self):
             pass

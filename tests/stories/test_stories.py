@@ -220,7 +220,7 @@ async def test_single_voter_leads_and_replicates_commands_to_its_observers() -> 
 
 
 @virtual
-async def test_reluctant_peers_are_elected_only_after_the_normal_peer_is_killed() -> None:
+async def test_peers_with_a_longer_election_timeout_are_elected_only_after_the_normal_peer_is_killed() -> None:
     class Shy(Counter):
         signature = "Counter"
         leadership = reluctant(4)

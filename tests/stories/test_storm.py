@@ -21,7 +21,7 @@ def test_all_peers_apply_each_acknowledged_command_exactly_once_after_random_fau
     assert acknowledged > 20 * BATCH, "too few commands were committed to test anything"
 
 
-def test_storm_with_the_same_seed_has_the_same_faults_and_acknowledged_commands() -> None:
+def test_fault_storm_with_the_same_seed_has_the_same_faults_and_acknowledged_commands() -> None:
     one, two = (groupkit.run(lambda: storm(5, 10.0), seed=5) for _ in range(2))
     assert str(one) == str(two) and one.acknowledged == two.acknowledged
 
@@ -31,7 +31,7 @@ def test_storm_with_the_same_seed_has_the_same_faults_and_acknowledged_commands(
     [("one_vote_a_term", range(2, 8)), ("log_up_to_date", range(2, 12)), ("log_matching", range(4)),
      ("higher_term_steps_down", range(4)), ("applied_once", range(4))],
 )  # fmt: skip
-def test_storm_fails_if_a_raft_safety_rule_is_off(rule: str, seeds: range) -> None:
+def test_fault_storm_finds_a_failure_if_a_raft_safety_rule_is_off(rule: str, seeds: range) -> None:
     """This shows that the checks can fail, so that a passing storm is meaningful."""
     found = []
     for seed in seeds:

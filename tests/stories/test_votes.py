@@ -33,7 +33,9 @@ async def elections_after_failover(count: int, pre_vote: bool, verb: str, **opti
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("pre_vote", [False, True])
 @pytest.mark.parametrize("count", [4, 5])
-def test_aligned_timers_split_the_vote_with_and_without_pre_vote(count: int, pre_vote: bool, seed: int) -> None:
+def test_simultaneous_election_timeouts_split_the_vote_with_and_without_pre_vote(
+    count: int, pre_vote: bool, seed: int
+) -> None:
     @virtual
     async def test() -> None:
         # given a group whose leader was killed, and timers that expire simultaneously
@@ -55,7 +57,7 @@ def test_aligned_timers_split_the_vote_with_and_without_pre_vote(count: int, pre
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("pre_vote", [False, True])
 @pytest.mark.parametrize("count", [4, 5])
-def test_spread_timers_elect_the_first_peer_to_time_out_without_a_split_vote(
+def test_evenly_spaced_election_timeouts_elect_the_first_peer_to_time_out_without_a_split_vote(
     count: int, pre_vote: bool, seed: int
 ) -> None:
     @virtual

@@ -69,7 +69,7 @@ async def test_group_id_is_the_same_only_if_key_machine_signature_config_and_rul
         ({"machine": NoOp()}, "their machines differ, KeyValue and NoOp"),
     ],
 )
-def test_peers_with_different_settings_do_not_bond_and_both_record_the_reason(
+def test_peers_with_different_settings_do_not_connect_and_both_record_the_reason(
     different: dict[str, object], reason: str
 ) -> None:
     @virtual
@@ -123,7 +123,7 @@ async def test_each_bond_has_a_unique_id_that_is_the_same_on_both_sides() -> Non
 
 
 @virtual
-async def test_bonds_view_is_live_but_its_iterator_is_not_affected_by_later_changes() -> None:
+async def test_list_of_bonded_peers_updates_live_but_an_existing_iterator_over_it_does_not() -> None:
     network = Network(seed=1)
     alice, bob = join(network, "alice"), join(network, "bob")
     bonds = alice.bonds()

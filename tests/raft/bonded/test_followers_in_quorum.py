@@ -27,7 +27,7 @@ def counts_after(leader, ok, index, hint=0):
     return leader.followers["b"].counts_for_quorum
 
 
-def test_follower_counts_for_bonded_quorum_once_it_has_what_was_committed_at_its_first_reply():
+def test_follower_counts_for_bonded_quorum_once_it_has_the_entries_committed_before_its_first_reply():
     leader = lone_leader()
     assert not counts_after(leader, True, 4)
     write_up_to(leader, 20)

@@ -44,7 +44,7 @@ async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[
 @pytest.mark.further
 @pytest.mark.sampled(15)
 @pytest.mark.parametrize("seed", range(100))
-def test_one_history_wins_after_both_sides_of_a_bonded_partition_accepted_writes(seed: int) -> None:
+def test_peers_converge_on_one_log_after_both_sides_of_a_partition_wrote_under_bonded_quorum(seed: int) -> None:
     @virtual
     async def check() -> None:
         draw = random.Random(seed)
@@ -75,7 +75,7 @@ def test_one_history_wins_after_both_sides_of_a_bonded_partition_accepted_writes
 
 
 @virtual
-async def test_longest_log_wins_and_the_others_revert_when_three_isolated_bonded_leaders_meet() -> None:
+async def test_longest_log_wins_when_three_isolated_leaders_reconnect_under_bonded_quorum() -> None:
     network = Network(seed=9)
     for name in "abc":
         network.peer(name)
@@ -115,7 +115,7 @@ async def test_isolated_bonded_leader_without_writes_adopts_the_majority_history
 
 
 @virtual
-async def test_only_peer_that_reaches_both_sides_of_a_bonded_partition_becomes_the_leader() -> None:
+async def test_only_peer_that_reaches_both_sides_of_a_partition_becomes_the_leader_under_bonded_quorum() -> None:
     for seed in range(5):
         cluster = Cluster(["a", "b", "bridge", "c", "d"], machine=KeyValue, quorum="bonded", seed=seed)
         groups = groups_of(cluster)
@@ -154,7 +154,7 @@ async def test_two_bonded_groups_merge_into_one_history_when_a_peer_joins_that_r
 
 
 @virtual
-async def test_lost_command_is_reported_as_reverted_if_its_peer_was_down_when_the_partition_healed() -> None:
+async def test_write_lost_in_a_split_brain_is_reported_as_reverted_if_its_peer_was_down_during_the_healing() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=4)
     groups = groups_of(cluster)
     await cluster.when().leader_elected()
@@ -174,7 +174,7 @@ async def test_lost_command_is_reported_as_reverted_if_its_peer_was_down_when_th
 
 
 @virtual
-async def test_lost_command_is_reported_as_reverted_if_the_winning_history_arrives_as_a_snapshot() -> None:
+async def test_write_lost_in_a_split_brain_is_reported_as_reverted_if_the_winning_log_arrives_as_a_snapshot() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=4, config=ConsensusConfig(snapshot_every=2))
     groups = groups_of(cluster)
     await cluster.when().leader_elected()
@@ -193,7 +193,7 @@ async def test_lost_command_is_reported_as_reverted_if_the_winning_history_arriv
 
 
 @virtual
-async def test_reverted_commands_are_reported_as_committed_if_their_history_wins_later() -> None:
+async def test_writes_reverted_after_a_split_brain_are_reported_as_committed_if_their_log_wins_later() -> None:
     cluster = Cluster(3, machine=KeyValue, quorum="bonded", seed=5)
     groups = groups_of(cluster)
     await cluster.when().leader_elected()

@@ -62,7 +62,7 @@ def test_memory_log_discards_all_entries_when_it_stores_a_conflicting_snapshot()
     assert disk.read() == (2, None, 2, [], other)
 
 
-def test_memory_log_begin_returns_a_higher_number_at_each_start() -> None:
+def test_in_memory_storage_gives_each_start_of_a_peer_a_higher_number() -> None:
     disk = MemoryLog()
     assert [disk.begin(least) for least in (0, 0, 5, 2)] == [1, 2, 6, 7]
 
