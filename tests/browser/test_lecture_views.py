@@ -117,6 +117,14 @@ def isolate_from_a_cell_and_compare_with_the_first(lecture):
     low, high = lecture.shows(lecture.plot, "4 min ago The leader . was killed")
     assert low < start < end < high and lecture.run("", "plot.timeline.start") == 0
 
+    lecture.nb.page.keyboard.press("End")  # The keys work without a click in the chart itself.
+    lecture.shows(lecture.plot, "1 min ago .*isolated")
+    lecture.plot.locator("[data-view=latest]").click()
+    lecture.nb.page.keyboard.press("[")
+    lecture.shows(lecture.plot, "restarted")
+    lecture.click_strip(lecture.plot, start)
+    lecture.shows(lecture.plot, "4 min ago The leader . was killed")
+
 
 def kill_in_slow_motion_and_select_the_numbers(lecture):
     lecture.dashboard.locator("[data-do=slow-motion]").click()

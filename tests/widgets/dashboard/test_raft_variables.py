@@ -200,3 +200,17 @@ async def test_message_menu_shows_the_append_entries_arguments_of_the_built_in_r
 def test_log_index_marker_is_placed_proportionally_in_a_column_that_represents_several_entries():
     columns = [{"first": 1, "last": 10, "left": 20, "width": 50}, {"first": 11, "last": 11, "left": 70, "width": 30}]
     assert ask_node({"columns": columns, "indexes": [1, 6, 11, 12, 13]}, SCRIPT) == [20, 45, 70, 100, 100]
+
+
+@virtual
+async def test_leader_menu_explains_why_a_disconnected_follower_has_no_indexes():
+    cluster = Cluster(3, seed=1)
+    leader = await cluster.when().leader_elected()
+    page = Page(cluster)
+    assert page.look()["states"][leader]["note"] == ""
+
+    down = next(peer.id for peer in cluster if peer.id != leader)
+    cluster.kill(down)
+    await cluster.clock.advance(30)
+    state = page.look()["states"][leader]
+    assert [down] in state["followers"] and "only for connected peers" in state["note"]

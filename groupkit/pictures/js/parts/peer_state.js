@@ -8,6 +8,7 @@ import { h, hasValue, setAttribute } from "../base/drawing.js";
 /** @typedef {{variables: Variable[], followers: FollowerRow[], note: string}} PeerState */
 
 const NAMES = ["currentTerm", "votedFor", "commitIndex", "lastApplied"];
+const NO_INDEXES = "–: this Raft keeps indexes only for connected peers.";
 
 /** @type {(store: any) => boolean} Only the built-in Raft has recorded rows of the kind "applied". */
 const isBuiltInRaft = (store) => store.meta.records.includes("applied");
@@ -35,7 +36,8 @@ export function peerStateOf(store, name) {
   // The kernel omits these two while they equal `committed`.
   const variables = inPaperOrder({ commitIndex: peer.committed, lastApplied: peer.committed, ...peer.variables });
   const followers = peer.role === "leader" ? followerRows(store, peer) : [];
-  return { variables, followers, note: "" };
+  const lacksIndexes = isBuiltInRaft(store) && followers.some(([, next]) => !hasValue(next));
+  return { variables, followers, note: lacksIndexes ? NO_INDEXES : "" };
 }
 
 /**
