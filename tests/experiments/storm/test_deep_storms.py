@@ -211,9 +211,8 @@ def test_report_of_a_passed_deep_storm_counts_requests_faults_leader_changes_and
 @pytest.mark.slow
 def test_storm_command_suggests_and_accepts_the_deep_option(tmp_path, capsys):
     path = tmp_path / "deep_store.py"
-    path.write_text(
-        f"from {__name__} import AnyLogStore, Store, requests, LINEARIZABLE as invariants\n", encoding="utf-8"
-    )
+    shared = "from tests.experiments.storm.deep_subjects import Store, requests, LINEARIZABLE as invariants"
+    path.write_text(f"from {__name__} import AnyLogStore\n{shared}\n", encoding="utf-8")
     assert main(["storm", f"{path}:Store", "--seeds", "2"]) == 0
     assert "Also run the storms with --deep" in capsys.readouterr().out
     assert main(["storm", f"{path}:AnyLogStore", "--seeds", "3", "--deep"]) == 1
