@@ -98,7 +98,7 @@ def test_storm_warns_if_it_passes_without_having_checked_enough(given: dict[str,
 
 
 @pytest.mark.slow
-def test_storm_does_not_warn_if_a_correct_protocol_answers_nothing_for_some_seeds() -> None:
+def test_fault_storm_passes_without_a_warning_if_only_some_seeds_leave_all_requests_unanswered() -> None:
     found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
     assert all(found) and any("answered: 0 of" in unwrapped(one) for one in found)
 

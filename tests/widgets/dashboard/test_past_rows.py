@@ -174,7 +174,7 @@ def test_events_for_rewinding_are_sent_in_chunks_addressed_to_the_browser_page_t
     asyncio.run(main())
 
 
-def test_full_update_includes_an_old_message_in_flight_and_says_from_when_messages_are_complete():
+def test_newly_opened_dashboard_gets_an_old_message_in_flight_and_the_time_from_which_it_has_all():
     async def main():
         cluster = Cluster(5, machine=Counter, latency=0.05)
         await cluster.when().leader_elected()
