@@ -154,7 +154,9 @@ class Evidence:
             kind = message[0] if type(message) is tuple else message.kind  # Frequent messages are stored as tuples.
             if kinds and kind not in kinds:
                 continue
-            fate = fates[number][0] if number in fates else "lost" if arrival is None else "delivered"
+            fate = "lost" if arrival is None else "delivered"
+            if number in fates:
+                fate, _ = fates[number]
             if arrival is None or fate not in ("delivered", "duplicate"):
                 arrival = math.inf
             yield source, Message(time, destination, kind, arrival, fate)

@@ -94,7 +94,8 @@ class FaultSpans:
         """Returns the faults that overlap the interval, even if only at its first or last instant, in order."""
         first, last = self._history.mark_at(start - TIME_TOLERANCE), self._history.mark_at(end + TIME_TOLERANCE)
         spans = [self._spans[fault.number] for fault in self._history.between(first, last)]
-        return [span for span in spans if span.end >= start - TIME_TOLERANCE and (with_benign or not span.is_benign)]
+        overlapping = [span for span in spans if span.end >= start - TIME_TOLERANCE]
+        return overlapping if with_benign else [span for span in overlapping if not span.is_benign]
 
     def during(self, start: float, end: float, *, with_benign: bool = False) -> list[FaultSpan]:
         """Like ``touching``, but omits earlier faults that ended at ``start``, and those that began only at ``end``."""

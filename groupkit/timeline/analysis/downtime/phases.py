@@ -195,7 +195,8 @@ class _Classifier:
 
     def _old_leader(self, view: View, time: float) -> _Verdict | None:
         is_heard = self._analysis.heartbeats.start <= time + TIME_TOLERANCE < self._heard_until
-        return _Verdict("old_leader", "no_quorum") if is_heard or (view.held and not self._can_elect(view)) else None
+        prevents_election = is_heard or (view.held and not self._can_elect(view))
+        return _Verdict("old_leader", "no_quorum") if prevents_election else None
 
     def _can_elect(self, view: View) -> bool:
         # A peer that hears from a leader starts no election. With either of these rules, it also refuses to vote.
