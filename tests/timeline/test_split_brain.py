@@ -73,16 +73,15 @@ def test_split_brain_plot_has_one_arrow_per_losing_side_and_its_commit_line_drop
         assert f"the log of {split.during.leadership().leader.iloc[-1]} won" in first_line(timeline)
 
 
-@pytest.mark.parametrize(("kind", "seed"), CASES)
+@pytest.mark.parametrize(("kind", "seed"), [case for case in CASES if "bonded" not in case.values])
 def test_plot_labels_the_losing_side_of_a_split_brain_as_a_separate_history_and_not_as_lagging(kind, seed):
     split = played(kind, seed)
     timeline, (start, _) = split.during, split.ledger[-4]
     figure = labels(figure_shapes(timeline, start))
-    if kind != "bonded":
-        losers = {name for side in split.losers for name in side}
-        assert not [text for text in figure if text.endswith("behind") and losers.intersection(re.split(r"\W", text))]
-        named = {text.partition("history of ")[2] for text in figure if re.match("(lost|old) history of ", text)}
-        assert named and named <= {", ".join(sorted(side)) for side in split.losers}
+    losers = {name for side in split.losers for name in side}
+    assert not [text for text in figure if text.endswith("behind") and losers.intersection(re.split(r"\W", text))]
+    named = {text.partition("history of ")[2] for text in figure if re.match("(lost|old) history of ", text)}
+    assert named and named <= {", ".join(sorted(side)) for side in split.losers}
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
@@ -263,15 +262,14 @@ def test_restart_from_a_snapshot_draws_no_spike_in_the_peers_commit_line(story):
     assert len({y for _, y in lag.points}) == 2, "only the indexes 50 and 90"
 
 
-@pytest.mark.parametrize(("kind", "seed"), CASES)
+@pytest.mark.parametrize(("kind", "seed"), [case for case in CASES if "two copies" in case.values])
 def test_plot_draws_a_loss_of_writes_at_the_end_of_the_losing_branch_if_that_is_within_a_second(kind, seed):
-    timeline = played(kind, seed).timeline
-    content = content_of(timeline, 0, timeline.end)
-    if kind == "two copies":
-        (fall,), (branch,), (bar,) = content.commits.falls, content.commits.branches, content.drawn_writes()
-        lost = content.writes[0].end
-        (deposed,) = timeline.leadership().query(f"leader == '{played(kind, seed).old}' and start < {lost}").end
-        assert fall.time == bar.end == next(time for time in (branch.end, deposed, lost) if time - lost <= 1)
+    split = played(kind, seed)
+    content = content_of(split.timeline, 0, split.timeline.end)
+    (fall,), (branch,), (bar,) = content.commits.falls, content.commits.branches, content.drawn_writes()
+    lost = content.writes[0].end
+    (deposed,) = split.timeline.leadership().query(f"leader == '{split.old}' and start < {lost}").end
+    assert fall.time == bar.end == next(time for time in (branch.end, deposed, lost) if time - lost <= 1)
 
 
 @pytest.mark.sampled(2)
