@@ -6,6 +6,7 @@ The card's expected text comes from ``Timeline.explain``.
 import asyncio
 import gc
 from math import inf
+from random import Random
 
 import pytest
 
@@ -110,8 +111,12 @@ def test_explanation_card_of_a_stuck_client_matches_timeline_explain_and_does_no
 
         act(tab, "plot", rewind=3)
         tab.do("dashboard", in_view=True)
-        assert act(tab, "plot", band=["stuck", -1]) is None and act(tab)["markdown"] == card["markdown"]
-        assert wait.start < tab.shown["dashboard"]["time"] < wait.end and plot.time == 3
+        assert act(tab, "plot", zoom_on_band=[22, 30], band=["stuck", -1]) is None
+        assert act(tab)["markdown"] == card["markdown"]
+        assert wait.start < tab.shown["dashboard"]["time"] < wait.end and (plot.window, plot.time) == ((22, 30), 3)
+
+        assert act(tab, click="Back to now") is None
+        assert (plot.window, plot.time, tab.times()) == ((0, inf), 3, [3, None])
 
     in_wall_time(main)
 
@@ -227,5 +232,39 @@ def test_outage_explanation_offers_no_replay_if_the_run_cannot_be_forked(obstacl
         obstacle(cluster)
         card = act(tab, click="Explain")
         assert card["steps"] and not card["offers_watch"]
+
+    in_wall_time(main)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", seeds(6))
+def test_plot_shows_the_time_of_an_open_card_only_until_its_trait_is_assigned_or_a_cell_runs(shell, seed):
+    async def main(_):
+        draw, cluster = Random(seed), await failover()
+        plot = TimelinePlot(cluster)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        for action in draw.sample(["slider", "cell", "cell that assigns"] * 2, 6):
+            act(tab, click="Back to now")
+            act(tab, click="Explain")
+            assert tab.shown["plot"]["time"] == tab.shown["dashboard"]["time"] != plot.time
+
+            if action != "slider":
+                shell.execution_count += 1
+            if action != "cell":
+                plot.time = round(draw.uniform(10, 19), 3)
+            tab.settle(hidden=["dashboard"])  # Out of view, a dashboard does not hear of the cell.
+            assert (tab.shown["plot"]["time"] or inf) == plot.time, action
+
+    in_wall_time(main)
+
+
+def test_plot_keeps_the_time_of_a_card_that_was_opened_while_a_cell_blocked_the_kernel(shell):
+    async def main(_):
+        cluster = await failover()
+        tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
+        shell.execution_count += 1
+        assert act(tab, click="Explain")
+        plot_time, dashboard_time = tab.times()
+        assert 6 < plot_time == dashboard_time < 9
 
     in_wall_time(main)

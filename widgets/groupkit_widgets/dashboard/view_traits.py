@@ -25,6 +25,15 @@ class WindowTrait(TraitType):  # type: ignore[type-arg]
 
     default_value = WHOLE_RUN
 
+    def set(self, obj: Any, value: object) -> None:
+        """Tells the plot about every assignment, and then stores the value.
+
+        An observer would miss an assignment that changes nothing. A ``@validate`` method would replace the validator
+        of a user's subclass, because traitlets keeps only one for each trait.
+        """
+        obj._before_window_is_assigned(self.validate(obj, value))
+        super().set(obj, value)
+
     def validate(self, obj: object, value: object) -> Window:
         """Converts None, a number of seconds, or a pair whose ends may be None to ``(start, end)``."""
         if value is None:

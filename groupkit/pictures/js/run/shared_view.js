@@ -49,6 +49,7 @@ export class SharedView {
    * @type {number | null}
    */
   replayTime = null;
+  replayCells = 0; // The number of cells that the dashboard had heard of when it sent that time.
   /** @type {TimeWindow | null} The window that a click on an outage replaced, unless the window has changed since. */
   replacedWindow = null;
   /** @type {Set<string>} The dashboards of this cluster that are showing a fork. */
@@ -179,9 +180,13 @@ export class SharedView {
     if (time === null) this.restoreView();
   }
 
-  /** @param {number | null} time the time of the dashboard's replay or card, or null when that has ended */
-  showReplay(time) {
+  /**
+   * @param {number | null} time the time of the dashboard's replay or card, or null when that has ended
+   * @param {number} cells
+   */
+  showReplay(time, cells) {
     this.replayTime = time;
+    this.replayCells = cells;
     if (this.storeTime === this.agreedTime) this.showTime();
   }
 
@@ -213,7 +218,10 @@ export class SharedView {
     // In a response, the window differs only because an observer, such as a slider, has adjusted the user's choice.
     if (!isAnswer && window.join() !== this.window.join()) this.replacedWindow = null;
     if (choice !== framing.chosen) framing.choose(choice);
-    if (!this.hasUnsentTime) this.time = time;
+    if (!this.hasUnsentTime) {
+      if (!isAnswer && time !== this.time) this.replayTime = null; // The time that Python has assigned is newer.
+      this.time = time;
+    }
     this.window = window;
     this.title = title;
   }
@@ -222,7 +230,9 @@ export class SharedView {
   // This can also happen on a page that was out of view and is behind the kernel.
   showTime() {
     const { store } = this;
-    const time = this.replayTime ?? this.time;
+    // A cell ends a replay or a card, but a dashboard that is out of view does not hear of the cell.
+    const hasCellRun = store.cells > this.replayCells;
+    const time = hasCellRun ? this.time : (this.replayTime ?? this.time);
     const wanted = time !== null && time <= store.time ? Math.max(time, store.oldest) : null;
     if (wanted !== this.storeTime) store.lookAt(wanted);
     this.agreedTime = this.storeTime;
