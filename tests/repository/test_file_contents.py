@@ -37,6 +37,12 @@ def test_files_mentioned_in_javascript_and_css_comments_exist():
         assert [name for name in names if f"/{name}\n" not in paths] == [], tree.name_of(path)
 
 
+def test_tests_named_in_the_scripts_that_run_only_before_a_release_exist():
+    scripts = "".join((tree.ROOT / ".ci" / name).read_text(encoding="utf-8") for name in ("wine", "old-tests"))
+    names = re.findall(r"\btests/[\w/.]+", scripts)
+    assert names and [name for name in names if not (tree.ROOT / name).exists()] == []
+
+
 def test_forbidden_path_pattern_matches_absolute_paths_and_registries_but_not_relative_paths():
     for bad in ("see /t" + "mp/x", "open('/ro" + "ot/a')", "https://py" + "pi.org/simple", "'/wo" + "rk/main'"):
         assert FORBIDDEN.search(bad), bad
