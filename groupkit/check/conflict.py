@@ -8,7 +8,7 @@ never, so a contradiction that remains is also present in the full history. Ther
 2. Of the other requests, keep those that are needed to explain the remaining responses, such as a pending write whose
    value was read.
 
-This takes many searches, so it is done only when a result is displayed, and it has a budget.
+This takes many searches, so it is done only when a result is displayed or copied, and it has a budget.
 """
 
 from __future__ import annotations
@@ -100,7 +100,11 @@ class _ConflictSearch:
 
 
 def _reduced(positions: list[int], is_enough: Callable[[Sequence[int]], bool]) -> list[int]:
-    """Removes positions for as long as the rest ``is_enough``: first in large chunks, and finally one by one."""
+    """Removes positions for as long as the rest ``is_enough``: first in large chunks, and finally one by one.
+
+    Each chunk that has to stay contains a position that is needed. Once there are more than ``MAX_CONFLICTING`` such
+    chunks, no small conflict exists, so the positions are returned as they are.
+    """
     size = len(positions)
     while size:
         start = 0
@@ -110,5 +114,7 @@ def _reduced(positions: list[int], is_enough: Callable[[Sequence[int]], bool]) -
                 positions = rest
             else:
                 start += size
+            if start > size * MAX_CONFLICTING:
+                return positions
         size = min(size, len(positions) + 1) // 2
     return positions

@@ -110,3 +110,20 @@ def test_linearizability_violation_is_reported_even_if_the_model_cannot_handle_a
 
     result = linearizable([Operation("a", 0, 1, "add", [1]), Operation("a", 2, 3, "add", [1])], Lengths)
     assert "Request 2 ('add') returned [1]" in str(result)
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+def test_search_for_a_conflict_gives_up_early_if_it_needs_too_many_requests_and_otherwise_finds_all_of_them(seed):
+    draw = random.Random(seed)
+    for count in (*draw.sample(range(conflict.MAX_CONFLICTING), 3), conflict.MAX_CONFLICTING, 300, 1000):
+        needed, questions = set(draw.sample(range(1000), count)), []
+
+        def is_enough(positions, needed=needed, questions=questions):
+            questions.append(positions)
+            return needed <= set(positions)
+
+        found = conflict._reduced(list(range(1000)), is_enough)
+        if count <= conflict.MAX_CONFLICTING:
+            assert found == sorted(needed)
+        else:
+            assert needed <= set(found) and len(questions) < 3 * conflict.MAX_CONFLICTING
