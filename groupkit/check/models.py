@@ -194,7 +194,8 @@ class KeyValueModel:
     - ``("cas", k, old, new)`` is a compare-and-set as in ``RegisterModel``, except that a list never equals a tuple.
     - ``("delete", k)`` removes the key. Its output is ignored.
     - ``("read", k)`` and ``("write", k, v)`` are the same as ``get`` and ``put``, except that a result that may report
-      a failure, such as ``"fail"``, is rejected. In a table with failed calls, use ``get`` and ``put``.
+      a failure, such as ``"fail"``, is rejected. In a table with failed calls, use ``get`` and ``put``. A subclass
+      that overrides ``step`` does not inherit these two inputs.
 
     Both None and ``""`` mean that a key is missing. Keys that compare equal, such as ``1`` and ``1.0``, are the same
     key.
@@ -222,6 +223,8 @@ class KeyValueModel:
 
     def step(self, state: Any, input: Any, output: Any) -> tuple[bool, Any]:
         match input:
+            case ("read", _) | ("write", _, _) if self._has_own_step():
+                raise _unknown_store_input(input)
             case ("get" | "read", _):
                 return same(self._value(state), self._value(output)), state
             case ("put" | "write", _, value):
@@ -241,8 +244,8 @@ class KeyValueModel:
         raise _unknown_store_input(input)
 
     def is_read(self, input: Any, output: Any) -> bool:
-        if input[0] == "read":  # in a subclass, this call may have another meaning, and may change the state
-            return type(self).step is KeyValueModel.step
+        if input[0] == "read":
+            return not self._has_own_step()
         return bool(input[0] == "get") or (input[0] == "cas" and native(output) is False)
 
     def _hint(self, input: Any, output: Any) -> OperationHint:
@@ -271,8 +274,12 @@ class KeyValueModel:
     def check(self, operation: Operation) -> None:
         self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
-        if type(self).step is KeyValueModel.step:  # a subclass may give its own meaning to these calls
+        if not self._has_own_step():
             _check_read_or_write(operation)
+
+    def _has_own_step(self) -> bool:
+        """Whether a subclass overrides ``step``. It may then give its own meaning to "read" and "write"."""
+        return type(self).step is not KeyValueModel.step
 
 
 def _check_read_or_write(operation: Operation) -> None:

@@ -65,3 +65,19 @@ def test_key_value_model_subclass_can_define_a_read_that_changes_the_state():
     calls = [(("put", "ann", "hello"), "ok"), (("read", "ann"), "hello"), (("read", "ann"), None)]
     history = [Operation("a", 2 * i, 2 * i + 1, *call) for i, call in enumerate(calls)]
     assert linearizable(history, Mailboxes)
+
+
+def test_key_value_model_subclass_can_handle_read_and_write_after_its_base_class_has_rejected_them():
+    class Files(KeyValueModel):
+        def key(self, input):
+            return input[1]
+
+        def step(self, state, input, output):
+            try:
+                return super().step(state, input, output)
+            except ValueError:  # A write appends to the file.
+                return (True, state + input[2]) if input[0] == "write" else (output == state, state)
+
+    calls = [(("put", "log", "a"), None), (("write", "log", "b"), None), (("read", "log"), "ab")]
+    history = [Operation("a", 2 * i, 2 * i + 1, *call) for i, call in enumerate(calls)]
+    assert linearizable(history, Files) and not linearizable(history, KeyValueModel)
