@@ -36,7 +36,8 @@ def _usual_html(frame: Any) -> str | None:
 
 
 def _html_with_full_why(frame: pd.DataFrame) -> str | None:
-    if "why" not in frame or not pd.get_option("display.notebook_repr_html"):
+    hides_columns = 0 < (pd.get_option("display.max_columns") or 0) < len(frame.columns)
+    if "why" not in frame or hides_columns or not pd.get_option("display.notebook_repr_html"):
         return _usual_html(frame)
     return _table_with_full_why(frame)
 

@@ -41,6 +41,12 @@ def test_why_column_is_displayed_in_full_and_escaped_without_changing_a_pandas_o
     assert pd.get_option("display.max_colwidth") == 50
 
 
+def test_wide_table_omits_columns_as_the_options_of_pandas_say(timeline):
+    frame = timeline.elections()
+    with pd.option_context("display.max_columns", 4):
+        assert frame._repr_html_() == frame.copy()._repr_html_()
+
+
 def test_long_table_is_shortened_as_the_options_of_pandas_say(timeline):
     frame = timeline.elections()
     with pd.option_context("display.max_rows", 5, "display.min_rows", 4):
