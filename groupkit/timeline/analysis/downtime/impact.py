@@ -82,12 +82,13 @@ def second_leader(analysis: Analysis) -> LeaderSpan | None:
 def steady_interval(evidence: Evidence, outages: Sequence[Outage], at: float | None) -> Interval:
     """Returns the interval that contains ``at``, or else the one with the slowest writes, preferably under a fault."""
     run = evidence.run
-    spans = evidence.faults.touching(run.start, run.end, with_benign=True)  # A lower latency changes the speed too.
+    # A lowered latency counts as a fault here. As the usual speed, it would make the initial latency look slow.
+    spans = evidence.faults.touching(run.start, run.end, with_benign=True)
     changes = {time for span in spans for time in (span.start, span.end)}
     changes |= {time for outage in outages for time in (outage.start, outage.end)}
     changes |= {time for span in evidence.leaderships for time in (span.start, span.end)}
     starts = [run.start, *sorted(time for time in changes if run.start < time < run.end)]
-    has_faults = [bool(evidence.faults.at(start)) for start in starts]
+    has_faults = [bool(evidence.faults.at(start, with_benign=True)) for start in starts]
 
     latencies = _write_latencies(evidence, starts)
     medians = {number: median(seconds) for number, seconds in latencies.items()}
