@@ -342,7 +342,7 @@ def check(arguments: "list[str]") -> int:
         "types": ["-m", "mypy"],
         "imports": ["-c", "from importlinter.cli import lint_imports_command as run; run()", "--no-logo"],
         "stripped notebooks": [*strip, "--verify", *notebooks],
-        "habits": ["-m", "pytest", "--quiet", "-m", "habit", "tests/repository"],
+        "habits": ["-m", "pytest", "--quiet", "-m", "habit"],
     }
     if not notebooks:
         fixes.pop()

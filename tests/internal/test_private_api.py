@@ -63,6 +63,8 @@ def private_names(source):
                 defined.add(name)
             case ast.Attribute(ast.Name("self" | "cls"), name):
                 defined.add(name)
+            case ast.Assign([ast.Name("__slots__")], ast.Tuple(slots)):
+                defined.update(slot.value for slot in slots if isinstance(slot, ast.Constant))
             case ast.Attribute(attr=name):
                 used.add(name)
             case ast.ImportFrom(module, names) if not module.startswith("groupkit"):
