@@ -263,7 +263,9 @@ def test_plot_keeps_the_time_of_a_card_that_was_opened_while_a_cell_blocked_the_
         cluster = await failover()
         tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
         shell.execution_count += 1
-        assert act(tab, click="Explain")
+        tab.do("dashboard", click="Explain")
+        tab.deliver()  # The card arrives before the update that reports the cell.
+        assert act(tab)
         plot_time, dashboard_time = tab.times()
         assert 6 < plot_time == dashboard_time < 9
 
