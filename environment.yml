@@ -22,5 +22,5 @@ dependencies:
   - rich >=13.7
   - tqdm >=4.66
   - pip:
-      - resvg-py>=0.3
+      - resvg-py>=0.3.3
       - -e .
