@@ -1,11 +1,14 @@
-"""Runs in the kernel of each lesson while the site is built: a replay takes the place of each live widget."""
+"""Runs in the kernel of each lesson while the site is built: a replay takes the place of each live widget.
+
+Nobody can click a choice on the site, so the answer to each ``Predict`` question is folded.
+"""
 
 import comm
 from comm.base_comm import BaseComm
 from IPython.display import HTML, display
 from tqdm.notebook import TqdmHBox
 
-from groupkit_widgets import Replay
+from groupkit_widgets import Predict, Replay
 from groupkit_widgets.dashboard import static_image
 from groupkit_widgets.dashboard.live_widget import LiveWidget
 
@@ -37,6 +40,10 @@ def page(replay):
     return HTML(f'<div class="gk-run">{picture}<script type="application/json">{replay._run}</script></div>')
 
 
+def show_folded(question, output):
+    display(HTML(f'<details class="gk-answer"><summary>Answer</summary>{output["text/html"]}</details>'))
+
+
 def show():
     """Called after the last cell."""
     for timeline, place in places:
@@ -44,5 +51,6 @@ def show():
 
 
 TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
+Predict._display_answer = show_folded
 LiveWidget._ipython_display_ = show_live
 Replay._ipython_display_ = lambda replay: display(page(replay))

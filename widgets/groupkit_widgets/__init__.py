@@ -40,11 +40,12 @@ inside a container leaves no image in such an export.
 #   Stepper                     stepper/      stepper/stepper.js
 #   LivePlot                    bindings/     bindings/live_plot.js
 #   bind                        bindings/     none
+#   Predict                     predict.py    none
 #
 # The ring of peers, the charts and the event feed are drawn by groupkit/pictures/js/, which the standalone HTML page of
 # a run also uses. The widgets load their JavaScript from bundles/, so run ``dev.py bundle`` after you change it.
 #
-# All widgets use saved.py and saved.js for their static image in a saved notebook, and exports.py adds a PNG of that
+# Most widgets use saved.py and saved.js for their static image in a saved notebook, and exports.py adds a PNG of that
 # image in batch runs. old_kernels.py helps clicks reach the kernel while a cell is awaiting. Start with
 # dashboard/__init__.py, which explains how the kernel communicates with a *page* (a browser tab that shows a widget).
 
@@ -55,6 +56,7 @@ from groupkit_widgets.bindings.bind import bind
 from groupkit_widgets.bindings.live_plot import LivePlot
 from groupkit_widgets.dashboard.timeline_plot import TimelinePlot
 from groupkit_widgets.dashboard.widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, Topology
+from groupkit_widgets.predict import Predict
 from groupkit_widgets.replay import Replay
 
 if TYPE_CHECKING:
@@ -73,6 +75,7 @@ __all__ = [
     "Stepper",
     "bind",
     "LivePlot",
+    "Predict",
 ]
 
 

@@ -1,0 +1,151 @@
+"""Tests ``Predict``. The expected marks and texts come from its docstring."""
+
+import random
+import re
+
+import numpy as np
+import pytest
+
+from groupkit_widgets import Predict, predict
+from tests.front_end import front_end
+from tests.seeds import seeds
+
+PEERS = ["c", "a", "b"]
+WHY = {peer: f"reply-{peer}" for peer in PEERS}
+VIEW = "application/vnd.jupyter.widget-view+json"
+
+
+@pytest.fixture(autouse=True)
+def reveal(monkeypatch):
+    """Forgets earlier guesses, and returns a function that reveals a result and returns the output."""
+    outputs = []
+    monkeypatch.setattr(predict, "_guesses", {})
+    monkeypatch.setattr(predict, "display", lambda output, raw: outputs.append(output))
+
+    def reveal(guess, result, kind="plain"):
+        guess.reveal(result)
+        return outputs.pop()[f"text/{kind}"]
+
+    return reveal
+
+
+def buttons(guess):
+    return {button.description[2:]: button for button in guess.children[1].children}
+
+
+def selected(guess):
+    marked = {choice for choice, button in buttons(guess).items() if button.description[0] in "●☑"}
+    assert marked == {choice for choice, button in buttons(guess).items() if button.button_style}
+    return marked
+
+
+@pytest.mark.parametrize("multiple", [False, True])
+@pytest.mark.parametrize("seed", seeds(12))
+def test_result_marks_the_choice_after_random_clicks_and_reruns(seed, multiple, reveal):
+    rng = random.Random(seed)
+    actual = rng.sample(PEERS, rng.randrange(4) if multiple else 1)
+    result = tuple(actual) if multiple else actual[0]
+    copies, clicks = [], rng.choices(PEERS, k=seed % 4)
+    for click in [*clicks, None]:
+        copies.append(Predict("Who?", PEERS, WHY, explain={result: "The main idea."}, multiple=multiple))
+        if click:
+            buttons(rng.choice(copies))[click].click()
+    chosen = {peer for peer in PEERS if clicks.count(peer) % 2} if multiple else set(clicks[-1:])
+    assert all(selected(copy) == chosen for copy in copies)
+
+    text = reveal(copies[-1], result[::-1])
+    assert text.startswith("The result" if not chosen else "✓" if chosen == set(actual) else "✗")
+    assert text.endswith("The main idea.")
+    assert set(re.findall(r"Why not “(.)”\? reply-\1", text)) == chosen - set(actual)
+    assert set(re.findall(r"Why “(.)”\? reply-\1", text)) == (set(actual) - chosen if multiple and chosen else set())
+    assert {button.disabled for copy in copies for button in buttons(copy).values()} == {bool(chosen)}
+
+
+def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):
+    guess = Predict("Who?", PEERS, WHY)
+    hint = guess.children[2]
+    assert "Choose one" in hint.value
+    buttons(guess)["a"].click()
+    assert "Shift+Enter twice" in hint.value
+    for _ in range(2):
+        assert reveal(guess, "b") == "✗ You chose “a”; the result was “b”.\nWho?\nWhy not “a”? reply-a\nreply-b"
+        buttons(guess)["b"].click()
+    assert "locked" in hint.value
+    assert reveal(guess, "a") == "✓ You chose “a”; the result was “a”.\nWho?\nreply-a"
+    assert selected(Predict("Who?", PEERS, WHY)) == set()
+
+
+def test_different_questions_do_not_share_a_choice():
+    buttons(Predict("Who?", PEERS))["a"].click()
+    assert not selected(Predict("Who else?", PEERS)) and not selected(Predict("Who?", PEERS, WHY))
+
+
+@pytest.mark.parametrize("multiple, result, shown", [(False, None, "“None”"), (True, [*"zac"], "“c”, “a”, “z”")])
+def test_result_that_is_not_a_choice_marks_and_locks_nothing(multiple, result, shown, reveal):
+    guess = Predict("Who?", PEERS, WHY, multiple=multiple)
+    buttons(guess)["a"].click()
+    assert reveal(guess, result) == f"The result was {shown}.\nWho?\n{predict.NOT_A_CHOICE}"
+    assert not buttons(guess)["a"].disabled
+
+
+def test_result_without_an_explanation_is_marked_but_claims_no_cause(reveal):
+    guess = Predict("Who?", PEERS, WHY, explain={"a": "The main idea."})
+    buttons(guess)["b"].click()
+    assert reveal(guess, "c") == f"✗ You chose “b”; the result was “c”.\nWho?\n{predict.NOT_EXPLAINED}"
+
+
+@pytest.mark.parametrize("multiple", [False, True])
+@pytest.mark.parametrize("result", [20, 20.0, "20", np.int64(20), np.float64(20)])
+def test_number_matches_its_choice_whatever_its_type(result, multiple, reveal):
+    guess = Predict("How many?", {2, 20}, {20: "Twenty."}, multiple=multiple)
+    assert reveal(guess, result) == "The result was “20”.\nHow many?\nTwenty."
+
+
+def test_html_is_shown_as_text_and_only_the_teachers_texts_have_markup(reveal):
+    odd = "<img src=x> &amp; **2** `3`"
+    guess = Predict("<img> **is `a`** `2**3**4`?", [odd, "no"], {odd: "<img>"})
+    buttons(guess)[odd].click()
+    pages = [reveal(guess, result, "html") for result in (odd, "no", "<img>")]
+    pages += [guess._repr_mimebundle_()["text/html"], guess.children[0].value + guess.children[2].value]
+    for page in pages:
+        assert "<img" not in page and "<b>2" not in page
+        assert "&lt;img&gt; <b>is <code>a</code></b> <code>2**3**4</code>?" in page
+    assert f"the result was “{odd}”" in reveal(guess, odd)
+
+
+@pytest.mark.parametrize(
+    "arguments, error, message",
+    [
+        ({"question": 3}, TypeError, "question must be a string, not 3"),
+        ({"choices": "abc"}, TypeError, "choices must be a list, .* not 'abc'"),
+        ({"choices": 3}, TypeError, "choices must be a list, .* not 3"),
+        ({"choices": ["a"]}, ValueError, "at least two"),
+        ({"choices": [1, "1"]}, ValueError, "no duplicates"),
+        ({"why": {"z": "No."}}, ValueError, r"must be among \['c', 'a', 'b'\], not \['z'\]"),
+        ({"explain": {("a", "z"): "No."}, "multiple": True}, ValueError, r"not \['z'\]"),
+        ({"why": {"a": 1}}, TypeError, "why= must be a dict of strings"),
+        ({"explain": "Because."}, TypeError, "explain= must be a dict of strings, .* not 'Because.'"),
+    ],
+)
+def test_bad_argument_is_refused(arguments, error, message):
+    with pytest.raises(error, match=message):
+        Predict(**{"question": "Who?", "choices": PEERS, **arguments})
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+def test_saved_question_has_its_choices_but_no_answers_and_no_buttons_in_a_batch_run(is_batch, monkeypatch):
+    monkeypatch.setattr(predict, "in_document_cell", lambda: is_batch)
+    guess = Predict("Who?", PEERS, WHY, multiple=True)
+    output = guess._repr_mimebundle_()
+    assert output["text/plain"] == repr(guess) == "Predict: Who?\nChoose all that apply: “c”, “a”, “b”."
+    assert "reply" not in str(output) and (VIEW in output) != is_batch
+
+
+@pytest.mark.slow
+def test_click_in_a_kernel_survives_rerunning_the_cell_that_creates_the_question(tmp_path):
+    cell = "from groupkit_widgets import Predict\nguess = Predict('Who?', ['a', 'b'])\nguess"
+    with front_end(tmp_path) as page:
+        assert page.run(cell) == "Predict: Who?\nChoose one: “a”, “b”."
+        page.finish(page.click(page.id_of("guess.children[1].children[1]")))
+        page.run(cell)
+        assert page.run("guess.reveal('b')") == "✓ You chose “b”; the result was “b”.\nWho?"
