@@ -6,6 +6,7 @@ A stub of the Jupyter shell collects the outputs, which are compared with the ac
 import asyncio
 import base64
 import gc
+import math
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
@@ -13,9 +14,11 @@ import pytest
 from IPython.core.events import EventManager, available_events
 from IPython.core.formatters import DisplayFormatter
 
-from groupkit import Cluster, Counter
+from groupkit import Cluster, Counter, Timeline
+from groupkit.cluster.replays import fork_description
 from groupkit_widgets import Dashboard, Logs, Replay, TimelinePlot, saved
-from groupkit_widgets.dashboard import saved_moment
+from groupkit_widgets.dashboard import saved_moment, timeline_plot
+from groupkit_widgets.dashboard.explanation import Explanation
 
 
 @pytest.fixture
@@ -98,6 +101,7 @@ def test_static_image_of_an_earlier_dashboard_shows_the_state_at_the_end_of_its_
 
 def test_static_image_shows_a_click_and_its_consequences_without_another_cell(shell, monkeypatch):
     monkeypatch.setattr(saved_moment, "REDRAW", 0)
+    monkeypatch.setattr(saved_moment, "PAUSE_FACTOR", 0)
 
     async def main():
         async with Cluster(3) as cluster:
@@ -112,6 +116,105 @@ def test_static_image_shows_a_click_and_its_consequences_without_another_cell(sh
             first._tick()
             end_cell(shell)
             assert "down" in saved_text(shell, first) and "down" not in saved_text(shell, second)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("seconds_per_image", [0, 0.05, 0.5])
+def test_images_are_redrawn_equally_often_and_take_under_five_percent_of_the_time(
+    shell, monkeypatch, seconds_per_image
+):
+    wall = SimpleNamespace(now=1000.0, monotonic=lambda: wall.now)
+    monkeypatch.setattr(saved_moment, "time", wall)
+    monkeypatch.setattr(saved_moment, "cpu_time", wall.monotonic)
+    drawn = []
+
+    def draw(widget):
+        drawn.append(widget)
+        wall.now += seconds_per_image
+
+    async def main():
+        async with Cluster(3) as cluster:
+            in_a_box = Logs(cluster)
+            in_a_box._update_after_cells()
+            widgets = [shown(shell, Dashboard(cluster)), shown(shell, TimelinePlot(cluster)), in_a_box]
+            for widget in widgets:
+                widget._still = lambda widget=widget: draw(widget)
+            for step in range(1200):
+                wall.now += 0.25
+                for widget in widgets:
+                    widget._refresh_stills(SimpleNamespace(recorder=SimpleNamespace(count=step)))
+            return [drawn.count(widget) for widget in widgets]
+
+    counts = asyncio.run(main())
+    assert max(counts) - min(counts) <= 1
+    if seconds_per_image:
+        assert 0.02 < sum(counts) * seconds_per_image / 300 < 0.05
+    else:
+        assert max(counts) == 300
+
+
+def rewind(widget, time):
+    if isinstance(widget, TimelinePlot):
+        widget.time = math.inf if time is None else time
+    else:
+        widget._receive({"do": "look", "time": time})
+
+
+@pytest.mark.parametrize("kind", [Dashboard, TimelinePlot])
+def test_rewind_is_drawn_only_once_the_user_has_stayed_there_or_a_cell_ends(shell, monkeypatch, kind):
+    monkeypatch.setattr(timeline_plot, "SETTLED", 0)
+    monkeypatch.setattr(saved_moment, "REWIND_SECONDS_PER_ROW", 100)  # as if the run were very long
+    copies, until = [], Timeline.until
+    monkeypatch.setattr(Timeline, "until", lambda run, time: copies.append(round(time)) or until(run, time))
+
+    async def main():
+        async with Cluster(3, seed=1) as cluster:
+            await cluster.clock.advance(9)
+            widget = shown(shell, kind(cluster))
+
+            async def text_after_rewind(time):
+                rewind(widget, time)
+                for _ in range(3):
+                    await asyncio.sleep(0)
+                widget._refresh_stills(cluster, now=True)
+                return saved_text(shell, widget)
+
+            for time in (3, 4):
+                assert "at 9.00 s" in await text_after_rewind(time)
+            end_cell(shell)
+            assert "at 4.00 s" in saved_text(shell, widget)
+            assert "at 9.00 s" in await text_after_rewind(None)
+
+            monkeypatch.setattr(saved_moment, "REWIND_SECONDS_PER_ROW", 0)
+            assert "at 5.00 s" in await text_after_rewind(5)
+            assert copies == [4, 5]
+
+    asyncio.run(main())
+
+
+def test_image_follows_a_rewind_within_seconds_in_a_run_of_a_minute():
+    async def main():
+        async with Cluster(3, seed=1) as cluster:
+            cluster.client(every=0.25)
+            await cluster.clock.advance(60)
+            return [saved_moment.rewind_delay(cluster, time) for time in (60, 5, 59)]
+
+    present, early, late = asyncio.run(main())
+    assert 0 == present < early < 0.1 < late < 2
+
+
+def test_watching_an_outage_does_not_summarise_the_original_run(monkeypatch):
+    monkeypatch.setattr(fork_description, "original_of", lambda *_: pytest.fail("a replay does not show the original"))
+
+    async def main():
+        async with Cluster(3, seed=1) as cluster:
+            await cluster.clock.advance(5)
+            cluster.kill(cluster.leader())
+            await cluster.clock.advance(5)
+            replay = Explanation(cluster, 5.5)
+            assert "original" not in replay.cluster.recorder.meta
+            replay.close()
 
     asyncio.run(main())
 

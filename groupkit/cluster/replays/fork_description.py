@@ -42,6 +42,10 @@ def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster) -> None:
     note_unchecked_past(original, cluster, plan.start)
     note_fork_start(recorder, plan.start)
 
+
+def describe_original(plan: ForkPlan, recorder: Recorder) -> None:
+    """Store a summary of the original run in the fork's ``recorder``, so that plots can compare the two."""
+    original = plan.original
     # If the fork merely continues the original, there is nothing for a plot to compare it with.
     if plan.start < original.end or plan.overrides_settings:
         recorder.meta["original"] = original_of(original, plan.start)
