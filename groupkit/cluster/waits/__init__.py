@@ -12,5 +12,5 @@ that do not finish.
 - ``standstill.py``: detects that a group is making no progress, so that a script can fail even if no cause is known.
 - ``missed_changes.py``: explains that the change for which a future waits happened before the call.
 - ``replaced_entries.py``: reports that ``reaches`` has succeeded although the entries of ``feed`` were replaced.
-- ``between_cells.py``: remembers a leader that was elected while no notebook cell was running.
+- ``between_cells.py``: remembers changes, such as a new leader, that happened while no notebook cell was running.
 """

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.waits.between_cells import LeaderWait
-from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, MissedChangeSearch
+from groupkit.cluster.waits.between_cells import KeptChangeWait
+from groupkit.cluster.waits.missed_changes import ChangeWait, MissedChangeSearch
 from groupkit.internal.arguments import seconds
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
@@ -40,7 +40,7 @@ def future(
     if search is None or current_app.get() is not None:
         wait = RevealingWait(run.pump, what, CONDITION)
     else:
-        wait_class = LeaderWait if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) else ChangeWait
+        wait_class = KeptChangeWait if run.between_cells.keeps(search.change) else ChangeWait
         wait = wait_class(what, search)
         describe = partial(search.timeout_text, describe)
     wait.obstacle, wait._likely_obstacle = obstacle, likely_obstacle

@@ -29,7 +29,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -101,6 +101,7 @@ def _describe_log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool
     return f"the log of {peer} went on to index {index}" if forwards and (term, index) > (old_term, old_index) else ""
 
 
+@cache  # kinds are compared by identity
 def position_moved(name: str, forwards: bool, backwards: bool) -> ChangeKind:
     """Returns the ``ChangeKind`` for a move of the commit index or the end of the log.
 
@@ -136,6 +137,8 @@ def online_changed(online: bool) -> ChangeKind:
 STATUS: Final = ChangeKind(("state", "online", "committed", "log", "bond", "values"), _describe_row, by_commands=True)
 BONDS: Final = ChangeKind(("bond",), _describe_row)
 VOTERS: Final = ChangeKind(("voters",), _describe_row)
+LOG_REVERTED: Final = position_moved("log", False, True)
+COMMIT_REVERTED: Final = position_moved("committed", False, True)
 LEADER_OF_PEER: Final = ChangeKind(("state",), _describe_peer_leader)
 LEADER_OF_CLUSTER: Final = ChangeKind(("state",), _describe_cluster_leader)
 

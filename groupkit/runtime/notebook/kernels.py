@@ -15,7 +15,8 @@ before it handles a message, and "idle" afterwards. Output is attached to whiche
   has received one. ``_Adapter.confirm`` publishes the missing status.
 
 In both versions, ``_Adapter.handle`` wraps the callbacks, so that the stop button can interrupt them and so that they
-do not capture the matplotlib figures of the awaiting cell.
+do not capture the matplotlib figures of the awaiting cell. ``_Adapter.execute`` delays a cell until the clusters with
+autopause have finished the previous one (see ``runtime/autopause.py``). IPython's own hooks cannot await anything.
 
 Invariants
 ----------
@@ -38,10 +39,10 @@ import asyncio
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from contextvars import copy_context
-from inspect import signature
+from inspect import isawaitable, signature
 from typing import Any, Final
 
 from groupkit.internal.private_api import PrivateNameGuard
@@ -56,19 +57,20 @@ IPYMPL: Final = PrivateNameGuard("ipympl", "a click may take over the figure of 
 Message = dict[str, Any]  # A message of the Jupyter protocol.
 OnOpen = Callable[[Any], None]  # Called with a widget's comm.
 AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # Also called with a widget's comm.
+BeforeCell = Callable[[], Coroutine[Any, Any, None] | None]
 
 
-def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
+def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks, before_cell: BeforeCell) -> None:
     """Patches ``kernel`` if it is ipykernel 6, or 7.4 or later. Calling this again has no effect.
 
     Afterwards, ``on_open(comm)`` is called for each widget, and the widget's callbacks run inside the context manager
-    ``around_callbacks(comm)``.
+    ``around_callbacks(comm)``. If ``before_cell()`` returns a coroutine, the next cell waits for it.
     """
     version = getattr(sys.modules.get("ipykernel"), "version_info", (0,))[:2]
     if version < (6,) or (7,) <= version < (7, 4) or is_adapted(kernel) or not _is_ipykernel(kernel):
         return
     with CLICKS:
-        (_Kernel6 if version < (7,) else _Kernel7)(kernel, on_open, around_callbacks).install()
+        (_Kernel6 if version < (7,) else _Kernel7)(kernel, on_open, around_callbacks, before_cell).install()
         kernel._groupkit_adapted = True
 
 
@@ -88,14 +90,18 @@ def is_adapted(kernel: Any) -> bool:
 class _Adapter:
     """The patches that both versions of ipykernel need. The ``_usual_*`` attributes hold the original functions."""
 
-    def __init__(self, kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
+    def __init__(
+        self, kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks, before_cell: BeforeCell
+    ) -> None:
         self.kernel = kernel
+        self._before_cell = before_cell
         self._on_open = on_open
         self._around_callbacks = around_callbacks
         # The kernel's own table of comms, keyed by id. Each widget has one comm.
         self.comms = kernel.comm_manager.comms
         self._usual_register = kernel.comm_manager.register_comm
         self._usual_handle = kernel.shell_handlers["comm_msg"]
+        self._usual_execute = kernel.shell_handlers["execute_request"]
         self._usual_publish = kernel._publish_status
         # The request of the cell that is running on the main shell, or None between cells. Initially, this is the cell
         # that imports groupkit.
@@ -109,6 +115,7 @@ class _Adapter:
             self._on_open(comm)
         self.kernel.comm_manager.register_comm = self._register
         self.kernel.shell_handlers["comm_msg"] = self.handle
+        self.kernel.shell_handlers["execute_request"] = self.execute
         self.kernel._publish_status = self.publish
 
     def _register(self, comm: Any, *more: Any, **options: Any) -> Any:
@@ -139,6 +146,18 @@ class _Adapter:
                 around.enter_context(self._around_callbacks(self.comms.get(message["content"].get("comm_id"))))
             return self._usual_handle(*arguments, **options)
         return None  # Reached after a suppressed error, or after the stop button was pressed.
+
+    async def execute(self, *arguments: Any, **options: Any) -> Any:
+        """Runs the cell of one ``execute_request``, after any work that has to come first."""
+        with CLICKS:
+            _, _, message, *_ = arguments
+            is_users_cell = _on_main_thread() and not message["content"].get("silent")
+            work = self._before_cell() if is_users_cell else None
+            if work is not None and not await _run_until_stopped(work):
+                # The user has stopped a cell that has not begun. This also makes the kernel drop the queued cells.
+                message["content"]["code"] = "raise KeyboardInterrupt"
+        result = self._usual_execute(*arguments, **options)
+        return await result if isawaitable(result) else result
 
     def publish(self, *arguments: Any, **options: Any) -> Any:
         """Publishes the status "busy" or "idle" for a message, and keeps track of which cell is running."""
@@ -276,6 +295,21 @@ def _on_main_thread() -> bool:
 def _flush() -> None:
     sys.stdout.flush()
     sys.stderr.flush()
+
+
+async def _run_until_stopped(work: Coroutine[Any, Any, None]) -> bool:
+    """Runs ``work``, and returns False if the stop button cancelled it."""
+    task = asyncio.ensure_future(work)
+
+    def stop() -> None:
+        task.get_loop().call_soon_threadsafe(task.cancel)
+
+    button = StopButton(stop)  # The kernel's own handler would raise inside the event loop, and so end it.
+    try:
+        await asyncio.wait([task])
+    finally:
+        button.remove()
+    return not task.cancelled()
 
 
 @contextmanager

@@ -254,5 +254,5 @@ def test_kernel_is_not_patched_if_its_ipykernel_version_is_unsupported(monkeypat
     comms = SimpleNamespace(comms={}, register_comm=print)
     kernel = SimpleNamespace(comm_manager=comms, shell_handlers={"comm_msg": print}, _publish_status=print)
     before = repr(kernel)
-    kernels.adapt(kernel, print, print)
+    kernels.adapt(kernel, print, print, print)
     assert repr(kernel) == before

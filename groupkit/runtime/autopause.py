@@ -1,0 +1,268 @@
+"""``AutoPause``: stops virtual time between notebook cells, so that a reader's pauses are not part of the run.
+
+How it works
+------------
+Before each turn, the pump (``pump.py``) calls ``lets_time_pass``. Time passes for three reasons:
+
+- A cell is awaiting, unless it awaits only other simulations.
+- A *play-out* is in progress. It starts when a cell or a widget's callback has acted on the simulation, and lasts until
+  the simulation has settled (``cluster/settling.py``).
+- A dashboard keeps the clock running, with ``run_while``.
+
+Otherwise the clock *waits*. Unlike a pause, waiting is not recorded, and does not need a ``resume()``.
+
+If a cell starts during a play-out, the rest of the play-out is *skipped*, that is, simulated as fast as possible.
+Background tasks need the event loop for their turns, so the kernel delays the cell for ``skip_play_outs``.
+A kernel that groupkit has not adapted cannot delay a cell, so there a play-out is skipped only if no task is waiting.
+
+Invariants
+----------
+- Unless the user clicks or waits for wall time, the clock stops only at an event or an alarm. Each cell therefore
+  starts at a virtual time that depends only on the earlier cells.
+- A cell or a click starts at most one play-out, so an endless task does not keep the clock running.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import weakref
+from collections.abc import Callable, Coroutine, Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.internal.notes import hint
+from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.around_turns import run_as_turn
+from groupkit.runtime.event_loop.defaults import in_script
+from groupkit.runtime.event_loop.nesting import nested_wait
+from groupkit.runtime.notebook import cells, kernels
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.runtime.play_out import PlayOut
+
+if TYPE_CHECKING:
+    from groupkit.runtime.pump import Pump
+
+NO_CELLS: Final = (
+    "`autopause` has no effect here, because groupkit cannot tell when cells run. The clock keeps running.\n"
+    "To stop it, call `cluster.clock.pause()`."
+)
+NO_SKIP: Final = (
+    "The previous cell has not played out yet, and this kernel cannot skip ahead while tasks are waiting.\n"
+    "For repeatable results, end that cell with `await cluster.clock.settle()`."
+)
+
+_active: Final[weakref.WeakKeyDictionary[Pump, None]] = weakref.WeakKeyDictionary()  # Used as an ordered set.
+
+
+class AutoPause:
+    """Decides when the clock of one simulation runs. Unless ``is_active``, it has no effect."""
+
+    def __init__(self, pump: Pump) -> None:
+        self._pump_ref = weakref.ref(pump)
+        self.is_on = False  # The value of ``clock.autopause``.
+        self.is_active = False  # Whether it is on, in a notebook whose cells groupkit can follow.
+        self.is_waiting = False  # Whether the last turn found no reason for time to pass.
+        self.skipped_seconds = 0.0  # The virtual time that was skipped for the latest cell. A click resets it.
+
+        # The pump knows nothing about protocols, so ``Run`` sets these two.
+        self.until_settled: Callable[[], Iterator[float]] = lambda: iter(())
+        self.on_cell_play_out: Callable[[], None] = lambda: None
+
+        self._play_out: PlayOut | None = None
+        self._skip: asyncio.Future[None] | None = None  # Set while the next cell is being delayed.
+        self._conditions: list[Callable[[], bool]] = []  # See ``run_while``.
+        self._last_actor = 0  # The number of the latest cell or click that has acted; see ``cells.actor_number``.
+        self._cell_has_acted = False
+
+    @property
+    def _pump(self) -> Pump:
+        pump = self._pump_ref()
+        assert pump is not None
+        return pump
+
+    @property
+    def is_skipping(self) -> bool:
+        """Whether a cell is being delayed, so that the pump must run the play-out as fast as possible."""
+        return self._skip is not None
+
+    def switch(self, on: bool) -> None:
+        """Sets ``clock.autopause``. Switching it on counts as an action, so an election in progress still finishes."""
+        pump = self._pump
+        was_on, self.is_on = self.is_on, on
+        is_active = on and not in_script() and cells.can_follow_cells()
+        if on and not (was_on or is_active or in_script()):
+            hint(NO_CELLS)
+        if is_active == self.is_active or pump.closed:
+            return
+
+        pump.catch_up()
+        self.stop()
+        self.is_active = self.is_waiting = is_active
+        pump.pace.records_stalls = not is_active
+        if is_active:
+            _active[pump] = None
+            cells.before_each_cell[_on_cell_begin] = None
+            self.note_action()
+        pump.restart_clock()
+
+    def stop(self) -> None:
+        """Ends any play-out, and stops following cells. Also called when the simulation shuts down."""
+        _active.pop(self._pump, None)
+        self.is_active = self.is_waiting = self._cell_has_acted = False
+        self.skipped_seconds = 0.0
+        self._last_actor = 0
+        self._cancel_play_out()
+        self.end_skip()
+
+    # -- whether time passes
+
+    @property
+    def is_playing_out(self) -> bool:
+        """Whether a play-out has started and has not ended. It does not advance while the clock is paused."""
+        return self._play_out is not None
+
+    def lets_time_pass(self) -> bool:
+        """Whether the pump should run events now. Call this only when every task is blocked."""
+        pump = self._pump
+        if self._play_out is not None:
+            return True
+        self._conditions = [condition for condition in self._conditions if condition()]
+        if self._conditions:
+            return True
+        if cells.running_cell() is None and nested_wait() is None:
+            return False
+        if _is_awaited_by_cell(pump):
+            self._play_out_after_cell()  # The cell may be awaiting a task that an earlier cell started.
+            return True
+
+        # The cell awaits something else. That may be a queue that an app fills, so the clock has to run.
+        others = pump.others_on_loop()
+        if others and pump.has_ready_tasks():  # Another pump may have just woken the cell.
+            return False
+        return not any(map(_is_awaited_by_cell, others))
+
+    def run_while(self, condition: Callable[[], bool]) -> None:
+        """Keeps the clock running until ``condition()`` is false for the first time."""
+        self._conditions = [*(earlier for earlier in self._conditions if earlier()), condition]
+        self._pump.yield_to_tasks()
+
+    # -- actions and play-outs
+
+    def note_action(self) -> bool:
+        """Arranges for a play-out, because the caller is changing, resuming or awaiting the simulation.
+
+        Returns whether the call counts as the user's. The calls of apps, scheduled functions and background tasks do
+        not. The exception is a task's first call, if the cell or click that started the task has not acted itself.
+        """
+        if not self.is_active or self._pump.in_turn or current_app.get() is not None:
+            return False
+        actor = cells.actor_number()
+        is_new_actor = actor > self._last_actor
+        self._last_actor = max(actor, self._last_actor)
+
+        if cells.calling_cell() is not None:
+            self._cancel_play_out()
+            self._play_out_after_cell()
+            return True
+        # A kernel that is not adapted does not identify clicks, so any call to a waiting clock may be one.
+        if is_new_actor or (self.is_waiting and not kernels.is_adapted(jupyter_shell().kernel)):
+            self.play_out()
+            return True
+        return False
+
+    def note_settled(self) -> None:
+        """Called when ``clock.settle()`` ends. The running cell then needs no play-out, unless it acts again."""
+        self._cell_has_acted = False
+
+    def play_out(self, seconds: float | None = None) -> None:
+        """Runs the clock for a click: for ``seconds`` of virtual time or, by default, until the simulation settles."""
+        if self.is_active:
+            self.skipped_seconds = 0.0
+            self._start_play_out(self.until_settled() if seconds is None else iter([self._pump.world.now + seconds]))
+
+    def _play_out_after_cell(self) -> None:
+        if (cell := cells.running_cell()) is not None:
+            self._cell_has_acted = True
+            cell.at_end[self._on_cell_end] = None
+
+    def _on_cell_end(self) -> None:
+        if self._cell_has_acted and self._pump_ref() is not None:
+            self._cell_has_acted = False
+            self.on_cell_play_out()
+            self._start_play_out(self.until_settled())
+
+    def _start_play_out(self, times: Iterator[float]) -> None:
+        self._cancel_play_out()
+        self._play_out = PlayOut(self._pump.world, times, self._on_played_out)
+        self._pump.yield_to_tasks()
+
+    def _cancel_play_out(self) -> None:
+        if self._play_out is not None:
+            self._play_out.cancel()
+            self._play_out = None
+
+    def _on_played_out(self) -> None:
+        self._play_out = None
+        if not self._pump.paused:  # Otherwise this would cut a ``step`` short.
+            self._pump.yield_to_tasks()  # Ends the turn at exactly this time.
+
+    # -- a cell that starts early
+
+    async def skip(self) -> None:
+        """Returns once every task is blocked, and the play-out has either ended or been paused."""
+        pump = self._pump
+        if not self.is_active:
+            return
+        start = pump.world.now
+        self._skip = skip = asyncio.get_running_loop().create_future()
+        pump.yield_to_tasks()
+        try:
+            await skip
+        except asyncio.CancelledError:  # The stop button. Give up, or the next cell would be delayed in the same way.
+            self._cancel_play_out()
+            pump.cancel_clock_requests()
+            raise
+        finally:
+            self._skip = None
+            self.skipped_seconds = pump.world.now - start
+
+    def end_skip(self) -> None:
+        """Lets the delayed cell start, if there is one."""
+        if self._skip is not None and not self._skip.done():
+            self._skip.set_result(None)
+
+    def skip_without_tasks(self) -> None:
+        """Skips the rest of the play-out without returning to the event loop, or shows a note if tasks need turns."""
+        pump = self._pump
+        if not pump.has_events_to_skip:
+            return
+        if pump.waiters.awaited or pump.waiters.awaited_by_apps:
+            hint(NO_SKIP)
+            return
+        start = pump.world.now
+        while pump.has_events_to_skip:
+            run_as_turn(pump, pump.run_skipped_events)
+        self.skipped_seconds = pump.world.now - start
+
+
+def skip_play_outs() -> Coroutine[Any, Any, None] | None:
+    """Returns a coroutine that finishes all play-outs, or None if no simulation uses autopause."""
+    return _skip_all() if _active else None
+
+
+async def _skip_all() -> None:
+    for pump in list(_active):
+        if pump.loop is asyncio.get_running_loop():
+            await pump.autopause.skip()
+
+
+def _on_cell_begin() -> None:
+    for pump in list(_active):
+        pump.autopause.skip_without_tasks()
+        pump.yield_to_tasks()  # The next turn finds out what the cell awaits.
+
+
+def _is_awaited_by_cell(pump: Pump) -> bool:
+    if not pump.waiters.awaited:
+        return False
+    waits, _ = cells.waits_of_cell(pump)
+    return bool(waits)

@@ -1,0 +1,212 @@
+"""Tests ``clock.settle()``. The independent answer is what happens in the 30 seconds after it has returned."""
+
+import asyncio
+import random
+
+import pytest
+
+import groupkit
+from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, Network, Node, Offline, fork, textbook
+from tests.helpers import virtual
+from tests.seeds import seeds
+
+ADD = Counter.Increment(1)
+NAMES = list("abcde")
+
+
+def joined_network(config):
+    network = Network()
+    builders = [network.peer(name).groups().with_key(GroupKey.from_secret("key")) for name in NAMES]
+    return network, [builder.with_consensus_config(config).join() for builder in builders]
+
+
+def cluster_of(**options):
+    return Cluster(5, **options), None
+
+
+BUILDERS = {
+    "members": lambda: cluster_of(machine=Counter),
+    "bonded": lambda: cluster_of(machine=Counter, quorum="bonded"),
+    # With the default jitter, split votes on these links can outlast the limit.
+    "slow links": lambda: cluster_of(latency=0.3, config=ConsensusConfig(election_timeout_jitter=3)),
+    "patient bonds": lambda: cluster_of(quorum="bonded", config=ConsensusConfig(max_missed_heartbeats=70)),
+    "textbook": lambda: cluster_of(node=textbook.Raft),
+    "network": lambda: joined_network(ConsensusConfig()),
+    "late network": lambda: joined_network(ConsensusConfig(voters=NAMES, bootstrap_delay=40)),
+}
+
+
+def leaders(network, groups):
+    if groups is not None:
+        return [group.leader() for group in groups]
+    return [peer["leader"] for peer in network.view()["peers"].values()]
+
+
+async def seconds_to_settle(cluster):
+    start = cluster.clock.now
+    await cluster.clock.settle()
+    return cluster.clock.now - start
+
+
+async def settled_cluster(**options):
+    cluster = Cluster(3, machine=Counter, **options)
+    await cluster.clock.settle()
+    return cluster
+
+
+@pytest.mark.sampled(7)
+@pytest.mark.in_ci
+@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("kind", BUILDERS)
+def test_thirty_seconds_after_settling_change_no_leader(kind, seed):
+    chance = random.Random(seed)
+
+    async def main():
+        network, groups = BUILDERS[kind]()
+        if kind == "members" and seed % 2:
+            network.client(every=0.3)
+        for step in range(5):
+            seconds = await seconds_to_settle(network)
+            before = leaders(network, groups)
+            assert step or all(before)
+            await network.clock.advance(30)
+            assert leaders(network, groups) == before, f"step {step} settled in {seconds} s"
+
+            victim = chance.choice([*filter(None, before), *NAMES[:2]])
+            match chance.choice(["kill", "freeze", "isolate", "partition", "recover", "scheduled"]):
+                case "partition":
+                    network.partition({victim, chance.choice(NAMES)})
+                case "recover":
+                    network.recover()
+                case "scheduled":
+                    network.at(1, "kill", victim)
+                case verb:
+                    getattr(network, verb)(victim)
+
+    groupkit.run(main, seed=seed)
+
+
+@virtual
+async def test_settling_takes_one_quiet_period_and_does_not_change_the_run():
+    cluster, other = await settled_cluster(), Cluster(3, machine=Counter)
+    assert await seconds_to_settle(cluster) == pytest.approx(3)
+    await other.clock.advance(cluster.clock.now)
+    assert cluster.timeline.digest() == other.timeline.digest()
+
+
+@virtual
+async def test_quiet_period_scales_with_the_election_timeout():
+    slow = await settled_cluster(config=ConsensusConfig(election_timeout=9, election_timeout_jitter=1))
+    assert await seconds_to_settle(slow) == pytest.approx(12)
+    quick = Cluster(3, node=textbook.Raft)
+    assert await seconds_to_settle(quick) < 1.5 and quick.leader()
+
+
+@pytest.mark.parametrize("by_task", [False, True])
+@virtual
+async def test_steady_writes_count_as_settled(by_task):
+    cluster = await settled_cluster()
+
+    async def write():
+        while True:
+            await cluster["b"].group.execute(ADD, timeout=20)
+            await cluster.clock.sleep(0.5)
+
+    stop = asyncio.create_task(write()).cancel if by_task else cluster.client(every=0.5).stop
+    assert await seconds_to_settle(cluster) < 4
+    assert cluster["b"].group.committed() >= 5
+    stop()
+
+
+@pytest.mark.parametrize("action", ["recover", lambda cluster: None])
+@pytest.mark.parametrize(("after", "expected"), [(10, 13), (29, 30), (31, 3)])
+@virtual
+async def test_only_what_is_scheduled_within_the_limit_prolongs_settling(action, after, expected):
+    cluster = await settled_cluster()
+    cluster.at(after, action)
+    assert await seconds_to_settle(cluster) == pytest.approx(expected, abs=0.3)
+
+
+@pytest.mark.parametrize(
+    "degrade",
+    [
+        lambda cluster: cluster.set_loss(0.01),
+        lambda cluster: cluster.set_latency(0.05),
+        lambda cluster: cluster.set_latency(0.05, peer="b"),
+        lambda cluster: cluster.random_faults(),
+    ],
+)
+@virtual
+async def test_faults_that_act_by_chance_play_for_the_whole_limit_but_their_repair_does_not(degrade):
+    cluster = await settled_cluster()
+    degrade(cluster)
+    assert await seconds_to_settle(cluster) == pytest.approx(30)
+    cluster.recover()
+    assert await seconds_to_settle(cluster) < 10
+
+
+@virtual
+async def test_packet_loss_that_has_played_out_does_not_prolong_settling_again():
+    cluster = await settled_cluster()
+    cluster.set_loss(0.01)
+    await cluster.clock.settle()
+    assert await seconds_to_settle(cluster) == pytest.approx(3)
+
+
+@pytest.mark.parametrize(("timeout", "is_over"), [(20, True), (40, False)])
+@virtual
+async def test_settling_outlasts_the_timeout_of_a_request_within_the_limit(timeout, is_over):
+    cluster = await settled_cluster()
+    cluster.freeze("b")
+    write = cluster["b"].group.execute(ADD, timeout=timeout)
+    assert await seconds_to_settle(cluster) < 21
+    assert write.done() is is_over
+
+
+@virtual
+async def test_settling_outlasts_a_request_that_fails_for_lack_of_a_leader():
+    cluster = await settled_cluster()
+    cluster.isolate("b")
+    await cluster.clock.settle()
+    write = cluster["b"].group.execute(ADD)
+    assert await seconds_to_settle(cluster) < 10
+    assert isinstance(write.exception(), Offline)
+
+
+@virtual
+async def test_settling_does_not_use_up_the_timeout_of_a_condition():
+    cluster = await settled_cluster()
+    change = cluster.when().leader_changed(timeout=20)
+    await cluster.clock.settle()
+    assert not change.done()
+
+
+@virtual
+async def test_settling_outlasts_the_recorded_calls_of_a_fork():
+    cluster = await settled_cluster()
+    await cluster.clock.advance(10)
+    cluster.kill("b")
+    other = fork(cluster.timeline, at=1)
+    other.clock.resume()
+    await other.clock.settle()
+    assert other["b"].group.role() == "down"
+
+
+@virtual
+async def test_settling_follows_the_shown_values_and_slow_timers_of_a_node():
+    class Countdown(Node):
+        shows = ("left",)
+
+        def on_start(self):
+            self.left = 3
+            self.after(5, self.tick)
+            self.after(3600, self.on_start)
+
+        def tick(self):
+            self.left -= 1
+            if self.left:
+                self.after(5, self.tick)
+
+    cluster = Cluster(1, node=Countdown)
+    assert await seconds_to_settle(cluster) == pytest.approx(18, abs=0.3)
+    assert cluster["a"].node.left == 0

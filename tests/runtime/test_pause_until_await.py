@@ -1,0 +1,107 @@
+"""Tests ``clock.pause(until="await")`` and the ``autopause`` argument in scripts."""
+
+import asyncio
+
+import pytest
+
+from groupkit import Cluster, Counter, Network
+from tests.fake_time import in_wall_time
+from tests.helpers import virtual
+
+ADD = Counter.Increment(1)
+
+
+async def paused_cluster():
+    cluster = Cluster(3, machine=Counter)
+    leader = await cluster.when().leader_elected()
+    cluster.clock.pause(until="await")
+    return cluster, cluster[leader].group
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda cluster, group: group.execute(ADD),
+        lambda cluster, group: group.feed(ADD),
+        lambda cluster, group: group.when().leader_elected(),
+        lambda cluster, group: cluster.clock.settle(),
+        lambda cluster, group: asyncio.gather(cluster.clock.sleep(1)),
+        lambda cluster, group: asyncio.create_task(asyncio.wait([group.execute(ADD)])),
+    ],
+)
+@virtual
+async def test_await_of_the_script_ends_the_pause(call):
+    cluster, group = await paused_cluster()
+    assert cluster.clock.paused
+    await call(cluster, group)
+    assert not cluster.clock.paused
+
+
+@virtual
+async def test_advance_step_faults_reads_tasks_and_other_clusters_leave_the_clock_paused():
+    cluster, group = await paused_cluster()
+
+    async def write():
+        while True:
+            await group.feed(ADD)
+            await cluster.clock.sleep(0.1)
+
+    task = asyncio.create_task(write())
+    await cluster.clock.advance(1)
+    await cluster.clock.step()
+    await group.query(Counter.Value(), "weak")
+    cluster.set_loss(0.1)
+    now = cluster.clock.now
+    await Cluster(3).clock.sleep(5)
+    assert cluster.clock.paused and cluster.clock.now == now
+    task.cancel()
+    cluster.clock.resume()
+    with cluster.clock.hold():
+        pass
+    assert not cluster.clock.paused
+
+
+@pytest.mark.parametrize("is_first", [False, True])
+@pytest.mark.parametrize("stop", ["pause", "hold"])
+@virtual
+async def test_await_never_ends_a_plain_pause_or_a_hold(stop, is_first):
+    cluster, group = await paused_cluster()
+    getattr(cluster.clock, stop)()
+    if is_first:
+        cluster.clock.pause(until="await")
+    await group.feed(ADD)
+    assert cluster.clock.paused
+
+
+@virtual
+async def test_releasing_a_hold_does_not_end_the_pause():
+    cluster, _ = await paused_cluster()
+    cluster.clock.hold().release()
+    assert cluster.clock.paused
+
+
+def test_autopause_does_not_stop_the_clock_of_a_script():
+    async def main(loop):
+        async with Cluster(3, pace=1, autopause=True) as cluster:
+            await asyncio.sleep(50)
+            loop.block(2)
+            await cluster.clock.sleep(1)
+            assert cluster.clock.autopause and cluster.clock.now > 50
+            assert any(kind == "stall" for _, kind, *_ in cluster.recorder.rows)
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_invalid_arguments_are_refused():
+    clock = Network().clock
+    with pytest.raises(ValueError, match='until must be "await" or None, not 5'):
+        clock.pause(until=5)
+    for call in (
+        lambda: Cluster(3, autopause="no"),
+        lambda: Network(autopause="no"),
+        lambda: setattr(clock, "autopause", "no"),
+    ):
+        with pytest.raises(TypeError, match="autopause is True or False, not 'no'"):
+            call()
+    assert not clock.paused and not clock.autopause
