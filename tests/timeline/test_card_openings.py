@@ -191,6 +191,47 @@ def test_explanation_of_a_power_cut_opens_with_its_lost_writes_failed_restart_an
     assert [step.start for step in card.steps[:2]] == [10, 22]
 
 
+@pytest.mark.parametrize("crashes", [2, 4, 9])
+@pytest.mark.parametrize("seed", seeds(2))
+def test_card_names_a_crash_loop_and_merges_its_steps(seed, crashes):
+    followers = []
+
+    async def script(cluster):
+        followers.extend(peer.id for peer in cluster if peer.id != cluster.leader())
+        cluster.kill(cluster.leader())
+        for peer in (followers * crashes)[:crashes]:
+            await cluster.clock.advance(0.7)
+            cluster.kill(peer)
+            await cluster.clock.advance(0.05)
+            cluster.restart(peer)
+        await cluster.clock.advance(6)
+
+    timeline = play(script, seed=seed)
+    opening, (wait, following, *_) = opening_of(timeline), longest_card(timeline).steps
+    assert wait.phase == "timeout" != following.phase and wait.end > 6 + 0.75 * crashes
+    if crashes == 2:
+        assert "crash loop" not in opening
+        assert all(f"{peer} restarted" in "".join(wait.text) for peer in followers)
+        assert "".join(wait.text).count("A majority was connected") == 1
+    else:
+        assert f"{' and '.join(followers)} were in a crash loop, with {crashes} restarts. A restart resets" in opening
+        assert f"{crashes - 1} similar intervals followed" in "".join(wait.text)
+
+
+def test_opening_puts_a_slow_disk_before_light_packet_loss_that_cost_one_vote():
+    async def script(cluster):
+        cluster.client(every=0.25)
+        await cluster.clock.advance(5)
+        cluster.set_loss(0.02)
+        cluster.slow_disk("a", 3)
+        await cluster.clock.advance(1)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(14)
+
+    opening = opening_of(play(script, seed=42, start=0, has_client=False))
+    assert "because a disk write took 3 s on a, and there was 2% packet loss" in opening
+
+
 # What an operator did
 
 

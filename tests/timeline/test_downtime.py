@@ -44,6 +44,7 @@ def test_downtime_phases_and_the_steps_of_an_outage_explanation_cover_the_outage
         assert displayed == pytest.approx(outage.end - outage.start, abs=ROUNDING * len(steps))
         assert all(any(step.text) and step.start <= step.instant for step in steps)
         assert all(step.instant < step.end for step in steps[:-1])
+        assert all(one.title != following.title for one, following in pairwise(steps))
 
 
 @on_random_runs

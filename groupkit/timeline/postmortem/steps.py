@@ -1,8 +1,11 @@
 """Turns the phases of an outage into the numbered steps of its card.
 
-Each phase is one step, with two exceptions. Under heavy packet loss, for example, failed elections can alternate with
-other phases dozens of times. Such a series becomes a single step. And a negligible phase, such as the few milliseconds
-of reconnecting after a restart, is folded into a neighbouring step.
+Each phase is one step, with three exceptions:
+
+- Under heavy packet loss, for example, failed elections can alternate with other phases dozens of times. Such a series
+  becomes a single step.
+- A negligible phase, such as the few milliseconds of reconnecting after a restart, is folded into a neighbouring step.
+- Consecutive steps with the same title, as in a crash loop, are merged.
 """
 
 from __future__ import annotations
@@ -10,8 +13,8 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import groupby
-from typing import Final
+from itertools import groupby, pairwise
+from typing import Final, NamedTuple
 
 from groupkit.internal.wording import listed
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase, joined
@@ -21,6 +24,7 @@ from groupkit.timeline.postmortem.words import sentences, time_text
 from groupkit.timeline.schema import KIND, TIME
 
 MIN_FAILURES_IN_SERIES: Final = 4
+MAX_DESCRIBED_PARTS: Final = 3  # If a step has more parts, it describes only the first and the last.
 NEGLIGIBLE_TIMEOUTS: Final = 0.1  # A phase is negligible if it is shorter than this many election timeouts,
 NEGLIGIBLE_SHARE: Final = 0.05  # and shorter than this fraction of its outage.
 MICROSECOND: Final = 1e-6
@@ -54,6 +58,15 @@ INTERLUDES: Final = {  # the phases that a series of failures may include
 }
 
 
+class _Part(NamedTuple):
+    """A part of a step. Its times and ``clauses`` cover its main ``phase`` and the negligible phases around it."""
+
+    phase: Phase
+    start: float
+    end: float
+    clauses: list[str]
+
+
 def steps_of(analysis: Analysis) -> tuple[Step, ...]:
     """Returns the steps in time order."""
     groups = list(_grouped(analysis.phases))
@@ -67,7 +80,9 @@ def steps_of(analysis: Analysis) -> tuple[Step, ...]:
         if position not in kept:
             host = _host(groups, kept, position)
             (before if position < host else after)[host] += phases
-    return tuple(_step(analysis, before[position], groups[position], after[position]) for position in kept)
+    parts = [_part(analysis, before[position], groups[position], after[position]) for position in kept]
+    by_title = groupby(parts, lambda part: _title(analysis, part.phase))
+    return tuple(_step(analysis, title, list(alike)) for title, alike in by_title)
 
 
 def failure_name(analysis: Analysis, phase: Phase) -> str:
@@ -113,21 +128,38 @@ def _grouped(phases: Sequence[Phase]) -> Iterator[Sequence[Phase]]:
         yield from ([phase] for phase in adjacent)
 
 
-def _step(analysis: Analysis, before: Sequence[Phase], phases: Sequence[Phase], after: Sequence[Phase]) -> Step:
-    """Returns the step for ``phases``, extended by the negligible phases ``before`` and ``after`` them."""
+def _part(analysis: Analysis, before: Sequence[Phase], phases: Sequence[Phase], after: Sequence[Phase]) -> _Part:
+    """Returns the part for ``phases``, extended by the negligible phases ``before`` and ``after`` them."""
     whole = joined([phase for phase in phases if phase.kind == phases[0].kind])
     start, end = [*before, whole][0].start, [whole, *after][-1].end
     clauses = [clause for phase in before for clause in phase_text.outcome(analysis, phase)]
     clauses += [*phase_text.describe(analysis, whole), _interludes(phases)]
     clauses += [clause for phase in after for clause in phase_text.outcome(analysis, phase)]
+    return _Part(whole, start, end, clauses)
+
+
+def _step(analysis: Analysis, title: str, parts: Sequence[_Part]) -> Step:
+    """Returns one step for consecutive parts that have the same title."""
+    first, last = parts[0], parts[-1]
+    if len(parts) > MAX_DESCRIBED_PARTS:
+        omitted = f"{len(parts) - 2} similar intervals followed, until {time_text(last.start)}"
+        clauses = [*first.clauses, omitted, *last.clauses]
+    else:
+        clauses = list(first.clauses)
+        for previous, part in pairwise(parts):
+            clauses += [clause for clause in part.clauses if clause not in previous.clauses]
+
+    start, end = first.start, last.end
+    longest = max((part.phase for part in parts), key=lambda phase: phase.duration)
+    shown = last.phase if longest.kind == "election" else longest  # An election is shown with its result.
     return Step(
-        phase=whole.kind,
-        title=_title(analysis, whole),
+        phase=shown.kind,
+        title=title,
         start=start,
         end=end,
         duration=time_text(end - start),
         text=sentences(clauses),
-        instant=_telling_instant(analysis, whole),
+        instant=_telling_instant(analysis, shown),
     )
 
 

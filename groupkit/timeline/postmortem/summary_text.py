@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 MAX_CAUSES: Final = 4  # the most faults that one sentence names
 NOTABLE_GAP: Final = 0.1  # The times of a fault are stated if it missed this fraction of the interval that it explains.
+LIGHT_LOSS: Final = 0.1  # Less packet loss than this can cost a vote, but is rarely the main cause of a delay.
+MIN_RESTARTS_IN_LOOP: Final = 3
 DELAYS: Final = {
     "no_majority": "there was no majority for {}",
     "reconnecting": "reconnecting took {}",
@@ -38,7 +40,8 @@ def summary(analysis: Analysis, onset: Account) -> Account:
     """Returns a sentence for each main share of the outage. ``onset`` is what the card has said before."""
     clauses: list[str] = []
     blamed: list[FaultSpan] = []
-    for position, share in enumerate(blame.main_shares(analysis)):
+    shares = blame.main_shares(analysis)
+    for position, share in enumerate(shares):
         amount = length_text(share.seconds) if position else _part_of_outage(analysis, share.seconds)
         clause = DELAYS[share.kind].format(amount)
         if share.kind == "failed_election" and (failure := failure_name(analysis, joined(share.phases))):
@@ -49,7 +52,22 @@ def summary(analysis: Analysis, onset: Account) -> Account:
             blamed += account.faults
         else:
             clauses.append(f"{clause}, as usual")
+    if shares:
+        clauses += _crash_loop(analysis, shares)
     return Account(clauses, blamed)
+
+
+def _crash_loop(analysis: Analysis, shares: Sequence[Share]) -> Iterator[str]:
+    """Names the peers that restarted repeatedly. Each of their crashes may be too brief to be blamed for a share."""
+    evidence, outage = analysis.evidence, analysis.outage
+    kills = (fault for fault in evidence.faults.touching(outage.start, outage.end) if fault.kind == "kill")
+    ends = {(kill.peer, evidence.faults.extent(kill)[1]) for kill in kills}
+    restarts = Counter(peer for peer, end in sorted(ends) if outage.start <= end <= outage.end)
+    looping = {peer: count for peer, count in restarts.items() if count > 1}
+    if (total := sum(looping.values())) >= MIN_RESTARTS_IN_LOOP:
+        yield f"{names(looping)} {were(looping)} in a crash loop, with {total} restarts"
+        if evidence.is_raft and any(share.kind == "timeout" and share.excess > 0 for share in shares):
+            yield "a restart resets the peer's election timer"
 
 
 def _part_of_outage(analysis: Analysis, seconds: float) -> str:
@@ -83,19 +101,24 @@ def _with_causes(analysis: Analysis, share: Share, clause: str, known: Collectio
 
 
 def _conditions(evidence: Evidence, faults: Sequence[FaultSpan], share: Share) -> list[str]:
-    """Says that these faults were in effect, and when. The faults that overlap most of ``share`` come first."""
+    """Says that these faults were in effect, and when.
+
+    The faults that overlap most of ``share`` come first, except that light packet loss comes last.
+    """
     by_period = defaultdict(list)
     for fault in sorted(faults, key=attrgetter("number")):
         by_period[_period(_extent(evidence, fault, faults), share)].append(fault)
 
     periods: dict[str, list[str]] = defaultdict(list)  # by clause
     seconds: dict[str, float] = defaultdict(float)
+    is_light: dict[str, bool] = {}
     for period, simultaneous in by_period.items():
         for clause, alike in fault_text.conditions(simultaneous, evidence.peers, share.phases[0].start):
             start, end = _extent(evidence, alike[0], faults)
             periods[clause].append(period)
+            is_light[clause] = all(fault.kind == "loss" and fault.size[0] < LIGHT_LOSS for fault in alike)
             seconds[clause] += sum(max(0, min(end, phase.end) - max(start, phase.start)) for phase in share.phases)
-    ranked = sorted(periods, key=lambda clause: -round(seconds[clause], 3))
+    ranked = sorted(periods, key=lambda clause: (is_light[clause], -round(seconds[clause], 3)))
     return [clause + (" at times" if len(periods[clause]) > 1 else periods[clause][0]) for clause in ranked]
 
 
