@@ -37,6 +37,12 @@ def with_gaps(gaps, end=1000.0, idle=()):
     return story.at(end)
 
 
+def latest_and_longest(gaps, count):
+    """Returns the start times of the latest gap and the longest others, longest first."""
+    *earlier, latest = sorted(gaps)
+    return sorted([latest, *sorted(earlier, key=gaps.get, reverse=True)[: count - 1]], key=gaps.get, reverse=True)
+
+
 def close_up_windows(ax):
     return [other.get_xlim() for other in ax.figure.axes if other is not ax]
 
@@ -94,13 +100,13 @@ async def test_close_up_plot_of_lost_writes_is_captioned_with_the_time_when_the_
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
-def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outages(seed):
+def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outages_including_the_latest(seed):
     luck = random.Random(seed)
     gaps = {float(start): luck.uniform(2, 3) for start in luck.sample(range(50, 900, 50), 6)}
-    story, longest = with_gaps(gaps, 950), sorted(gaps, key=gaps.get, reverse=True)[:3]
+    story, longest = with_gaps(gaps, 950), latest_and_longest(gaps, 3)
     if seed % 2:
         story.row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
-        longest = [950, *longest[:2]]
+        longest = [950, *latest_and_longest(gaps, 2)]
     ax = story.at(1000).timeline.plot()
     assert times_in_close_ups(ax, [*gaps, 950]) == longest
     assert len(ax.artists[0].pane.content.outages) == len(gaps)
@@ -126,8 +132,15 @@ def test_outage_without_nearby_commits_gets_a_close_up_plot_only_if_close_ups_ar
     assert (
         times_in_close_ups(timeline.plot(closeups=True), gaps)
         == times_in_close_ups(plot.leadership(timeline), gaps)
-        == longest[:3]
+        == latest_and_longest(gaps, 3)
     )
+
+
+def test_latest_outage_displaces_a_longer_one_but_not_a_violation():
+    story = with_gaps({200: 40, 800: 2}, end=950)
+    assert times_in_close_ups(story.timeline.plot(), [200, 800]) == [800]
+    story.row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
+    assert times_in_close_ups(story.at(1000).timeline.plot(closeups=1), [200, 800, 950]) == [950]
 
 
 def test_short_outage_gets_the_close_up_plot_if_the_long_one_is_readable_in_the_main_plot():
