@@ -76,7 +76,7 @@ def reported_to(listener: Listener) -> Iterator[None]:
 @contextmanager
 def shown(call: str) -> Iterator[None]:
     """Shows a progress bar titled ``call`` if the block is slow. If blocks are nested, only the outermost has a bar."""
-    if _current.listener is not None or silenced() or not _has_viewer():
+    if _current.listener is not None or silenced() or _bars_disabled() or not _has_viewer():
         yield
         return
     bar = _Bar(call)
