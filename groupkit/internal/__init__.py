@@ -8,6 +8,7 @@
 - ``colours.py``: the light and dark colour themes of the plots and widgets.
 - ``printing.py``: captures what user code prints or logs. ``console.py``: avoids encoding errors on the command line.
 - ``interruptible.py``: lets the stop button interrupt a long computation in a cell that contains ``await``.
+- ``kernel_requests.py``: tells a batch run of a notebook from interactive use.
 - ``notes.py``: ``hint``, which shows advice as a grey note in a notebook, and logs it elsewhere.
 - ``progress.py``: shows a progress bar when a call takes a long time.
 - ``signal_errors.py``: makes an exception from a signal handler abort a sweep or a storm, instead of being recorded as

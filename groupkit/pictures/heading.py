@@ -28,10 +28,17 @@ class HeadingLine(NamedTuple):
     bold: bool = False
 
 
-def headline_lines(headline: Headline, width: float, bold_measure: Measure, largest: float = 17.0) -> list[HeadingLine]:
-    """Returns the longest wording of the headline that fits on one line, or else the shortest wording, wrapped."""
+def headline_wording(
+    headline: Headline, width: float, bold_measure: Measure, largest: float = 17.0
+) -> tuple[str, float]:
+    """Returns the longest wording of the headline that fits on one line, or else the shortest, and its font size."""
     size = min(largest, next(size for least, size in HEADLINE_SIZES.items() if max(0.0, width) >= least))
-    text = fitting(headline.texts, width, bold_measure, size) or "".join(headline.texts[-1:])
+    return fitting(headline.texts, width, bold_measure, size) or "".join(headline.texts[-1:]), size
+
+
+def headline_lines(headline: Headline, width: float, bold_measure: Measure, largest: float = 17.0) -> list[HeadingLine]:
+    """Returns the lines of the wording that ``headline_wording`` chooses."""
+    text, size = headline_wording(headline, width, bold_measure, largest)
     red = text.find(headline.red) if headline.red else -1
     lines, start = [], 0
     for line in _wrapped(text, width, bold_measure, size):
@@ -42,9 +49,9 @@ def headline_lines(headline: Headline, width: float, bold_measure: Measure, larg
     return lines
 
 
-def text_lines(text: str, colour: str, width: float, measure: Measure) -> list[HeadingLine]:
-    """Wraps ``text`` into at most ``MAX_LINES`` lines. Returns no lines if the text is empty."""
-    return [HeadingLine([(line, colour)]) for line in _wrapped(text, width, measure, TEXT)]
+def text_lines(text: str, colour: str, width: float, measure: Measure, max_lines: int = MAX_LINES) -> list[HeadingLine]:
+    """Wraps ``text`` into at most ``max_lines`` lines. Returns no lines if the text is empty."""
+    return [HeadingLine([(line, colour)]) for line in _wrapped(text, width, measure, TEXT, max_lines)]
 
 
 def height_of(lines: Sequence[HeadingLine]) -> float:
@@ -52,10 +59,10 @@ def height_of(lines: Sequence[HeadingLine]) -> float:
     return sum(line.size * LEADING for line in lines) + AIR * bool(lines)
 
 
-def _wrapped(text: str, width: float, measure: Measure, size: float) -> list[str]:
+def _wrapped(text: str, width: float, measure: Measure, size: float, max_lines: int = MAX_LINES) -> list[str]:
     lines: list[str] = []
     for word in text.split():
-        is_last = len(lines) == MAX_LINES  # The last line must leave space for an ellipsis.
+        is_last = len(lines) == max_lines  # The last line must leave space for an ellipsis.
         if lines and measure(f"{lines[-1]} {word}{' …' * is_last}", size) <= width:
             lines[-1] += f" {word}"
         elif is_last:

@@ -12,7 +12,7 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from groupkit.plot.narrow_image import allow_narrow_image, narrow_image
+from groupkit.plot.narrow_image import allow_narrow_image, narrow_image, wants_narrow_image
 
 
 class Story(Artist):
@@ -48,18 +48,26 @@ def alternative(figure: Figure) -> str:
 
 
 def _image_with_alt(figure: Figure, default_text: str = "", **_: Any) -> tuple[dict[str, str], dict[str, Any]] | None:
-    """Returns the figure as an HTML ``<img>``, because JupyterLab displays a plain image without an ``alt``."""
+    """Returns the figure as an HTML ``<img>``, because JupyterLab displays a plain image without an ``alt``.
+
+    A figure without alt text of its own needs HTML only for a narrow image. Otherwise it stays a plain image, which a
+    Markdown export writes to a file.
+    """
     from IPython.core.getipython import get_ipython  # only IPython calls this function
 
     shell, text = get_ipython(), alternative(figure) or default_text
     if shell is None or shell.display_formatter is None or not text:
         return None
+    if not alternative(figure) and not wants_narrow_image(figure, shell):
+        return None
     image = shell.display_formatter.formatters["image/png"](figure)  # respects the user's inline backend settings
     html = _image_element(image, text)
     if not html:
         return None
-    html += _image_element(narrow_image(figure, shell), text, ' class="groupkit-narrow" style="display:none"')
-    return {"text/html": html}, {"image/png": {"alt": text}}
+    narrow = _image_element(narrow_image(figure, shell), text, ' class="groupkit-narrow" style="display:none"')
+    if not narrow and not alternative(figure):
+        return None
+    return {"text/html": html + narrow}, {"image/png": {"alt": text}}
 
 
 def _image_element(image: Any, text: str, attributes: str = "") -> str:

@@ -16,7 +16,7 @@ from matplotlib.font_manager import FontProperties
 
 from groupkit.pictures.figure.layers import Layers
 from groupkit.pictures.figure.layout import NAMES_WIDTH, Layout
-from groupkit.pictures.heading import HeadingLine, headline_lines, text_lines
+from groupkit.pictures.heading import MAX_LINES, HeadingLine, headline_lines, headline_wording, text_lines
 from groupkit.pictures.shapes import BADGE_RADIUS, TEXT, Scale, fitting
 from groupkit.plot.closeups import CloseUp
 from groupkit.plot.pixels import width_in
@@ -80,6 +80,8 @@ class Pane(NamedTuple):
     closeups: Sequence[CloseUp] = ()  # The close-ups whose numbers are marked in this pane.
     number: int = 0  # Close-ups are numbered from 1. The main pane has the number 0.
     middle_height: float = 0.0  # The preferred height of the middle lane in a new figure.
+    # In the narrow image of a figure, the pane's width in the wide image, whose facts it must keep. Otherwise 0.
+    wide_width: float = 0.0
 
     @property
     def is_closeup(self) -> bool:
@@ -97,23 +99,33 @@ class Pane(NamedTuple):
         return Layout(self.content, time, math.inf, partial(width_in, FontProperties()))
 
     def heading(self, width: float, height: float, font: FontProperties) -> list[HeadingLine]:
-        """Returns the lines of the heading for a pane of this size."""
+        """Returns the lines of the heading for a pane of this size.
+
+        A narrow image has the wording of the wide one, wrapped onto more lines.
+        """
         measure = partial(width_in, font)
+        wording_width = self.wide_width or width
         if self.is_closeup:
-            text = fitting(self.captions, width - BADGE_ROOM, measure, TEXT)
-            return [HeadingLine([(text, "soft")])]
+            text = fitting(self.captions, wording_width - BADGE_ROOM, measure, TEXT)
+            return text_lines(text, "soft", width - BADGE_ROOM, measure) or [HeadingLine([("", "soft")])]
 
         width += NAMES_WIDTH  # This heading also extends over the lane names on the left.
-        wrapped = partial(text_lines, width=width, measure=measure)
-        caption = wrapped(fitting(self.captions, width, measure, TEXT), "quiet")
+        wording_width += NAMES_WIDTH
+        max_lines = MAX_LINES
+        if self.wide_width:
+            width += measure(self.middle.beside, TEXT)  # Use the space above the last index, too.
+            max_lines *= 2
+        wrapped = partial(text_lines, width=width, measure=measure, max_lines=max_lines)
+        caption = wrapped(fitting(self.captions, wording_width, measure, TEXT), "quiet")
         if self.headline is None:
             return caption
 
         bold = font.copy()
         bold.set_weight("bold")
-        headline = headline_lines(self.headline, width, partial(width_in, bold))
+        text, _ = headline_wording(self.headline, wording_width, partial(width_in, bold))
+        headline = headline_lines(self.headline._replace(texts=[text]), width, partial(width_in, bold))
         cause = wrapped(self.headline.cause, "soft")
-        if width >= FULL_HEADING_WIDTH and height >= FULL_HEADING_HEIGHT:
+        if wording_width >= FULL_HEADING_WIDTH and height >= FULL_HEADING_HEIGHT:
             return headline + cause + wrapped(self.headline.below, "quiet") + wrapped(self.note, "quiet")
 
         for_plot = HEIGHT_FOR_LINE_PLOT if self.has_line else HEIGHT_FOR_ROWS

@@ -134,7 +134,8 @@ class SizedPane:
         for line in lines:
             y = top + line.size * LEADING / 2
             if self.pane.is_closeup:
-                shapes += badge(self.pane.number, BADGE_RADIUS, y)
+                if line is lines[0]:
+                    shapes += badge(self.pane.number, BADGE_RADIUS, y)
                 shapes += self._heading_labels(renderer, line, BADGE_ROOM, y)
             else:
                 shapes += self._heading_labels(renderer, line, -NAMES_WIDTH, y)

@@ -55,6 +55,15 @@ def test_plot_of_a_few_elections_gets_a_narrow_image(front):
 
 
 @pytest.mark.parametrize(
+    ("suffix", "is_interactive"), [(";", False), (".figure.cannot_be_copied = threading.Lock()", True)]
+)
+def test_plot_of_elections_is_a_plain_image_if_it_has_no_narrow_one(front, suffix, is_interactive):
+    cell = front.finish(front.start(f"plot.elections(timeline){suffix}", allow_stdin=is_interactive))
+    [output] = front.answers(cell, "display_data", "stream", "error")
+    assert set(output["data"]) == {"text/plain", "image/png"}
+
+
+@pytest.mark.parametrize(
     "code",
     [
         "timeline.plot(figsize=(8, 4));",

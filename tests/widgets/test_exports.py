@@ -98,6 +98,12 @@ def test_png_shows_text(weight):
     assert darkest < 100
 
 
+def test_failed_conversion_keeps_the_output_and_reports_the_error():
+    output = exports.with_png({"text/plain": "3 peers", "text/html": "<img>"}, "not an SVG")
+    assert output["text/html"] == "<img>" and "image/png" not in output
+    assert re.match(r"3 peers\nThis widget could not be converted to an image \(\w+Error: ", output["text/plain"])
+
+
 def test_text_says_how_to_install_resvg_if_it_is_missing(monkeypatch):
     monkeypatch.setitem(sys.modules, "resvg_py", None)
     output = exports.with_png({"text/plain": "3 peers", "text/html": "<img>"}, document([], 10, 10, ""))

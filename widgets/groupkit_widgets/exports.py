@@ -14,6 +14,7 @@ import zlib
 from pathlib import Path
 from typing import Any, Final
 
+from groupkit.internal.kernel_requests import current_request, is_batch_run
 from groupkit.runtime.notebook.cells import CELLS
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
@@ -22,12 +23,13 @@ SVG_PIXELS_PER_METRE: Final = 96 / 0.0254
 PNG_HEADER_BYTES: Final = 33  # The signature and the IHDR chunk.
 FONT_FILES: Final = ("DejaVuSans.ttf", "DejaVuSans-Bold.ttf")
 MISSING_RESVG: Final = "To export this widget as an image, run: pip install resvg-py"
+FAILED_CONVERSION: Final = "This widget could not be converted to an image ({error}). Try: pip install -U resvg-py"
 
 
 def in_document_cell() -> bool:
     """Whether a batch run is executing one of the notebook's own cells."""
     request = _request()
-    return request.get("allow_stdin") is False and request.get("store_history") is True
+    return is_batch_run(request) and request.get("store_history") is True
 
 
 def in_tool_cell() -> bool:
@@ -36,26 +38,29 @@ def in_tool_cell() -> bool:
     Voila executes all cells in this way. It shows live widgets, so it needs no PNG.
     """
     request = _request()
-    return request.get("allow_stdin") is False and request.get("store_history") is False
+    return is_batch_run(request) and request.get("store_history") is False
 
 
 def _request() -> dict[str, Any]:
     """Returns the content of the message that the kernel is handling, or an empty dict outside a kernel."""
-    message: dict[str, Any] = {}
+    request: dict[str, Any] = {}
     with CELLS:
-        message = getattr(jupyter_shell(), "get_parent", dict[str, Any])() or {}
-    return message.get("content") or {}
+        request = current_request(jupyter_shell())
+    return request
 
 
 def with_png(output: dict[str, str], svg: str) -> dict[str, str]:
     """Returns a copy of ``output``, which is keyed by MIME type, with a PNG of ``svg``.
 
-    Without resvg-py, an export shows the output's plain text instead of an image, so that text says what to install.
+    If the conversion fails, an export shows the output's plain text instead of an image, so that text says what to do.
     """
     try:
         return {**output, "image/png": as_png(svg)}
     except ImportError:
-        return {**output, "text/plain": f"{output['text/plain']}\n{MISSING_RESVG}"}
+        advice = MISSING_RESVG
+    except Exception as error:
+        advice = FAILED_CONVERSION.format(error=f"{type(error).__name__}: {error}")
+    return {**output, "text/plain": f"{output['text/plain']}\n{advice}"}
 
 
 def as_png(svg: str) -> str:

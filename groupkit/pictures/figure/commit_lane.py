@@ -61,12 +61,13 @@ def commit_lane(
     total: bool,
     rates: Sequence[Rate],
     badges: Sequence[tuple[int, float]],
+    narrowing: float = 1.0,
 ) -> Layers:
     """Returns the shapes of the commit index chart. This reserves space on ``canvas``, so each call needs a new one.
 
     ``violations`` are marked on the group's line. If ``total`` is true, the final index is written at the end of that
     line. ``rates`` are the commit rates that the headline compares: the usual rate, followed by the slow ones.
-    ``badges`` has a ``(number, x)`` pair for each close-up to be marked.
+    ``badges`` has a ``(number, x)`` pair for each close-up to be marked. For ``narrowing``, see ``lag_shapes``.
     """
     histories = find_histories(canvas, content.leaders)
     falls = [fall for fall in canvas.commits.falls if canvas.start <= fall.time <= canvas.end]
@@ -99,7 +100,7 @@ def commit_lane(
 
     # Lagging peers use the remaining space. The grid comes last, because it leaves a gap for each label.
     _reserve_edges(canvas, content.outages)
-    lags, lag_labels = lag_shapes(canvas, content.faults, list(histories.group.colours.values()))
+    lags, lag_labels = lag_shapes(canvas, content.faults, list(histories.group.colours.values()), narrowing)
     grid = canvas.grid()
 
     return Layers(

@@ -1,8 +1,8 @@
 """Draws a thin line for each *lag*: a period in which a peer's commit index is behind the group's.
 
 A lag is drawn only if it is long enough and deep enough, and if its label fits. These limits are in pixels, so zooming
-in reveals lags that are omitted from the chart of a long run. A label never extends beyond the period in which all the
-peers that it names are behind.
+in reveals lags that are omitted from the chart of a long run. A label does not extend beyond the period in which all
+the peers that it names are behind, except in the narrow image of a figure.
 
 Peers that hold a conflicting history do not count as lagging; see ``histories.py``.
 """
@@ -31,14 +31,17 @@ class Lag(NamedTuple):
     indexes: dict[int, int]
 
 
-def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) -> tuple[list[Shape], list[Label]]:
+def lag_shapes(
+    canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str], narrowing: float = 1.0
+) -> tuple[list[Shape], list[Label]]:
     """Returns the shapes (shading and lines) of the lags, and their labels.
 
-    ``colours`` holds the colour of the group's line in each column.
+    ``colours`` holds the colour of the group's line in each column. In the narrow image of a figure, ``narrowing`` is
+    the chart's width as a fraction of that in the wide image. The limits are relaxed so that both show the same lags.
     """
     groups: list[list[Lag]] = []  # Lags that are drawn as one line, because the peers fall behind together.
     for peer in canvas.commits.peers:
-        for lag in _lags(canvas, peer):
+        for lag in _lags(canvas, peer, MIN_LENGTH * narrowing):
             together = next((group for group in groups if _run_together(canvas, group[0], lag)), None)
             if together is None:
                 groups.append([lag])
@@ -56,7 +59,10 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
         points = canvas.curve(first, [lag.indexes.get(n, canvas.group[n]) for n in range(first, last + 1)])
         reserved = len(canvas.segments)
         line = canvas.line(points, "idle", 1.1, dashed=max(lag.indexes.values()) < canvas.index.low)
-        if not (label := _label(canvas, group, lag, faults)):
+        label = _label(canvas, group, lag, faults)
+        if not label and narrowing < 1:
+            label = _label(canvas, group, lag, faults, overhang=len(lag.indexes) * (1 / narrowing - 1))
+        if not label:
             del canvas.segments[reserved:]
             continue
         is_alone = not any(other is not group and other[0].indexes.keys() & lag.indexes.keys() for other in groups)
@@ -69,10 +75,10 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
     return shapes, labels
 
 
-def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]) -> list[Label]:
+def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar], overhang: float = 0.0) -> list[Label]:
     """Returns a label such as "b, c behind" next to the line of ``lag``, naming all the peers in ``group``.
 
-    The list is empty if the label does not fit.
+    The list is empty if the label does not fit. It may extend ``overhang`` pixels beyond each end of the lag.
     """
     first, last = max(min(one.indexes) for one in group), min(max(one.indexes) for one in group)
     peers = {one.peer for one in group}
@@ -93,7 +99,8 @@ def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]
         places: list[Place] = [(x, y + OFF, "center"), (x + 2, y + OFF, "left"), (x, y - OFF, "center")]
         if canvas.index.apart(index, canvas.group[column]) < 3 * OFF:
             places.pop()  # Above the line, the label would appear to belong to the group's line.
-        if label := canvas.label([f"{name} {word}" for name in names_of(peers)], places, "quiet", within=(left, right)):
+        within = left - overhang, right + overhang
+        if label := canvas.label([f"{name} {word}" for name in names_of(peers)], places, "quiet", within=within):
             return label
     return []
 
@@ -111,7 +118,7 @@ def _why_behind(peers: set[str], time: float, faults: Sequence[Bar]) -> tuple[st
     return "behind", []
 
 
-def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
+def _lags(canvas: Canvas, peer: str, min_length: float) -> Iterator[Lag]:
     """Yields the periods in which a peer is visibly behind the group."""
     commits, group = canvas.commits, canvas.group
     indexes = [max(commits.peers[peer].at(time), commits.kept[peer].at(time)) for time in canvas.times]
@@ -134,7 +141,7 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
         start, end = canvas.times[first], canvas.times[last - 1] + 3 * canvas.time.unit
         # Skip a lag during which writes were lost. That loss is drawn as a red wedge (see ``fall_marks.py``).
         is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)
-        if not is_in_wedge and len(_deep(canvas, lag)) >= MIN_LENGTH:
+        if not is_in_wedge and len(_deep(canvas, lag)) >= min_length:
             yield lag
 
 

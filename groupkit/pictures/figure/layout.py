@@ -174,13 +174,20 @@ class Layout:
             yield Label(label.text, label.middle, self.outages_y, "ink", "center", TEXT)
 
     def commits(
-        self, index: Scale, total: bool = True, rates: Sequence[Rate] = (), badges: Sequence[tuple[int, float]] = ()
+        self,
+        index: Scale,
+        total: bool = True,
+        rates: Sequence[Rate] = (),
+        badges: Sequence[tuple[int, float]] = (),
+        narrowing: float = 1.0,
     ) -> Layers:
         """Returns the shapes of the commit index chart, using ``index`` as its y scale.
 
         If ``total`` is true, the final index is written at the end of the line. Close-ups omit it, because it would be
         mistaken for the final index of the whole run. ``rates`` are the commit rates that the headline compares.
-        ``badges`` has a ``(number, x)`` pair for each close-up to be marked.
+        ``badges`` has a ``(number, x)`` pair for each close-up to be marked. For ``narrowing``, see ``lag_shapes``.
         """
         canvas = Canvas(self.content, self.time, index, self.measure)
-        return commit_lane(self.content, canvas, violations=self._on_line, total=total, rates=rates, badges=badges)
+        return commit_lane(
+            self.content, canvas, violations=self._on_line, total=total, rates=rates, badges=badges, narrowing=narrowing
+        )
