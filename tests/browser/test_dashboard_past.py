@@ -38,7 +38,7 @@ TWICE = """async (source) => {
     rows: [], msgs: [], late: [], fates: [], says: [],
   });
   store.receive(everything(5, 10));
-  store.lookAt(0);
+  store.shown.rewind(0);
   store.receive(everything(20, 30));
   store.tryAnotherFuture(); // while the pictures still show 20 s
   const { page, id } = sent.findLast((message) => message.do === "past");

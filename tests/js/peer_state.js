@@ -13,7 +13,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   if (frame) store.receive({ ...frame, n: (store.sequence ?? 0) + 1 });
   if (columns) return console.log(JSON.stringify(indexes.map((index) => leftEdgeOf(columns, index))));
 
-  store.lookAt(time);
+  store.shown.rewind(time);
   const states = Object.fromEntries(store.meta.peers.map((name) => [name, peerStateOf(store, name)]));
   const marks = Object.fromEntries(followersBehind(store.cluster().leader(), expected));
   console.log(JSON.stringify({ states, marks }));

@@ -32,10 +32,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   if (message) store.receive(message);
   if (select) view.choose(select);
   if (reset) view.reset("whole");
-  if (rewind !== undefined) {
-    store.lookAt(rewind);
-    view.reportTime();
-  }
+  if (rewind !== undefined) store.shown.rewind(rewind);
 
   const answer = {
     sent: sent.splice(0),

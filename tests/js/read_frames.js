@@ -27,9 +27,9 @@ import { Store } from "../../groupkit/pictures/js/run/store.js";
 import { measure, tallOf } from "./tall.js";
 
 const at = (store, time, read) => {
-  store.viewTime = time;
+  store.shown.rewind(time);
   const found = read(store);
-  store.viewTime = null;
+  store.shown.rewind(null);
   return found;
 };
 

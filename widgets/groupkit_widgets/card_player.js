@@ -37,16 +37,17 @@ export class CardPlayer {
   // as the last step.
   get time() {
     const { store, card } = this.openCard;
-    return this.explanation.isPlaying && card ? clamp(store.time, card.start, card.end) : this.explanation.chosenTime;
+    return this.explanation.isPlaying && card ? clamp(store.time, card.start, card.end) : store.shown.chosen;
   }
 
   // Starts the replay at the current step, or stops it there.
   toggle() {
-    const { openCard, explanation } = this;
+    const { openCard } = this;
+    const { shown } = openCard.store;
     const index = Math.max(0, openCard.current);
     if (!this.isActive) this.playFrom(index);
     else if (openCard.canSelect(index)) openCard.select(index);
-    else explanation.leaveFor(explanation.chosenTime);
+    else shown.rewind(shown.chosen);
   }
 
   /** @param {number} index */

@@ -20,8 +20,8 @@ export class DashboardCard extends CardPanel {
    * @param {HTMLElement} root
    */
   constructor(rewinding, chart, root) {
-    const { openCard, player, explanation, visiblePanes } = rewinding;
-    super(openCard, { player, zoomTo: (band) => chart.zoomTo(band), onDismiss: () => explanation.leaveFor(null) });
+    const { store, openCard, player, explanation, visiblePanes } = rewinding;
+    super(openCard, { player, zoomTo: (band) => chart.zoomTo(band), onDismiss: () => store.shown.backToNow() });
     this.rewinding = rewinding;
     this.root = root;
     chart.offerCards(openCard);
@@ -59,7 +59,7 @@ export class DashboardCard extends CardPanel {
     this.#isInUse = this.isOpen || isReplay;
     const hasReplayBegun = isReplay && this.next.hidden;
     const hasReplayEnded = !isReplay && !this.next.hidden;
-    const isRingBehind = this.isOpen && this.rewinding.isRingBehind;
+    const isRingBehind = this.isOpen && store.shown.state === "loading";
     this.keepsRing = isRingBehind && (isReplay || hasReplayEnded || this.keepsRing);
     this.next.hidden = !isReplay;
     setData(this.root, {

@@ -49,7 +49,7 @@ export class FeedPanel {
   }
 
   lookAt(item) {
-    if (item) this.store.lookAt(Number(item.dataset.time));
+    if (item) this.store.shown.rewind(Number(item.dataset.time));
   }
 
   showReason(item, open) {

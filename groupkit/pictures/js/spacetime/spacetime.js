@@ -28,7 +28,7 @@ export class SpaceTimePanel extends CanvasPanel {
       h("div", { class: "gk-zoom" }, zoom("+", "Show less time", "+", 0.5), zoom("−", "Show more time", "-", 2)), this.box);
     const look = (event) => {
       const time = axis.time(pointIn(this.canvas, event)[0]);
-      store.lookAt(time >= axis.now ? null : time);
+      store.shown.rewind(time >= axis.now ? null : time);
     };
     this.canvas.addEventListener("pointerdown", (event) => {
       if (event.button !== 0) return;
