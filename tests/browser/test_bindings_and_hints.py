@@ -66,7 +66,7 @@ def test_wait_hints_and_app_tracebacks_appear_below_the_cells_that_they_belong_t
         nb.locator(f"[data-peer={peer}][data-role=down]").first.wait_for()
     for cell, what in ((4, "of the cluster"), (5, "on b")):
         nb.run_cell(cell, wait=False)
-        nb.wait_output(cell, rf"Still waiting for leader_changed\(\) {what}: 3 of 5 peers are down")
+        nb.wait_output(cell, rf"Waiting for leader_changed\(\) {what}\.[^]*Cause: 3 of 5 peers are down")
         nb.interrupt()
         nb.wait_done(check=False)
     nb.save()

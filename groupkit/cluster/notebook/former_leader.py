@@ -24,6 +24,7 @@ REASONS = {  # by the code in an "unseated" row
     "no_quorum": "it had not heard from a majority for an election timeout (the `check_quorum` rule)",
     "removed": "it was removed from the voters",
 }
+ADVICE = "To write before {peer} steps down, put both calls in one cell: the fault, and then the write."
 
 
 class _Failure(NamedTuple):
@@ -65,19 +66,20 @@ def why_stepped_down(rows: Sequence[Row], peer: str) -> str:
 
     The result is also "" if its leadership ended with a crash.
     """
-    reason = ""
+    reason, was_stranded = "", False
     next_state: tuple[float, int] | None = None  # The time and term of the state that followed the current row.
     for row in reversed(rows):
         match row:
             case (_, "unseated", name, _, (code,)) if name == peer:
-                reason = REASONS.get(code, "")
+                reason, was_stranded = REASONS.get(code, ""), code == "no_quorum"
             case (time, "state", name, role, term, leader) if name == peer:
                 if role == "leader" and next_state is not None:
                     stepped_down, next_term = next_state
                     if not reason and next_term > term:
                         reason = f"it learned that term {next_term} had begun"
                     text = f"{peer} was the leader of term {term}, but stepped down at {stepped_down:.1f} s"
-                    return f"{text} because {reason}." if reason else f"{text}."
+                    text = f"{text} because {reason}." if reason else f"{text}."
+                    return f"{text}\n{ADVICE.format(peer=peer)}" if was_stranded else text
                 if role == "down" or leader is not None:
                     return ""
                 next_state = time, term

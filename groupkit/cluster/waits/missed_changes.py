@@ -202,9 +202,20 @@ class MissedChangeSearch:
 
         Unless ``beyond_causes`` is true, the search stops at a fault or a command that may yet resolve the wait.
         """
+        missed = self.last_missed(beyond_causes=beyond_causes)
+        if missed is None:
+            return ""
+        time, words = missed
+        return (
+            f"it has missed a change, {self.called_at - time:.3f} virtual seconds before the call: {words}. To "
+            f"miss none, write change = {self._call} first, then cause the change, then await change"
+        )
+
+    def last_missed(self, *, beyond_causes: bool) -> tuple[float, str] | None:
+        """Returns the time and the description of the most recent missed change, or None. See ``_find``."""
         recorder = self._recorder
         if recorder is None or not recorder.inputs:
-            return ""
+            return None
         rows = recorder.rows
         _, first_call_time, *_ = recorder.inputs[0]  # changes before the first call are part of the cluster's start-up
         # The stored counts include old rows that the recorder has since dropped, but indexes into ``rows`` do not.
@@ -219,11 +230,8 @@ class MissedChangeSearch:
             if not (before_call and kind in self.change.row_kinds and self._peer in (None, peer)):
                 continue
             if words := self.change.describe(row, partial(self._earlier, rows, range(oldest, place))):
-                return (
-                    f"it has missed a change, {self.called_at - time:.3f} virtual seconds before the call: {words}. To "
-                    f"miss none, write change = {self._call} first, then cause the change, then await change"
-                )
-        return ""
+                return time, words
+        return None
 
     def _is_cause(self, row: Row) -> bool:
         """Whether ``row`` is a fault or a request that could cause this kind of change."""
@@ -255,6 +263,27 @@ class ChangeWait(RevealingWait[T]):
         if not self.done():
             self.search.note_returned()
         super().resolve(value)
+
+    def _note_without_obstacle(self) -> str:
+        search = self.search
+        if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) and (leader := self._current_leader()):
+            return (
+                f"Waiting for a new leader. {leader} still leads; click it to kill it.\n"
+                "Or interrupt this cell, and await `leader_elected()` for the current leader."
+            )
+        if (missed := search.last_missed(beyond_causes=True)) is None:
+            return ""
+        time, words = missed
+        return (
+            f"Waiting for {self.what}. Interrupt this cell, and put both calls in one cell: the action and this wait.\n"
+            f"It missed a change at {time:.1f} s: {words}."
+        )
+
+    def _current_leader(self) -> str | None:
+        host, changes = self.search.host, self.search.run.changes
+        if host is not None:
+            return host.node.leader
+        return None if changes is None else changes.leader()
 
     def why(self) -> str:
         """Returns a message explaining why the wait has not finished: an obstacle, a missed change, or both."""

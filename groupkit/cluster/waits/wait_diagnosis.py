@@ -27,6 +27,7 @@ from groupkit.cluster.notebook.earlier_clusters import why_stale
 from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority, side_of, steady_leader
 from groupkit.raft.protocol import LEADER
+from groupkit.runtime.notebook.waiting_note import SteadyGroup
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
@@ -112,7 +113,8 @@ def _why_settled(hosts: Sequence[RaftHost], clients: Collection[Client], writes:
         return ""
     if writes is Writes.NOTHING:
         slow_disk = any(host.process.write_time for host in hosts)  # a write may delay heartbeats and cause an election
-        return "" if slow_disk else f"{leader.id} leads, and all running peers follow it: writes do not change that"
+        reason = SteadyGroup(f"{leader.id} leads, and all running peers follow it: writes do not change that")
+        return "" if slow_disk else reason
     running = [host for host in hosts if host.awake]
     names = {host.id for host in running}
     # ``by_moving`` also counts clients that use another peer now but may switch to one of these peers.

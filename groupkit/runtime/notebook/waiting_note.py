@@ -33,6 +33,10 @@ class PeerStopped(str):
     state: str  # "down" or "frozen"
 
 
+class SteadyGroup(str):
+    """The reason why a wait is stuck, if nothing is wrong: all running peers follow one leader."""
+
+
 class WaitingNote:
     """The note for ``wait``, which ``cell`` is blocked on. Creating it displays it."""
 
@@ -51,30 +55,41 @@ class WaitingNote:
         self._note.update(self._text(reason))
 
     def _text(self, reason: str) -> str:
-        heading = f"Still waiting for {self.wait.what}{self._explanation}"
-        return f"{heading}\n{self._advice()}" if reason else heading
+        """Returns the note, whose first line says what to do."""
+        wait = self.wait
+        heading = f"Waiting for {wait.what}."
+        if not reason:
+            return heading
+        if nested_wait() is not None:  # The kernel does not handle clicks during ``run_sync``.
+            return f"{heading} To stop, interrupt this cell.\nCause{self._explanation}"
+        if self._pump.paused:
+            return (
+                f"{heading} The clock is paused; press Play in a dashboard.\n"
+                "Or interrupt this cell and call `cluster.clock.resume()`."
+            )
+        obstacle = wait.stuck()
+        if isinstance(obstacle, PeerStopped):
+            return (
+                f"{heading} {obstacle.peer} is {obstacle.state}; press Recover in a dashboard.\n"
+                f"Or interrupt this cell and {self._alternative_to_peer()}."
+            )
+        if (not obstacle or isinstance(obstacle, SteadyGroup)) and (note := wait._note_without_obstacle()):
+            return note
+        return f"{heading} Use a dashboard, or interrupt this cell.\nCause: {obstacle or reason}."
 
     def _explain(self, reason: str) -> str:
-        """Returns the end of the note's first sentence."""
+        """Returns the reason, as the end of a sentence."""
         if self._pump.paused:
             return ": the clock is paused."
         if isinstance(obstacle := self.wait.stuck(), PeerStopped):  # ``reason`` may add less important causes.
             return f": {obstacle.peer} is {obstacle.state}."
         return f": {reason}." if reason else "."
 
-    def _advice(self) -> str:
-        if nested_wait() is not None:  # The kernel does not handle clicks during ``run_sync``.
-            return "To stop waiting, interrupt this cell."
-        if self._pump.paused:
-            return "Press Play in a dashboard, or interrupt this cell and call `cluster.clock.resume()`."
-        if not isinstance(self.wait.stuck(), PeerStopped):
-            return "You can use a dashboard while this cell waits. To run other code, interrupt the cell."
+    def _alternative_to_peer(self) -> str:
         if self.wait.what.startswith(("leader_changed(", "leader_elected(")):
             # ``leader_changed()`` would hang again, because the election is over by the time the user has read this.
-            alternative = "await `cluster.when().leader_elected()`, which watches all peers"
-        else:
-            alternative = "use another peer"
-        return f"Press Recover in a dashboard, or interrupt this cell and {alternative}."
+            return "await `cluster.when().leader_elected()`"
+        return "use another peer"
 
     def _poll(self) -> None:
         # A done callback would not do, because a wait counts as awaited for as long as it has any callback.

@@ -83,6 +83,7 @@ def test_step_down_is_explained_only_while_the_peer_knows_no_later_leader(fault,
             assert text == ""
         else:
             assert text.startswith(start + ("was removed" if fault == "remove" else "had not heard from a majority"))
+            assert ("put both calls in one cell" in text) is (fault != "remove")
         assert [why_stepped_down(cluster.recorder.rows, peer) for peer in others(cluster, leader)] == ["", ""]
 
     run(main)

@@ -43,7 +43,7 @@ def versions(front, request):
 def test_still_waiting_notice_shows_the_current_cause_and_shrinks_to_one_line_on_success(front):
     play, recover = front.id_of("play"), front.id_of("recover")
     request = front.start("cluster.kill('a', 'b'); cluster.clock.pause(); await cluster.when().leader_elected()")
-    front.wait_text(request, "the clock is paused.\nPress Play")
+    front.wait_text(request, "The clock is paused; press Play")
     front.click(play)
     front.wait_update(request, "2 of 3 peers are down")
     front.click(recover)
@@ -55,11 +55,11 @@ def test_still_waiting_notice_about_a_dead_peer_gives_working_advice_and_survive
     # The wait has also missed a change of leader, but the note reports only the more important cause.
     front.run("await cluster['a'].group.transfer_leadership('b'); await cluster.clock.advance(1)")
     request = front.start("cluster.kill('b'); await cluster['b'].group.when().leader_changed()")
-    front.wait_text(request, "Still waiting")
+    front.wait_text(request, "Waiting for")
     front.interrupt()
     front.finish(request)
     first, *_, last = versions(front, request)
-    assert first.startswith("Still waiting for leader_changed() on b: b is down.\nPress Recover")
+    assert first.startswith("Waiting for leader_changed() on b. b is down; press Recover")
     assert last == "Stopped waiting for leader_changed() on b: b is down."
     advised_call = first.split("`")[1]
     assert front.run(f"print(await {advised_call})") in ("a", "c")
@@ -73,11 +73,31 @@ recover.on_click(lambda _: task.get_loop().call_soon_threadsafe(clicked.set))
 wait = cluster["b"].group.when().voters_changed()
 await asyncio.wait([wait, asyncio.create_task(clicked.wait())], return_when="FIRST_COMPLETED")
 await asyncio.Event().wait()""")
-    front.wait_text(request, "Still waiting")
+    front.wait_text(request, "Waiting for")
     front.click(recover)
     front.wait_update(request, "Stopped waiting for voters_changed() on b")
     front.interrupt()
     front.finish(request)
+
+
+@pytest.mark.parametrize(
+    ("before", "wait", "beginning"),
+    [
+        ("", "cluster.when().leader_changed()", "Waiting for a new leader. a still leads; click it to kill it.\n"),
+        ("cluster.client(); cluster.kill('a')", "group.when().leader_changed()", "Waiting for a new leader. c still"),
+        ("group.execute('x')", "group.when().log().advanced()", "Waiting for log().advanced() on b. Interrupt this"),
+        ("cluster.kill('a', 'c')", "group.when().leader_changed()", "Waiting for leader_changed() on b. Use a dash"),
+    ],
+)
+def test_waiting_note_is_short_and_begins_with_what_to_do(front, before, wait, beginning):
+    front.run(f"group = cluster['b'].group\n{before}\nawait cluster.clock.advance(10)")
+    request = front.start(f"await {wait}")
+    front.wait_text(request, "Waiting for")
+    front.interrupt()
+    front.finish(request)
+    note = versions(front, request)[0]
+    assert note.startswith(beginning)
+    assert len(note.splitlines()) == 2 and len(note) < 200
 
 
 def test_custom_logging_handler_receives_the_still_waiting_hint_instead_of_the_notebook_notice(front):
