@@ -120,6 +120,11 @@ class AutoPause:
         """Whether a play-out has started and has not ended. It does not advance while the clock is paused."""
         return self._play_out is not None
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether the clock is waiting, and is neither paused nor about to start a play-out. Widgets show this."""
+        return self.is_waiting and self._play_out is None and not self._pump.paused
+
     def lets_time_pass(self) -> bool:
         """Whether the pump should run events now. Call this only when every task is blocked."""
         pump = self._pump
@@ -143,7 +148,8 @@ class AutoPause:
     def run_while(self, condition: Callable[[], bool]) -> None:
         """Keeps the clock running until ``condition()`` is false for the first time."""
         self._conditions = [*(earlier for earlier in self._conditions if earlier()), condition]
-        self._pump.yield_to_tasks()
+        if self.is_active:
+            self._pump.yield_to_tasks()
 
     # -- actions and play-outs
 

@@ -7,6 +7,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from groupkit import Network
+from groupkit.cluster.network import run_of
+from groupkit.cluster.settling import longest_election_timeout
 from groupkit.runtime.futures import Wait
 from groupkit.timeline.schema import KIND
 from groupkit_widgets.dashboard import next_change
@@ -14,6 +16,7 @@ from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
 CLOCK_ACTIONS = frozenset({"pause", "resume", "step", "pace"})  # These values of "do" affect only the clock.
+TIMEOUTS_PER_RUN = 2  # The *Run* button runs a waiting clock for this many election timeouts.
 
 
 class _Stop(NamedTuple):
@@ -52,7 +55,8 @@ class ClockActions:
             case "resume":
                 clock.resume()
             case "step":
-                clock.pause()
+                # A step must not turn a pause that lasts until the next ``await`` into one that needs *Play*.
+                clock.pause(until="await" if run_of(network).pump.on_foreground_await else None)
                 self._pending_step = clock.step()
                 self.call_after_step(self._forget_step)
 
@@ -83,6 +87,11 @@ class ClockActions:
         if self._last_stop is not None and self._last_stop.is_current(network):
             return self._last_stop.caption
         return next_change.newest_change(network) or _slow_motion_caption(network)
+
+
+def seconds_to_run(network: Network) -> float:
+    """Returns the virtual seconds for which the *Run* button runs the clock, rounded to one significant digit."""
+    return float(f"{TIMEOUTS_PER_RUN * longest_election_timeout(run_of(network).world):.1g}")
 
 
 def pace_of(request: Request) -> float:

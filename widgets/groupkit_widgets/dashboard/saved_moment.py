@@ -5,7 +5,7 @@ A notebook that is opened without a kernel shows a static image, the *still*, in
 
 A notebook may show the same kind of widget for the same cluster in several cells. Only the image of the most recently
 displayed widget keeps following the cluster. Each earlier image reverts to its *own moment*, so that it matches the
-text around it. That is the end of its cell, or the outcome of the last click in that widget.
+text around it. That is the end of its cell and any play-out, or the outcome of the last click in that widget.
 
 Drawing blocks the kernel, and takes longer as a run grows. Between cells and clicks, the images of a cluster are
 therefore redrawn together, and each redraw is followed by a pause in proportion to its cost.
@@ -21,6 +21,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from groupkit.cluster.network import run_of
+from groupkit.runtime.notebook.cells import before_each_cell
 from groupkit_widgets.saved import SavedWidget
 
 if TYPE_CHECKING:
@@ -105,6 +106,17 @@ class SavedClusterWidget(SavedWidget):
     def _cell_ended(self) -> None:
         self._calls_at_click = None
         self._update_still()
+        network = self._network_ref()
+        if self._in_its_cell and network is not None and run_of(network).pump.autopause.is_playing_out:
+            before_each_cell[self._end_own_moment] = None
+        else:
+            self._in_its_cell = False
+
+    def _end_own_moment(self) -> None:
+        """Draws the outcome of the play-out that followed this widget's cell, just before the next cell begins."""
+        del before_each_cell[self._end_own_moment]
+        if self.comm is not None:
+            self._update_still()
         self._in_its_cell = False
 
     def _clicked(self, *, on_group: bool) -> None:

@@ -27,6 +27,14 @@ class Story(TypedDict):
     reading: bool  # Whether the clock is nearly paused so that the viewer can read the caption.
 
 
+class AutoPauseStatus(TypedDict):
+    """The state of a clock with autopause."""
+
+    waiting: bool  # False while the clock is running or paused.
+    run: float  # The virtual seconds for which the *Run* button runs the clock.
+    skipped: float  # The virtual seconds that were skipped because the latest cell started early.
+
+
 class Status(TypedDict):
     """The keys that describe the current state. Every frame has all of them, and a change to any counts as ``news``."""
 
@@ -34,7 +42,8 @@ class Status(TypedDict):
     speed: float  # The effective pace, which slow motion and *Next change* may have changed.
     slow: str | None  # The kind of slow-motion scene; "" between scenes, and None while slow motion is off.
     story: Story | None  # None while slow motion is off.
-    paused: bool
+    paused: bool  # Also true while the clock is waiting, because of autopause.
+    autopause: AutoPauseStatus | None  # None unless autopause is in effect.
     ended: str  # Why the simulation has ended, or "".
     faults: int | None  # The seed of the random faults, while they are on.
     broken: bool  # Whether ``recover`` has anything to do.
