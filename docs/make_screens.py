@@ -18,7 +18,7 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7, autopause=True)\ncluster.client(every=0.2)\nDashboard(cluster)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
     "cluster.timeline.plot(figsize=(6, 2.5));",
@@ -49,11 +49,8 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    lab.page.wait_for_timeout(2500)  # the client writes
-    notebook.run_cell(1, wait=False)  # or the election may be over before the next cell awaits it
-    notebook.run_cell(2)
-    lab.page.wait_for_timeout(2000)
-    notebook.run_cell(3)
+    for cell in (1, 2, 3):
+        notebook.run_cell(cell)
     notebook.outputs()  # waits until they are drawn
     notebook.click("Explain")
     notebook.locator(".gk-card [aria-current=step]").wait_for()
