@@ -156,22 +156,29 @@ def explain_outage(nb, plot):
 
 
 def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explanation(notebook):
-    first, second, third = code_of("README.md", "A first cell")
+    first, *cells = code_of("README.md", "A first cell")
     fast = first.replace("seed=7", "seed=7, pace=5")
     later = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(8)"
-    nb = on_laptop(notebook, [fast, second, third, later], shared=False)
+    nb = on_laptop(notebook, [fast, *cells, later], shared=False)
     nb.page.evaluate("localStorage.clear()")  # As on a first visit, the dashboard stands beside the cells.
     shift_enter(nb, 0)
-    nb.wait_output(0, "new leader: b")
-    nb.wait_done()
-
+    nb.wait_text(".gk-side .gk-badge", "Clock is waiting")
     shift_enter(nb, 1)
+    nb.wait_output(1, "new leader: a")
+    nb.run_cell(2)
+
+    shift_enter(nb, 3)
     plot = Plot(nb)
     plot.has_height(460)
     expect(plot.root).to_be_in_viewport(ratio=0.99, timeout=PATIENCE)
     nb.wait_done()
-    ask(nb, "cluster.clock.pause()")  # Two moving pictures make a busy computer slow.
-    start, end = eval(ask(nb, "live_plot.window"))
+    nb.run_cell(4)
+    nb.run_cell(5)
+    nb.wait_text(".gk-side .gk-badge", "Clock is waiting")
+    end = float(ask(nb, "cluster.clock.now"))
+    start = float(ask(nb, "float(cluster.timeline.outages().start.iloc[-1])")) - 2
+    ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
+    plot.root.scroll_into_view_if_needed()
     plot.shows(start, end)
     expect(plot.summary).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
     expect(plot.heading).to_contain_text("the network was split")
@@ -187,11 +194,12 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     assert ask(nb, "live_plot.window, live_plot.time") == f"({(start, end)}, inf)"
 
     window = plot.select(start + 1, start + 7)
-    shift_enter(nb, 2)
+    shift_enter(nb, 6)
     nb.locator("img:not([data-gk-still] img)").nth(1).wait_for()
     assert eval(ask(nb, "committed.index[[0, -1]].tolist()")) == pytest.approx(window, abs=0.001)
 
-    nb.run_cell(3)
+    nb.run_cell(7)
+    plot.root.scroll_into_view_if_needed()
     plot.shows(*window)
     expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›Initial"), timeout=PATIENCE)
 

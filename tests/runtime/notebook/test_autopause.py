@@ -9,43 +9,11 @@ import random
 import pytest
 
 from tests.front_end import front_end, other_ipykernel
+from tests.runtime.notebook.reader import Notebook
 from tests.seeds import seeds
 
 pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
-IMPORTS = """
-import asyncio, contextlib, math
-from ipywidgets import Button
-from groupkit import *
-from groupkit.cluster.network import run_of
-from groupkit.runtime.pump import pumps_by_loop
-
-ADD = Counter.Increment(1)
-
-async def read():
-    pumps, idle_checks = pumps_by_loop[asyncio.get_running_loop()], 0
-    while idle_checks < 5:  # A clock that wrongly runs on moves during these checks.
-        await asyncio.sleep(0.001)
-        is_playing = any(pump.autopause.is_playing_out and not pump.paused for pump in pumps)
-        idle_checks = 0 if is_playing else idle_checks + 1
-    print("read", flush=True)
-
-async def write(cluster, peer):
-    while True:
-        with contextlib.suppress(CommandError):
-            await cluster[peer].group.execute(ADD, timeout=2)
-        await cluster.clock.sleep(0.7)
-
-async def app(group):
-    while True:
-        await asyncio.sleep(0.9)
-        group.feed(ADD)
-
-reader, button = Button(), Button()
-reader.on_click(lambda _: asyncio.create_task(read()))
-button.on_click(lambda _: on_click())
-"""
-CREATE = "cluster = Cluster(5, machine=Counter, seed={seed}, pace={pace}, autopause=True, app_time='virtual')"
 OTHER = "other = Cluster(3, pace=cluster.clock.pace, autopause=True)"
 TASKS = ["tasks = [asyncio.create_task(write(cluster, peer)) for peer in 'bc']", "cluster.on_leader(app);"]
 CELLS = [
@@ -71,42 +39,14 @@ CELLS = [
 RESULT = "print([(one.clock.now, one.timeline.digest()) for one in (cluster, other)])"
 
 
-class Notebook:
-    def __init__(self, front):
-        self.front, self.run = front, front.run
-        self._home = front.finish(front.start(IMPORTS))
-        self._reader, self._button, self._readings = front.id_of("reader"), front.id_of("button"), 0
-
-    def begin(self, seed=7, pace=300):
-        self.run(CREATE.format(seed=seed, pace=pace), cellId="create")
-
-    def read(self):
-        self._readings += 1
-        self.front.click(self._reader)
-        self.front.wait_text(self._home, "read", self._readings)
-
-    def click(self, code):
-        self.run(f"def on_click(): {code}")
-        self.front.finish(self.front.click(self._button))
-
-    def value(self, expression):
-        return eval(self.run(f"print(repr(({expression})))").splitlines()[-1], {"PeerId": str})
-
-    def seconds_of(self, cell):
-        """Returns how much virtual time passes during a cell and its play-out."""
-        before = self.value("cluster.clock.now")
-        self.run(cell)
-        self.read()
-        return self.value("cluster.clock.now") - before
-
-    def result_of(self, cells, seed, pace, is_patient):
-        self.begin(seed, pace)
-        for number, cell in enumerate([OTHER, *cells]):
-            request = self.front.start(cell, cellId=f"cell {number}")
-            if is_patient:
-                self.front.finish(request)
-                self.read()
-        return self.run(RESULT)
+def result_of(notebook, cells, seed, pace, is_patient):
+    notebook.begin(seed, pace)
+    for number, cell in enumerate([OTHER, *cells]):
+        request = notebook.front.start(cell, cellId=f"cell {number}")
+        if is_patient:
+            notebook.front.finish(request)
+            notebook.read()
+    return notebook.run(RESULT)
 
 
 @pytest.fixture(scope="module")
@@ -132,9 +72,9 @@ def generated_cells(seed, with_tasks):
 
 def check_same_run(notebook, seed):
     cells = generated_cells(seed, with_tasks=seed % 3 != 0)
-    patient = notebook.result_of(cells, seed, 300, is_patient=True)
-    assert notebook.result_of(cells, seed, 50, is_patient=False) == patient, cells
-    assert notebook.result_of(cells, seed, "math.inf", is_patient=False) == patient, cells
+    patient = result_of(notebook, cells, seed, 300, is_patient=True)
+    assert result_of(notebook, cells, seed, 50, is_patient=False) == patient, cells
+    assert result_of(notebook, cells, seed, "math.inf", is_patient=False) == patient, cells
 
 
 @pytest.mark.parametrize("seed", seeds(6))
@@ -281,7 +221,7 @@ def test_kernel_that_is_not_adapted_skips_without_tasks_and_shows_a_note_with_th
     cells = generated_cells(3, with_tasks=False)
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL="0") as front:
         plain = Notebook(front)
-        assert plain.result_of(cells, 3, 50, is_patient=False) == kernel.result_of(cells, 3, 300, is_patient=True)
+        assert result_of(plain, cells, 3, 50, is_patient=False) == result_of(kernel, cells, 3, 300, is_patient=True)
         assert plain.value("run_sync(cluster.clock.sleep(1))") is None
         plain.begin(pace=0.0001)
         plain.run("task = asyncio.create_task(write(cluster, 'b'))")

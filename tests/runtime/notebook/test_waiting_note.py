@@ -84,7 +84,7 @@ await asyncio.Event().wait()""")
     ("before", "wait", "beginning"),
     [
         ("", "cluster.when().leader_changed()", "Waiting for a new leader. a still leads; click it to kill it.\n"),
-        ("cluster.client(); cluster.kill('a')", "group.when().leader_changed()", "Waiting for a new leader. c still"),
+        ("cluster.client(); cluster.kill('a')", "group.when().leader_changed()", "Waiting for a new leader. b still"),
         ("group.execute('x')", "group.when().log().advanced()", "Waiting for log().advanced() on b. Interrupt this"),
         ("cluster.kill('a', 'c')", "group.when().leader_changed()", "Waiting for leader_changed() on b. Use a dash"),
     ],
