@@ -69,6 +69,16 @@ def test_documented_paxos_chooses_a_single_value_in_storms_and_searches(place):
     holds(node=task["node"], invariants=[definitions_in(place)["agreement"]], requests=[("a", 0), ("a", 1), ("b", 2)])
 
 
+@pytest.mark.further
+@pytest.mark.parametrize("place", ["17_paxos", "protocols.md"])
+def test_only_the_agreement_that_remembers_notices_a_decision_that_a_crash_has_erased(place):
+    names = definitions_in(place)
+    task = {"node": type("Forgetful", (names["Paxos"],), {"durable": ()}), "peers": 1, "crashes": 1}
+    task["requests"] = [("a", "x"), ("a", "y")]
+    holds(**task, invariants=[names["agreement"]])
+    assert explore(**task, invariants=[names["Agreement"]()], progress=False).verdict == "broken"
+
+
 @pytest.mark.slow
 def test_paxos_lesson_acceptor_passes_four_exercise_checks_and_must_persist_promised_and_accepted():
     names = definitions_in("17_paxos")
