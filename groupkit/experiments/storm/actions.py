@@ -34,6 +34,15 @@ class NewestMessage(NamedTuple):
     kind: str
 
 
+class EarlierMessage(NamedTuple):
+    """Like ``NewestMessage``, but skips the ``newer`` newest messages of that kind that are in flight on the link."""
+
+    src: str
+    dst: str
+    kind: str
+    newer: int
+
+
 class StormAction(tuple[Any, ...]):
     """A fault or client request in a storm: the tuple ``(time, verb, *arguments)``, such as ``(2.5, "kill", "a")``.
 
@@ -92,7 +101,7 @@ class StormAction(tuple[Any, ...]):
 def do_action(cluster: Cluster, action: StormAction) -> Any:
     """Performs the action immediately, ignoring its time, and returns the result of the call."""
     match action.call:
-        case (verb, NewestMessage() as message, *more):
+        case (verb, NewestMessage() | EarlierMessage() as message, *more):
             number = newest_in_flight(run_of(cluster).world, *message)
             return do(cluster, verb, number, *more) if number else None
     return do(cluster, *action.call)
@@ -101,10 +110,17 @@ def do_action(cluster: Cluster, action: StormAction) -> Any:
 def action_as_python(action: StormAction) -> str:
     """Returns the line of Python code that performs the action on a cluster named ``c``."""
     match action.call:
-        case (verb, NewestMessage() as message, *more):
-            numbers = f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {tuple(message)!r}]"
-            return f"if sent := {numbers}: c.{verb}({', '.join(['max(sent)', *map(repr, more)])})"
-    return as_python(*action.call, cluster="c")
+        case (verb, NewestMessage(src, dst, kind), *more):
+            numbers = _numbers_as_python(src, dst, kind)
+        case (verb, EarlierMessage(src, dst, kind, newer), *more):
+            numbers = f"sorted({_numbers_as_python(src, dst, kind)})[:-{newer}]"
+        case _:
+            return as_python(*action.call, cluster="c")
+    return f"if sent := {numbers}: c.{verb}({', '.join(['max(sent)', *map(repr, more)])})"
+
+
+def _numbers_as_python(src: str, dst: str, kind: str) -> str:
+    return f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {(src, dst, kind)!r}]"
 
 
 def as_actions(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:

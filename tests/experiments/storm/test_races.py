@@ -8,6 +8,7 @@ import pickle
 import time
 from collections import Counter
 from dataclasses import replace
+from itertools import permutations
 
 import pytest
 
@@ -17,6 +18,7 @@ from benchmarks.known_mistakes.invalidation import CountsAcksTwice, Invalidation
 from benchmarks.known_mistakes.quorums import LastArrivalWins, NoWriteBack, Quorums
 from groupkit import Adapter, KeyValue, Node, StormWarning, check, storm
 from groupkit.experiments.storm import command
+from groupkit.experiments.storm.actions import action_as_python
 from groupkit.experiments.storm.plan import NodePlan
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.races.race import Race
@@ -76,6 +78,22 @@ class Echo(Node):
         pass
 
 
+class Parts(Node):
+    """Sends each request to the other peers in three messages of one kind."""
+
+    durable = ("events",)
+
+    def __init__(self):
+        self.events = []
+
+    def on_client_request(self, request, value):
+        for number in range(3):
+            self.broadcast("part", job=value, number=number)
+
+    def on_part(self, sender, job, number):
+        self.events.append((job, number))
+
+
 def digit(random):
     return random.randint(1, 9)
 
@@ -111,6 +129,37 @@ def test_replaying_a_message_race_run_gives_the_same_events_in_the_same_order(se
 
     assert replayed == in_race
     assert sum(map(len, in_race)) > 30
+
+
+@pytest.mark.further
+def test_races_lose_duplicate_and_reorder_messages_of_one_kind_that_are_sent_together():
+    arrivals = {}
+    for seed in range(20):
+        for peer, events in enumerate(run_race(Parts, seed)[2]):
+            for job, number in events:
+                arrivals.setdefault((seed, peer, job), []).append(number)
+
+    orders = {tuple(numbers) for numbers in arrivals.values()}
+    assert {*permutations(range(3)), (1,), (2,)} <= orders
+    assert all(any(order.count(number) == 2 for order in orders) for number in range(3))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(3))
+def test_exported_code_of_a_race_addresses_each_of_several_messages_of_one_kind(seed, monkeypatch):
+    monkeypatch.setattr("groupkit.experiments.storm.races.race.DUPLICATE_CHANCES", [0.5])
+    plan, end, in_race = run_race(Parts, seed)
+
+    async def main():
+        cluster = groupkit.Cluster(3, node=Parts, seed=seed, latency=plan.latency)
+        for action in pickle.loads(pickle.dumps(plan)).actions:
+            if action.time > cluster.clock.now + 1e-7:
+                await cluster.clock.advance(action.time - cluster.clock.now)
+            exec(action_as_python(action), {"c": cluster})
+        await cluster.clock.advance(end)
+        return [peer.node.events for peer in cluster]
+
+    assert groupkit.run(main) == in_race
 
 
 def test_node_in_a_message_race_run_sees_a_latency_of_one_millisecond_from_its_start():
