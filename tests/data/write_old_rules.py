@@ -329,6 +329,21 @@ async def read_before_first_heartbeat():
     return cluster
 
 
+# -- Safety checks up to 0.18.0
+
+
+async def term_won_twice():
+    cluster = await led_by_a()
+    await cluster["a"].group.execute(ADD)
+    for peer in "abc":
+        cluster.kill(peer)
+        cluster.restart(peer, wipe=True)
+    await cluster.clock.sleep(0.1)
+    cluster.timeout_now("a")
+    await cluster.clock.sleep(1)
+    return cluster
+
+
 SHARED = [busy_lone_leader, late_refusal, reads_on_a_slow_disk, thaw_during_a_write, failed_transfer]
 SCRIPTS = {
     "0.10.0": [
@@ -338,6 +353,7 @@ SCRIPTS = {
     ],
     "0.11.0": [*SHARED, far_behind, slow_follower, bonded_far_behind, pipelined_fork],
     "0.16.0": [read_before_first_heartbeat],
+    "0.18.0": [term_won_twice],
 }  # fmt: skip
 
 
