@@ -33,10 +33,10 @@ too, give its nodes ``log = ()`` and ``committed = 0``.
 state before each step, because the entries that a running peer has committed must never change. This comparison starts
 afresh when the peer restarts, and ``committed`` itself is allowed to decrease.
 
-The functions themselves keep no state between calls. However, a cluster or a storm that uses them remembers the leaders
-and committed entries of your nodes, so that it can also compare against peers that have crashed. It stops doing this
-for a group once one of the group's disks has been wiped or has lost writes. ``explore`` does not keep this record, and
-compares peers with each other only within a single state.
+The functions themselves keep no state between calls. However, a cluster, a storm, ``explore`` or ``Stepping`` that uses
+them remembers the leaders and committed entries of your nodes, so that it can also compare against peers that have
+crashed or stepped down. A cluster or a storm stops doing this for a group once one of the group's disks has been wiped
+or has lost writes. A function of your own that calls these functions compares peers only within a single state.
 """
 
 from __future__ import annotations
@@ -110,6 +110,11 @@ def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
 
 
 RAFT_SAFETY: Final = (one_leader_a_term, committed_entries_equal, leader_has_committed_entries)
+PROPERTIES: Final = {  # their names in figure 3 of the Raft paper
+    "one_leader_a_term": "Election Safety",
+    "committed_entries_equal": "State Machine Safety",
+    "leader_has_committed_entries": "Leader Completeness",
+}
 
 
 def default_invariants(classes: Iterable[type]) -> Sequence[Callable[..., Any]]:

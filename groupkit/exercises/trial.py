@@ -211,7 +211,7 @@ class Trial:
         peers : int, default 3
             The number of peers.
         **options
-            Passed on to ``groupkit.explore``. By default, the search is limited by ``most_states=20_000`` and may take
+            Passed on to ``groupkit.explore``. By default, the search is limited by ``most_states=25_000`` and may take
             up to an hour, so that the mark does not depend on the speed of the computer in practice.
 
         Raises
@@ -221,7 +221,7 @@ class Trial:
         NotReached
             If the search gives up before it has finished.
         """
-        arguments = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
+        arguments = {"most_states": 25_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
         invariants = self._all_invariants(arguments)
         result = explore(invariants=invariants, **arguments)
         if result.verdict == "broken":

@@ -49,6 +49,12 @@ def test_unfinished_model_check_pickled_by_an_old_release_continues_like_a_new_o
     assert facts(ended) == facts(explore(start=search(name), progress=False))
 
 
+@pytest.mark.further
+def test_continued_search_of_an_old_release_says_that_it_ignores_earlier_leaders():
+    for begun, is_old in (stored("textbook"), True), (search("textbook"), False):
+        assert ("earlier leader or commit" in str(explore(start=begun, progress=False))) == is_old
+
+
 def test_pickled_model_check_continues_from_its_violation_like_a_new_one():
     options = {"timers": 1, "crashes": 1, "invariants": [two_receipts_at_most], "progress": False}
     ended = explore(start=stored("broken"), **options)

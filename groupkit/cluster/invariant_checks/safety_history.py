@@ -102,19 +102,27 @@ class RaftMemory:
         if standing != seen.standing:
             seen.standing = standing
             past = self._pasts[node.peers]
-            if one_leader_a_term in self._checks and _is_read(node, nodes, ("role", "term")) and acts_as_leader(node):
+            if (
+                one_leader_a_term in self._checks
+                and is_inspected(node, nodes, ("role", "term"))
+                and acts_as_leader(node)
+            ):
                 yield from _add_leader(past, node)
-            if leader_has_committed_entries in self._checks and _is_read(node, nodes, OF_RAFT) and acts_as_leader(node):
+            if (
+                leader_has_committed_entries in self._checks
+                and is_inspected(node, nodes, OF_RAFT)
+                and acts_as_leader(node)
+            ):
                 yield from _missing_entry(past, node)
         committed = getattr(node, "committed", None)
         if isinstance(committed, int) and committed != seen.committed:
             known, seen.committed = seen.committed, committed
             reads_logs = committed_entries_equal in self._checks or leader_has_committed_entries in self._checks
-            if reads_logs and _is_read(node, nodes, OF_RAFT, ("log", "committed")):
+            if reads_logs and is_inspected(node, nodes, OF_RAFT, ("log", "committed")):
                 yield from _add_entries(self._pasts[node.peers], node, known)
 
 
-def _is_read(node: Any, nodes: Nodes, *choices: tuple[str, ...]) -> bool:
+def is_inspected(node: Any, nodes: Nodes, *choices: tuple[str, ...]) -> bool:
     """Whether an invariant would inspect ``node``, if it requires one of the sets of attributes in ``choices``."""
     if all(hasattr(node, name) for name in OF_RAFT):
         return True

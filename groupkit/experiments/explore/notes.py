@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 
 from groupkit.check import Linearizable
 from groupkit.check.history_warnings import kind_of_call, unread_writes
+from groupkit.cluster.invariant_checks.watched_invariant import is_raft_safety
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Search
@@ -56,6 +57,11 @@ def assumptions(search: Search) -> Iterator[str]:
         )
     for name in sorted(search.invariants.need_all_nodes):
         yield f"{name} holds while a peer is down: this was not checked, because it raises an error without that node"
+    if search.space.raft_past is None and any(map(is_raft_safety, limits.checks(model))):
+        yield (
+            "no peer contradicts an earlier leader or commit: this was not checked, because the search was started "
+            "before version 0.19. Search again without start"
+        )
     yield from model.assumptions()
     if goal is not None:
         yield "the faults end, and an unlucky order of events does not repeat for ever"

@@ -9,7 +9,8 @@ each takes 24 bits:
 - each peer's *local state*: its node and its timers, numbered by the model;
 - each peer's *outbox*: the messages that it has sent and that are still in flight;
 - ``Left``: how many more losses, crashes and timers the limits allow, and the requests that are still to come;
-- ``Past``: the history of requests, and the invariants' *memory* (the data that they keep between calls);
+- ``Past``: the history of requests, the invariants' *memory* (the data that they keep between calls), and Raft's
+  earlier leaders and commits (``raft_past.py``);
 - the *step violation*: 0, unless the step to this state changed a log entry that its peer had committed. This check
   therefore adds no states for a correct protocol. ``checked_step`` clears the component before the next step.
 
@@ -60,6 +61,7 @@ from groupkit.experiments.explore.models.model import (
     StepOutcome,
     with_event,
 )
+from groupkit.experiments.explore.raft_past import RaftPast
 from groupkit.internal.bases import GroupkitError
 from groupkit.invariants import changed_entry, committed_entries
 
@@ -82,6 +84,7 @@ class Past(NamedTuple):
 
     history: NumberedHistory = ()  # requests and responses; empty unless an invariant or the goal needs them
     memory: int = 0  # the number that identifies the invariants' memory
+    raft: int = 0  # the number of the record of leaders and commits in ``Space.raft_past``
 
 
 WIDTH: Final = 24  # bits per component
@@ -183,12 +186,15 @@ class Space:
     - ``with_history``: whether the history of requests is part of a state.
     - ``checks_steps``: whether the step violation is part of a state (see the module docstring).
     - ``exact_order``: whether the history keeps the exact order of its events (see ``with_event``).
+    - ``raft_past``: the records of earlier leaders and commits, or None if no invariant needs them.
 
     ``state & nodes_mask`` is equal for states whose nodes are equal. ``past_mask`` selects ``Past``, ``rest_mask``
     selects both ``Left`` and ``Past``, and ``step_mask`` selects the step violation.
     """
 
-    checks_steps = exact_order = False  # defaults for older pickles, which lack these attributes
+    # Defaults for older pickles, which lack these attributes.
+    checks_steps = exact_order = False
+    raft_past: RaftPast | None = None
 
     def __init__(
         self,
@@ -198,6 +204,7 @@ class Space:
         down: Sequence[str] = (),
         checks_steps: bool = False,
         exact_order: bool = False,
+        raft_past: RaftPast | None = None,
     ) -> None:
         self.model = model
         self.ordered = ordered
@@ -205,6 +212,7 @@ class Space:
         self.with_history = with_history
         self.checks_steps = checks_steps
         self.exact_order = exact_order
+        self.raft_past = raft_past
         self._places = {peer: place for place, peer in enumerate(model.peers)}
         self._sides = [Side(peer, place, len(model.peers)) for peer, place in self._places.items()]
         self._left_shift = NOISE + 2 * WIDTH * len(self._sides)
@@ -228,7 +236,9 @@ class Space:
 
     def with_down(self, down: Sequence[str]) -> Space:
         """Returns a new space with the same settings, in which the peers in ``down`` stay down."""
-        return Space(self.model, self.ordered, self.with_history, down, self.checks_steps, self.exact_order)
+        return Space(
+            self.model, self.ordered, self.with_history, down, self.checks_steps, self.exact_order, self.raft_past
+        )
 
     # Initial states.
 
@@ -239,14 +249,16 @@ class Space:
 
     def started(self, starts: Sequence[Action], left: Left) -> State:
         """Returns the initial state after the "start" actions in ``starts``. Other peers use their first outcome."""
-        state, calls = 0, list[tuple[int, int]]()
+        state, calls, past = 0, list[tuple[int, int]](), Past()
         for side, start in zip(self._sides, self.model.starts(starts)):
             outcome = self.model.outcome(-1, start)
             if outcome.error:
                 raise HandlerFailed(outcome.error, -1, start)
             calls += outcome.calls
+            if side.peer not in self.down:
+                past = self._with_raft_facts(past, outcome.state)
             state += self._encode_peer(side, outcome.state, self._with_sent(((),) * len(self._sides), outcome))
-        return state + self.rest(left, self._with_calls(Past(), calls))  # all peers start at the same moment
+        return state + self.rest(left, self._with_calls(past, calls))  # all peers start at the same moment
 
     def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State, str]]:
         """Yields the initial state, and the state after each of ``steps``.
@@ -361,11 +373,11 @@ class Space:
     def _key(self, state: State, option: Option) -> int:
         """Returns the bits of ``state`` on which a reaction depends.
 
-        Starting at the lowest bit, these are the peer's outbox, its local state and, if the history is tracked,
+        Starting at the lowest bit, these are the peer's outbox, its local state and, if a step can change it,
         ``Past``. Each takes ``WIDTH`` bits.
         """
         key = state >> option.shift & PEER_MASK
-        return key | state >> self._past_shift << 2 * WIDTH if self.with_history else key
+        return key | state >> self._past_shift << 2 * WIDTH if self.with_history or self.raft_past else key
 
     def expand(self, states: Iterable[State], first: int, tree: Tree, any_order: bool) -> None:
         """Adds the unseen successors of ``states`` to ``tree``. Raises ``HandlerFailed``.
@@ -381,7 +393,8 @@ class Space:
         """
         # For speed, this loop uses local variables and inlines its calls: ``key`` is the result of ``_key``, and
         # ``after`` is the result of ``take``.
-        left_shift, plans, with_history, past_key = self._left_shift, self._plans, self.with_history, 0
+        left_shift, plans, past_key = self._left_shift, self._plans, 0
+        with_past = self.with_history or self.raft_past is not None
         sides = [(side.shift, side.deliveries, side) for side in self._sides]
         seen, reached, parents, sleeping = tree.seen, tree.states, tree.parents, tree.asleep
         add, react = tree.add, self._react
@@ -392,7 +405,7 @@ class Space:
             lose, repeat, timer, requests, restarts = plans[number] or self._make_plan(number)
             asleep = sleeping[place] if any_order else 0
             sleeping[place] = 0  # frees its memory
-            if with_history:
+            if with_past:
                 past_key = state >> self._past_shift << 2 * WIDTH
             for shift, by_outbox, side in sides:
                 deliveries = by_outbox.get(state >> shift & MASK)
@@ -487,9 +500,11 @@ class Space:
                 if outcome.error:
                     raise HandlerFailed(outcome.error, place, drawn)
                 change = self._encode_peer(side, outcome.state, self._with_sent(queues, outcome)) - before
-                if self.with_history and outcome.calls:
+                if self.raft_past or (self.with_history and outcome.calls):
                     past = self._past.values[key >> 2 * WIDTH]
-                    change += self._encode_past(self._with_calls(past, outcome.calls)) - self._encode_past(past)
+                    later = self._with_raft_facts(self._with_calls(past, outcome.calls), outcome.state)
+                    if later is not past:
+                        change += self._encode_past(later) - self._encode_past(past)
                 if self.checks_steps and action.kind != "restart":  # a crash may lose what is not on the disk
                     change += self._encode_step(local, outcome.state)
                 changes.append(change)
@@ -518,6 +533,11 @@ class Space:
     def _with_calls(self, past: Past, calls: Sequence[tuple[int, int]]) -> Past:
         """Returns ``past`` with one event's requests and responses added, if the history is tracked."""
         return past._replace(history=with_event(past.history, calls, self.exact_order)) if self.with_history else past
+
+    def _with_raft_facts(self, past: Past, local: int) -> Past:
+        """Returns ``past`` with the leadership and the commits of a local state added, if those are tracked."""
+        record = self.raft_past.extended(past.raft, local) if self.raft_past else past.raft
+        return past if record == past.raft else past._replace(raft=record)
 
     def _encode_past(self, past: Past) -> int:
         return self._past.number_of(past, past) << self._past_shift
@@ -576,7 +596,7 @@ class Space:
         return self._left.values[state >> self._left_shift & MASK]  # type: ignore[no-any-return]
 
     def past(self, state: State) -> Past:
-        """Returns the history and the invariants' memory in ``state``."""
+        """Returns the part of ``state`` that depends on the path to it."""
         return self._past.values[state >> self._past_shift & MASK]  # type: ignore[no-any-return]
 
     def remembering(self, state: State, memory: int) -> State:

@@ -99,7 +99,7 @@ def test_cluster_and_stepping_report_the_first_change_to_a_committed_entry():
     assert 8 < found.count(None) < 24
 
 
-def test_explore_finds_the_shortest_change_to_a_committed_entry_without_adding_states():
+def test_explore_finds_the_shortest_change_to_a_committed_entry():
     random, verdicts = Random(2), []
     for _ in range(25):
         edits = random.sample(EDITS, 3)
@@ -111,7 +111,10 @@ def test_explore_finds_the_shortest_change_to_a_committed_entry_without_adding_s
             assert (result.verdict, len(result.steps)) == ("broken", min(steps)), edits
         else:
             without = explore(Editor, 1, invariants=[one_leader_a_term], **given, progress=False)
-            assert (result.verdict, result.states) == ("holds", without.states), edits
+            assert result.verdict == "holds", edits
+            # States are added only to tell apart the paths on which a commit has since been forgotten.
+            can_forget = not {"restart", "go back", "discard"}.isdisjoint(edits)
+            assert result.states >= without.states if can_forget else result.states == without.states, edits
     assert 5 < verdicts.count("holds") < 20
 
 
@@ -162,7 +165,8 @@ def test_explore_warns_if_a_committed_entry_changed_in_the_earlier_search_that_i
 
     first = explore(Editor, 1, invariants=[has_entries], requests=[("a", "pop"), ("a", "pop")], progress=False)
     with pytest.warns(ExploreWarning, match=r"a had committed \(1, \['x'\]\) at index 1, and now has no entry there"):
-        explore(start=first, invariants=RAFT_SAFETY, requests={"a": "append"}, progress=False)
+        explore(start=first, invariants=RAFT_SAFETY, requests={"a": "pop"}, progress=False)
+    assert explore(start=first, invariants=RAFT_SAFETY, requests={"a": "append"}, progress=False).verdict == "broken"
 
 
 def test_command_that_is_unequal_to_its_own_copy_is_not_reported_as_changed():

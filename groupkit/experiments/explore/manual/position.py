@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import count, product
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.judge import Judge
@@ -27,13 +27,7 @@ from groupkit.experiments.explore.liveness.timed import FailedLater, TooManyStat
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
-from groupkit.invariants import RAFT_SAFETY
-
-PROPERTIES: Final = {  # the names of Raft's invariants in figure 3 of the Raft paper
-    "one_leader_a_term": "Election Safety",
-    "committed_entries_equal": "State Machine Safety",
-    "leader_has_committed_entries": "Leader Completeness",
-}
+from groupkit.invariants import PROPERTIES, RAFT_SAFETY
 
 
 class Effect(NamedTuple):

@@ -1,0 +1,195 @@
+"""Tests that ``explore`` and ``Stepping`` compare Raft's peers with earlier leaders and commits.
+
+The expected verdicts come from ``violated``, which compares the last state of a run with every state of that run.
+"""
+
+import re
+from itertools import product
+from random import Random
+from typing import NamedTuple
+
+import pytest
+
+from groupkit import Node, Rules, Stepping, explore
+from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, leader_has_committed_entries, one_leader_a_term
+from groupkit.textbook import Raft
+from tests.experiments.explore.raft_mistakes import AnyLog, ForgetsVote, VotesTwice
+from tests.seeds import seeds
+
+pytestmark = pytest.mark.further
+
+
+class OwnVoteNotSaved(Raft):
+    """A candidate refuses rivals because of its role, and never stores its vote for itself."""
+
+    def start_election(self):
+        super().start_election()
+        self.vote = None
+
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return self.role == "follower" and super().grants_vote(candidate, term, last_index, last_term)
+
+
+class ForgetsLog(Raft):
+    durable = ("term", "vote")
+
+
+class ForgetsEverything(Raft):
+    durable = ()
+
+
+class LeadsAlone(ForgetsEverything):
+    def count_votes(self):
+        self.votes = set(self.peers)
+        super().count_votes()
+
+
+class CommitsAlone(Raft):
+    def can_commit(self, index):
+        return True
+
+
+class Seen(NamedTuple):
+    peer: str
+    leads: bool
+    term: int
+    log: list
+    committed: list
+
+
+def state_of(play):
+    return [Seen(one.id, one.role == "leader", one.term, one.log[:], one.log[: one.committed]) for one in play.nodes]
+
+
+def violated(check, states):
+    pairs = list(product(states[-1], [seen for state in states for seen in state]))
+    if check is one_leader_a_term:
+        return any(now.leads and then.leads and now.term == then.term and now.peer != then.peer for now, then in pairs)
+    if check is committed_entries_equal:
+        return any(ours != theirs for now, then in pairs for ours, theirs in zip(now.committed, then.committed))
+    later_leaders = [(now, then) for now, then in pairs if now.leads and then.term <= now.term]
+    return any(now.log[: len(then.committed)] != then.committed for now, then in later_leaders)
+
+
+def overwrote_own_commit(before, after):
+    return any(now.log[: len(then.committed)] != then.committed for then, now in zip(before, after))
+
+
+def random_choice(play, random):
+    """Prefers deliveries and requests to a leader, so that entries get committed between the crashes."""
+    leaders = tuple(f"a client asks {node.id}" for node in play.nodes if node.role == "leader")
+
+    def weight(choice):
+        if choice.startswith("a client"):
+            return 4 if choice.startswith(leaders) else 0.001
+        return 4 if "->" in choice else 2 if leaders and "restarts" in choice else 1
+
+    return random.choices(play.choices, list(map(weight, play.choices)))[0]
+
+
+@pytest.mark.parametrize("check", RAFT_SAFETY)
+@pytest.mark.parametrize("seed", seeds(1))
+def test_stepping_agrees_with_a_check_of_all_earlier_states_on_random_paths(check, seed):
+    random, needed_the_past = Random(seed), 0
+    others = [Raft, *random.sample([OwnVoteNotSaved, CommitsAlone, AnyLog, ForgetsVote, VotesTwice], 2)]
+    forgetful = product([ForgetsLog, ForgetsEverything, LeadsAlone], ["a", "ab"] * 3)
+    for node, peers in [*forgetful, *product(others, ["abc"])]:
+        requests = [(peer, f"{peer}{number}") for peer in peers for number in range(6 // len(peers) - 1)]
+        play = Stepping(node, len(peers), invariants=[check], requests=requests, crashes=50, timers=50)
+        states = [state_of(play)]
+        while len(states) < 10 * len(peers) and not play.violation:
+            choice = random_choice(play, random)
+            play.take(choice)
+            states.append(state_of(play))
+            expected = violated(check, states)
+            needed_the_past += expected and not violated(check, states[-1:])
+            if check is committed_entries_equal and "restarts" not in choice:
+                expected |= overwrote_own_commit(*states[-2:])
+            assert play.violation.startswith(check.__name__) == expected, (node, play.steps, play.violation)
+        assert node is not Raft or not play.violation
+    assert needed_the_past or seed, "the first seed must include a violation that no single state shows"
+
+
+@pytest.mark.slow
+def test_explore_finds_successive_leaders_of_one_term():
+    result = explore(OwnVoteNotSaved, timers=2, crashes=1, losses=1, progress=False)
+    assert result.verdict == "broken"
+    assert re.fullmatch("one_leader_a_term does not hold: . leads in term 1, as . did", result.why)
+    assert [node.node.role for node in result.cluster].count("leader") == 1
+
+
+@pytest.mark.parametrize(
+    ("check", "why"),
+    [
+        (leader_has_committed_entries, "a leads in term 2 without (1, 'x'), which had been committed at index 1"),
+        (committed_entries_equal, "a has committed (2, 'y') at index 1, where (1, 'x') had been committed"),
+    ],
+)
+def test_explore_finds_a_commit_that_a_crash_has_erased(check, why):
+    limits = {"requests": [("a", "x"), ("a", "y")], "timers": 2, "crashes": 1, "progress": False}
+    result = explore(ForgetsLog, 1, invariants=[check], **limits)
+    assert (result.verdict, result.why) == ("broken", f"{check.__name__} does not hold: {why}")
+    assert explore(Raft, 1, invariants=[check], **limits)
+
+
+def test_continued_search_remembers_the_commits_in_the_steps_of_start():
+    def nothing_committed(nodes):
+        return not nodes["a"].committed
+
+    first = explore(ForgetsLog, 1, invariants=[nothing_committed], requests={"a": "x"}, timers=1, progress=False)
+    assert "without (1, 'x')" in explore(start=first, timers=1, crashes=1, progress=False).why
+
+
+class HandsOver(Node):
+    def __init__(self):
+        self.role, self.term = "leader" if self.id == "a" else "follower", 1
+
+    def on_client_request(self, request, value):
+        self.role = "follower"
+        self.send("b", "lead")
+
+    def on_lead(self, sender):
+        self.role = "leader"
+
+
+def test_leader_of_the_initial_state_is_remembered_even_without_a_log():
+    result = explore(HandsOver, 2, invariants=[one_leader_a_term], requests={"a": 1}, progress=False)
+    assert (result.verdict, result.why) == ("broken", "one_leader_a_term does not hold: b leads in term 1, as a did")
+
+
+def test_named_groups_have_separate_pasts():
+    peers = {"left": {"a": Raft}, "right": {"b": Raft}}
+    requests = {"a": "x", "b": "y"}
+    assert explore(peers=peers, invariants=RAFT_SAFETY, requests=requests, timers=3, crashes=1, progress=False)
+
+
+def test_log_of_a_node_that_does_not_run_raft_is_not_remembered():
+    class Diary(Node):
+        def __init__(self):
+            self.log, self.committed = [], 0
+
+        def on_client_request(self, request, value):
+            self.log, self.committed = [value], 1
+
+    requests = [("b", "x"), ("b", "y")]
+    assert explore(peers={"a": Raft, "b": Diary}, invariants=RAFT_SAFETY, requests=requests, timers=0, progress=False)
+
+
+def test_search_of_the_built_in_raft_names_the_properties_that_it_does_not_check():
+    result = explore(peers=2, rules=Rules().without("votes_persisted"), timers=1, crashes=1, progress=False)
+    assert result and "Term and Vote Kept" in " ".join(str(result).split())
+
+
+@pytest.mark.slow
+def test_explore_finds_successive_leaders_of_one_term_in_the_built_in_raft():
+    def two_candidates_and_one_has_won(nodes):
+        return [(node.role, node.term) for node in nodes] != [("leader", 1), ("follower", 1), ("candidate", 1)]
+
+    def has_a_leader(nodes):
+        return nodes["a"].role == "leader"
+
+    rules = Rules().without("pre_vote", "check_quorum", "votes_persisted")
+    elected = explore(rules=rules, invariants=[two_candidates_and_one_has_won], timers=2, progress=False)
+    crashed = explore(start=elected, invariants=[has_a_leader], crashes=1, timers=0, progress=False)
+    result = explore(start=crashed, losses=1, timers=0, progress=False)
+    assert (result.verdict, result.why) == ("broken", "one_leader_a_term does not hold: c leads in term 1, as a did")
