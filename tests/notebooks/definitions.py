@@ -4,7 +4,7 @@ import ast
 
 import nbformat
 
-from tests.notebooks.lesson_cells import LESSONS, is_a, solution_of
+from tests.notebooks.lesson_cells import LESSONS, is_a, solution_of, with_separate_checks
 
 DEFINITIONS = ast.Import | ast.ImportFrom | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -14,15 +14,19 @@ def cells_of(number):
 
 
 def definitions(number):
-    """Returns a namespace with the imports, classes, functions and plain data of a lesson, with its tasks solved."""
+    """Returns a namespace with the imports, classes, functions and plain data of a lesson, with its tasks solved.
+
+    The set-up cell runs in full, so the namespace also contains the questions.
+    """
     names = {"__name__": "lesson", "verdict": "Right"}
-    cells = cells_of(number)
+    cells = with_separate_checks(cells_of(number))
     for place, cell in enumerate(cells):
         if cell.cell_type != "code":
             continue
         source = solution_of(cell, cells[place:]) if is_a("task", cell) else cell.source
         tree = compile(source, "lesson", "exec", flags=ast.PyCF_ONLY_AST | ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-        tree.body = [statement for statement in tree.body if is_definition(statement) or is_data(statement)]
+        if not is_a("setup", cell):
+            tree.body = [statement for statement in tree.body if is_definition(statement) or is_data(statement)]
         exec(compile(tree, "lesson", "exec"), names)
     return names
 

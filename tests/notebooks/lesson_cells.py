@@ -1,7 +1,10 @@
 """Finds the lessons, their tagged cells and the solutions of their tasks."""
 
+import ast
 import re
 from pathlib import Path
+
+from nbformat.v4 import new_code_cell
 
 HERE = Path(__file__).parent
 LESSONS = sorted((HERE.parents[1] / "notebooks").glob("*.ipynb"))
@@ -11,6 +14,27 @@ PASSED = re.compile(r"(?m)^Right\b|^holds: |^<\w+: (\d+) of \1 parts passed")
 
 def is_a(tag, cell):
     return tag in cell.metadata.get("tags", ())
+
+
+def prose_of(cell):
+    """Returns the text of a Markdown cell, or the strings in the set-up cell, which include the questions' texts."""
+    if is_a("setup", cell):
+        return " ".join(str(node.value) for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Constant))
+    return cell.source if cell.cell_type == "markdown" else ""
+
+
+def with_separate_checks(cells):
+    """Splits each cell that is tagged both "task" and "check" in two. The check follows its last two blank lines."""
+    separated = []
+    for cell in cells:
+        if is_a("task", cell) and is_a("check", cell):
+            task, _, check = cell.source.rpartition("\n\n\n")
+            assert task, f"two blank lines must separate the task from its check: {check}"
+            separated.append(new_code_cell(task, metadata={"tags": ["task"]}))
+            separated.append(new_code_cell(check, metadata={"tags": ["check"]}))
+        else:
+            separated.append(cell)
+    return separated
 
 
 def solution_of(task, later):

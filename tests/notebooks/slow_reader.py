@@ -5,9 +5,7 @@ A test can then follow the lesson's instructions, and inspect state that the cel
 
 import ast
 import inspect
-import io
 import math
-from contextlib import redirect_stdout
 
 import matplotlib.pyplot as plt
 import pytest
@@ -15,7 +13,8 @@ import pytest
 from groupkit import Timeline
 from groupkit_widgets.dashboard.actions import Actions
 from tests.notebooks.definitions import cells_of
-from tests.notebooks.lesson_cells import LESSONS
+from tests.notebooks.lesson_cells import LESSONS, prose_of
+from tests.notebooks.reading import captured_output, read_for
 
 ANSWERS = LESSONS[0].with_name("answers.md").read_text(encoding="utf-8")
 
@@ -38,7 +37,9 @@ class SlowReader:
         self.cells, self.pause, self.printed = cells_of(lesson), pause, ""
         self.names = {"__name__": "lesson", "display": lambda widget: None}
         answers = ANSWERS.split(f"\n## {lesson:02} ")[1].split("\n## ")[0]
-        self.text = " ".join(" ".join([answers, *(cell.source for cell in self.cells)]).split())
+        self.text = " ".join(
+            " ".join([answers, *(cell.source for cell in self.cells), *map(prose_of, self.cells)]).split()
+        )
 
     def __getitem__(self, name):
         return self.names[name]
@@ -55,7 +56,7 @@ class SlowReader:
         if isinstance(tree.body[-1], ast.Expr):
             tree.body[-1] = ast.Assign([ast.Name("cell_value", ast.Store())], tree.body[-1].value)
         code = compile(ast.fix_missing_locations(tree), "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-        with redirect_stdout(io.StringIO()) as printed:
+        with captured_output() as printed:
             if inspect.iscoroutine(result := eval(code, self.names)):
                 await result
         self.printed = printed.getvalue()
@@ -63,8 +64,8 @@ class SlowReader:
         return self.names.pop("cell_value", None)
 
     async def wait(self):
-        if self.pause and not self["cluster"].clock.paused:
-            await self["cluster"].clock.advance(self.pause)
+        if "cluster" in self.names:
+            await read_for(self.pause, self["cluster"].clock)
 
     def press_write(self, peer=None):
         Actions().do(self["cluster"], {"do": "write", "peer": peer})

@@ -2,14 +2,13 @@
 
 import ast
 import inspect
-import io
-from contextlib import redirect_stdout
 from functools import cache
 from math import inf
 
 from groupkit import Cluster
 from tests.notebooks.definitions import cells_of, definitions
-from tests.notebooks.lesson_cells import LESSONS
+from tests.notebooks.lesson_cells import LESSONS, prose_of
+from tests.notebooks.reading import captured_output, read_for
 
 cells = cache(cells_of)
 lesson = cache(definitions)
@@ -18,7 +17,9 @@ lesson = cache(definitions)
 def says(number, *quotations):
     """Asserts that a lesson or its answers contain the quotations, so that editing one of them fails its test."""
     answers = LESSONS[0].with_name("answers.md").read_text(encoding="utf-8").split("\n## ")[number]
-    text = " ".join(" ".join([*(cell.source for cell in cells(number)), answers]).split())
+    text = " ".join(
+        " ".join([*(cell.source for cell in cells(number)), *map(prose_of, cells(number)), answers]).split()
+    )
     assert [words for words in quotations if words not in text] == []
 
 
@@ -56,7 +57,7 @@ class Student:
         tree = ast.parse(source.replace(words, instead or words))
         # The imports have already run. Repeating them would restore the real ``Cluster`` and ``Dashboard``.
         tree.body = [statement for statement in tree.body if not isinstance(statement, ast.ImportFrom)]
-        with redirect_stdout(io.StringIO()) as printed:
+        with captured_output() as printed:
             result = eval(compile(tree, "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), self.names)
             if inspect.iscoroutine(result):
                 await result
@@ -64,5 +65,5 @@ class Student:
         return printed.getvalue()
 
     async def read(self):
-        if self.shown in self._live and not self.shown.clock.paused:
-            await self.shown.clock.advance(self.reading)
+        if self.shown in self._live:
+            await read_for(self.reading, self.shown.clock)

@@ -2,12 +2,19 @@
 
 Most wrong answers here are mutants of the lessons' solutions, generated in the same way as for the graders. Typical
 students' bugs and their feedback are in ``wrong_answers/``, which ``test_notebooks.py`` uses.
+
+A lesson's module in ``right_answers/`` has up to three tables, in which its tasks are numbered from 0:
+
+- ``STYLES`` lists correct answers in other styles, as (task, part of the solution, its replacement).
+- ``SURVIVORS`` maps a task to the mutants that pass its check, each with the reason why it is correct.
+- ``NEEDED_CELLS`` maps a task to fragments of the cells that must run before it.
 """
 
 import ast
 import importlib.util
 import inspect
 import io
+import runpy
 import sys
 import warnings
 from contextlib import redirect_stdout
@@ -19,149 +26,32 @@ import pytest
 import groupkit
 from tests.exercises.mutation.changes import mutants, replacements
 from tests.notebooks.definitions import cells_of, definitions
-from tests.notebooks.lesson_cells import PASSED, is_a, solution_of
+from tests.notebooks.lesson_cells import HERE, PASSED, is_a, solution_of, with_separate_checks
 
 pytestmark = pytest.mark.further
 
-# Maps (lesson, number of the task) to the mutants that pass the task's check, each with the reason why it is correct.
-SURVIVORS = {
-    (3, 0): {},
-    (3, 1): {},
-    (3, 2): {},
-    (5, 0): {},
-    (6, 0): {},
-    (7, 0): {},
-    (9, 0): {},
-    (10, 0): {"theirs[-1] > mine[-1] -> theirs[-1] >= mine[-1]": "the terms differ there"},
-    (12, 0): {"self.sold == 30 -> self.sold >= 30": "it never sells more than 30"},
-    (12, 1): {},
-    (13, 0): {"print(f'fenced: term {term} is over') -> pass": "it refuses in silence"},
-    (14, 0): {},
-    (14, 1): {
-        "cluster.leader() == peer -> True": "it hands over more often than needed",
-        "cluster.leader() == peer -> cluster.leader() <= peer": "the same",
-        "cluster.leader() == peer -> cluster.leader() >= peer": "the same",
-    },
-}
-
-# Correct answers in other styles. Each entry of STYLES is (lesson, task, part of the solution, its replacement).
-READ_AFTER = "await group.when().committed().reaches(index)"
-REMEMBER = """        name = (request.client, request.key)
-        if name not in self.answers:
-            self.value, self.answers[name] = perform(self.value, call)
-        self.answer(request, self.answers[name])"""
-LAST_OF_EACH_CLIENT = """        key, result = self.answers.get(request.client, (0, None))
-        if request.key > key:
-            self.value, result = perform(self.value, call)
-            self.answers[request.client] = (request.key, result)
-        if request.key >= key:
-            self.answer(request, result)"""
-CONFIRMED = """        if version in self.waiting:
-            request, result = self.waiting.pop(version)
-            self.answer(request, result)"""
-ALL_UP_TO_IT = """        for older in [one for one in self.waiting if one <= version]:
-            self.answer(*self.waiting.pop(older))"""
-PUT = 'self.send(self.peers, "put", key=self.key, copy=copy)'
-ONLY_IF_NEEDED = f"""if len(set(self.got.values())) == 1:
-            return self.answer(self.request, self.result)
-        {PUT}"""
-BOTH_AT_ONCE = "await group.change_voters(add=[spare], remove=[dead])"
-SHARE = 'rows["duration"].sum() / phases["duration"].sum()'
-LOST_IS_CLOSED = """except CommandError as error:
-        if not isinstance(error, TimeoutError):
-            return 'closed'"""
-LOOKS_FOR_THE_ORDER = """await group.when().committed().reaches(await group.feed(order, timeout=1), timeout=1)
-        if (await group.query(KeyValue.Get(order.key), "weak")).result != order.value:
-            return 'unknown'
-    except (CommandError, TimeoutError)"""
-STUCK = 'stuck.groupby("peer")["duration"].sum()'
-WINNERS = 'others.query("log == log.max()").index'
-EXECUTE_ONCE = "await group.execute(order, timeout=2)"
-RETRIES_IF_LOST = """from groupkit import CommandLost
-        try:
-            await group.execute(order, timeout=1.4)
-        except CommandLost:
-            await group.execute(order, timeout=1.4)"""
+TABLES = {int(path.stem[-2:]): runpy.run_path(str(path)) for path in sorted(HERE.glob("right_answers/*.py"))}
 STYLES = [
-    (3, 0, "group.is_online()", "group.status().online"),
-    (3, 1, "not group.is_online()", "False"),
-    (3, 1, "timeout=2", "timeout=3"),
-    (3, 1, "timeout=2", "timeout=0.5"),
-    (3, 1, "except CommandError:", LOST_IS_CLOSED),
-    (3, 1, "except CommandError:", "except Exception:"),
-    (3, 1, "await group.execute(order, timeout=2)\n    except CommandError", LOOKS_FOR_THE_ORDER),
-    (3, 1, EXECUTE_ONCE, RETRIES_IF_LOST),
-    (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
-    (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),
-    (3, 2, READ_AFTER, 'await group.query(KeyValue.Items(), "strong")'),
-    (4, 1, STUCK, 'stuck.groupby("peer", observed=True).duration.sum().round(1).sort_values()'),
-    (4, 1, STUCK, f"{STUCK}.to_dict()"),
-    (4, 1, STUCK, f"{STUCK}.reset_index()"),
-    (4, 1, STUCK, 'stuck.pivot_table("duration", "peer", aggfunc="sum")'),
-    (4, 1, STUCK, "(stuck.end - stuck.start).groupby(stuck.peer).sum()"),
-    (4, 1, STUCK, """{peer: stuck[stuck.peer == peer].duration.sum() for peer in "abcde"}"""),
-    (4, 3, WINNERS, '{"c", "d"}'),
-    (4, 3, WINNERS, 'others[others["lag"] == 0].index.to_numpy()'),
-    (4, 3, WINNERS, 'others.reset_index().query("online")["peer"]'),
-    (4, 3, WINNERS, 'others.reset_index().query("online")["peer"].unique()'),
-    (4, 5, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
-    (4, 5, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
-    (4, 4, SHARE, 'phases.groupby("phase", observed=True).duration.sum()[phase] / phases.duration.sum()'),
-    (4, 4, SHARE, 'phases.query("phase == @phase").duration.sum() / sum(phases.duration)'),
-    (4, 4, SHARE, f"round({SHARE}, 2)"),
-    (4, 4, SHARE, "(rows.end - rows.start).sum() / (phases.end - phases.start).sum()"),
-    (5, 0, "[False, True]}, 30", "[1, 0]}, range(100, 130)"),
-    (5, 0, 'cut("d", "c")', 'cut("c", "d")'),
-    (5, 0, "async with fork(run, 5, seed=seed) as other:", "for other in [fork(run, at=5.0, seed=seed)]:"),
-    (6, 0, REMEMBER, LAST_OF_EACH_CLIENT),
-    (6, 0, "(request.client, request.key)", 'f"{request.client}-{request.key}"'),
-    (7, 0, CONFIRMED, ALL_UP_TO_IT),
-    (7, 0, "self.waiting.pop(version)", "self.waiting[version]"),
-    (7, 0, "return self.answer(request, result)", "return super().replicate(request, result)"),
-    (9, 0, PUT, ONLY_IF_NEEDED),
-    (9, 0, PUT, 'for peer in self.peers:\n            self.send(peer, "put", key=self.key, copy=copy)'),
-    (9, 0, PUT, 'self.on_put(self.id, self.key, copy)\n        self.broadcast("put", key=self.key, copy=copy)'),
-    (9, 0, PUT, f"self.copy = max(self.copy, copy)\n        {PUT}"),
-    (9, 0, PUT, "self.copy = max(self.copy, copy)\n        " + PUT.replace("=copy", "=self.copy")),
-    (10, 0, "    if theirs", "    return (theirs[-1], len(theirs)) >= (mine[-1], len(mine))\n    if theirs"),
-    (10, 0, "theirs[-1] > mine[-1]", "max(theirs) > max(mine)"),
-    (10, 0, "theirs[-1] > mine[-1]", "int(theirs.pop() > mine.pop())"),
-    (12, 0, "self.sold == 30", "not self.sold < 30"),
-    (12, 1, "Office.apply(self, order, ctx)", "super().apply(order, ctx)"),
-    (12, 1, "self.answers", "self.seats"),
-    (12, 2, "self.sold, self.answers = data", "self.sold, self.answers = min(30, len(data[1])), dict(data[1])"),
-    (12, 2, "self.sold, self.answers = data", "self.sold = data[0]\n        self.answers.update(data[1])"),
-    (13, 0, "term < self.highest", "self.writes and term < self.writes[-1][1]"),
-    (13, 0, "super().write(peer, term)", "self.writes.append((peer, term))"),
-    (14, 0, BOTH_AT_ONCE, "await group.add_voter(spare)\n    await group.remove_voter(dead)"),
-    (14, 0, BOTH_AT_ONCE, "await group.remove_voter(dead)\n    await group.add_voter(spare)"),
-    (14, 1, "cluster.leader() == peer", "cluster[peer].group.is_leader()"),
-    (14, 1, "other.id for other in cluster if", "other.id for other in reversed([*cluster]) if"),
-    (14, 2, '{"b", "c"}', '["b", "c"]'),
-    (14, 2, '"d", "e"}\nsecond = {"b", "c"}', '"b", "e"}\nsecond = {"c", "d"}'),
-    (8, 0, '"A": True, "B": False', '"A": 1, "B": 0'),
-    (8, 1, '0, 5, ("write", 1)), Op("bob", 4', '0, 3, ("write", 1)), Op("bob", 2'),
-    (8, 1, "0, 5", "0, None"),
+    pytest.param(lesson, *style, id=f"lesson_{lesson:02}-{index}")
+    for lesson, tables in TABLES.items()
+    for index, style in enumerate(tables.get("STYLES", []))
 ]
-
-# Fragments that identify the cells which must run before a task and its check.
-NEEDED_CELLS = {
-    (4, 1): ["def bad_day", "bad_cluster = "],
-    (4, 3): ["def bad_day", "bad_cluster = ", "now = "],
-    (4, 5): ["def second_day"],
-    (5, 0): ["def story"],
-}
+MUTATED_TASKS = [
+    pytest.param(lesson, task, id=f"lesson_{lesson:02}-{task}")
+    for lesson, tables in TABLES.items()
+    for task in tables.get("SURVIVORS", {})
+]
 
 
 class Task:
     def __init__(self, lesson, number):
-        cells = cells_of(lesson)
+        cells = with_separate_checks(cells_of(lesson))
         place = [place for place, cell in enumerate(cells) if is_a("task", cell)][number]
         self.given = {line.strip() for line in cells[place].source.splitlines()}
         self.solution = solution_of(cells[place], cells[place:])
         self._check = next(cell.source for cell in cells[place:] if is_a("check", cell))
         self.names = definitions(lesson) | {"display": lambda widget: None}
-        needed = NEEDED_CELLS.get((lesson, number), ())
+        needed = TABLES.get(lesson, {}).get("NEEDED_CELLS", {}).get(number, ())
         self._before = [cell.source for cell in cells if any(words in cell.source for words in needed)]
 
     def feedback(self, answer):
@@ -185,7 +75,7 @@ class Task:
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("lesson, number, old, new", STYLES, ids=range(len(STYLES)))
+@pytest.mark.parametrize("lesson, number, old, new", STYLES)
 def test_lesson_check_accepts_a_correct_answer_in_another_style(lesson, number, old, new):
     task = Task(lesson, number)
     assert old in task.solution
@@ -219,7 +109,7 @@ def mutants_of_function(task):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lesson, number", SURVIVORS)
+@pytest.mark.parametrize("lesson, number", MUTATED_TASKS)
 def test_lesson_check_accepts_only_the_mutants_that_are_known_to_be_correct(lesson, number, tmp_path, monkeypatch):
     task = Task(lesson, number)
     assert PASSED.search(task.feedback(task.solution))
@@ -230,7 +120,7 @@ def test_lesson_check_accepts_only_the_mutants_that_are_known_to_be_correct(less
     written = [(change, source) for line, change, source in found if lines[line - 1] not in given]
     assert written
     assert {change for change, source in written if PASSED.search(task.feedback(source))} == {
-        *SURVIVORS[lesson, number]
+        *TABLES[lesson]["SURVIVORS"][number]
     }
 
 

@@ -1,6 +1,9 @@
 """Tests that no lesson hangs or raises if a reader reruns cells, interrupts them, or clicks as the text suggests.
 
 Each lesson runs in a real kernel. A further test checks that each section starts a slide when a lesson is exported.
+
+Each line of a lesson's file in ``clicks/`` has a regular expression for an instruction in the text (in lower case), and
+the reader's action, which uses the functions of ``reader.py``. The actions are never undone.
 """
 
 import json
@@ -12,28 +15,9 @@ import pytest
 from jupyter_client.manager import run_kernel
 
 from tests.notebooks.hurry import hurry
-from tests.notebooks.lesson_cells import LESSONS
+from tests.notebooks.lesson_cells import HERE, LESSONS
 
 TIMEOUT = 180  # seconds; the slowest cell needs a few
-# Maps an instruction in a lesson's text to the reader's action in the dashboard. The actions are never undone.
-CLICKS = {
-    r"press \*(write|order rice)\*": "click('write', peer=None)",
-    r"choose the pace": "click('pace', pace=0.1)",
-    r"click on (the leader|a peer)\W[^.]*to (stop|kill)": "cause('kill', leader())",
-    r"click on (`b`|a peer)": "cause('kill', 'b')",
-    r"(click on|stop) a follower": "cause('kill', follower())",
-    r"stop peers until": "[cause('kill', peer) for peer in 'abc']",
-    r"click on (a|the) line between": "cause('cut', leader(), follower())",
-    r"cut all of the leader's links|click only on the \*lines\*": "cause('isolate', leader())",
-    r"click on the server": "live().kill('server')",
-    r"click on the link of the pair": "live().cut('a', 'b')",
-    r"repair the link:|press \*recover\* in the panel": "live().heal()",
-    r"draw a line": "cause('partition', [leader(), follower()])",
-    r"choose \*freeze\*|freeze it": "cause('freeze', leader())",
-    r"\*align\*": "cause('align_timers')",
-    r"\*random faults\*": "cause('random_faults', 1)",
-    r"press \*(pause|next change)\*": "click('pause')",
-}
 
 
 class Notebook:
@@ -69,8 +53,14 @@ class Notebook:
         return reply["status"] == "ok"
 
 
-def suggested_clicks(cell):
-    return [click for words, click in CLICKS.items() if re.search(words, " ".join(cell.source.lower().split()))]
+def clicks_of(path):
+    """Returns (instruction, action) for each click that is simulated in a lesson."""
+    file = HERE / "clicks" / f"{path.stem}.txt"
+    return [line.split("  =>  ") for line in file.read_text(encoding="utf-8").splitlines()] if file.exists() else []
+
+
+def suggested_clicks(path, cell):
+    return [click for words, click in clicks_of(path) if re.search(words, " ".join(cell.source.lower().split()))]
 
 
 @pytest.mark.slow
@@ -85,8 +75,8 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
         notebook, above, clicks = Notebook(client), None, []
         for cell in nbformat.read(path, as_version=4).cells:
             if cell.cell_type == "markdown":
-                clicks += suggested_clicks(cell)
-                for click in suggested_clicks(cell):
+                clicks += suggested_clicks(path, cell)
+                for click in suggested_clicks(path, cell):
                     notebook.reader(click)
                     notebook.run(above, f"after {click}")
                 continue
@@ -105,10 +95,11 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
         pytest.fail("\n\n".join(notebook.errors), pytrace=False)
 
 
-def test_each_simulated_click_is_suggested_by_some_lesson():
-    cells = [cell for path in LESSONS for cell in nbformat.read(path, as_version=4).cells]
-    assert {click for cell in cells if cell.cell_type == "markdown" for click in suggested_clicks(cell)} == {
-        *CLICKS.values()
+@pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+def test_each_simulated_click_is_suggested_by_its_lesson(path):
+    texts = [cell for cell in nbformat.read(path, as_version=4).cells if cell.cell_type == "markdown"]
+    assert {click for cell in texts for click in suggested_clicks(path, cell)} == {
+        click for _, click in clicks_of(path)
     }
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import nbformat
 import pytest
 
+from tests.notebooks.lesson_cells import is_a
 from tests.repository import tree
 from tests.repository.notebook_files import LESSONS, read
 
@@ -15,6 +16,8 @@ pytestmark = pytest.mark.habit
 ANSWERS = (tree.ROOT / "notebooks" / "answers.md").read_text(encoding="utf-8")
 INTERNAL = re.compile(r"groupkit\.(values|sim|raft|timeline|runtime|cluster|experiments)\b|groupkit_widgets\.\w+\.")
 each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+WITH_SETUP = [path for path in LESSONS if any(is_a("setup", cell) for cell in read(path).cells)]
+each_lesson_with_setup = pytest.mark.parametrize("path", WITH_SETUP, ids=lambda path: path.stem)
 
 
 def code_of(path: Path) -> list[ast.Module]:
@@ -77,6 +80,8 @@ def test_a_lesson_uses_public_names_only(path):
 @each_lesson
 def test_lesson_code_cells_have_at_most_25_lines_or_50_for_a_folded_check(path):
     for place, cell in enumerate(read(path).cells):
+        if is_a("setup", cell):
+            continue
         is_folded_check = "check" in cell.metadata.get("tags", ()) and "jupyter" in cell.metadata
         most = 50 if is_folded_check else 25  # a student need not read a check
         assert cell.cell_type != "code" or cell.source.count("\n") < most, f"cell {place} has more than {most} lines"
@@ -92,6 +97,8 @@ def test_lesson_code_lines_fit_on_a_laptop_screen(path):
 def test_the_code_of_the_first_lessons_fits_beside_the_dashboard(path):
     blocks = []
     for cell in read(path).cells:
+        if is_a("setup", cell):
+            continue
         in_text = re.findall(r"```python\n(.*?)```", cell.source, flags=re.DOTALL)  # the solutions
         blocks += [cell.source] if cell.cell_type == "code" else in_text
     wide = [line for block in blocks for line in block.split("\n") if len(line) > 62]
@@ -105,3 +112,32 @@ def test_lesson_states_the_same_duration_as_the_list_of_lessons(path):
     page = (tree.ROOT / "notebooks" / "README.md").read_text(encoding="utf-8")
     (row,) = [line for line in page.splitlines() if f"({path.name})" in line]
     assert f"| {minutes[1]} |" in row
+
+
+@each_lesson_with_setup
+def test_first_code_cell_is_the_only_collapsed_one_and_prints_that_it_has_run(path):
+    setup, *others = [cell for cell in read(path).cells if cell.cell_type == "code"]
+    assert is_a("setup", setup) and setup.metadata.jupyter.source_hidden
+    assert setup.source.startswith("# Set-up") and setup.source.endswith('print("The lesson is set up.")')
+    assert not [cell.source for cell in others if "jupyter" in cell.metadata or is_a("setup", cell)]
+
+
+@each_lesson_with_setup
+def test_each_task_shares_a_cell_with_its_check(path):
+    assert not [cell.source for cell in read(path).cells if is_a("task", cell) and not is_a("check", cell)]
+
+
+@each_lesson_with_setup
+def test_lesson_has_two_to_five_questions_that_are_each_shown_alone_and_revealed_by_the_next_code_cell(path):
+    setup, *others = code_of(path)
+    sources = [ast.unparse(cell) for cell in others]
+    questions = [statement for statement in setup.body if re.match(r"\w+ = Predict\(", ast.unparse(statement))]
+    assert 2 <= len(questions) <= 5
+    for question in questions:
+        name = question.targets[0].id
+        assert sources.count(name) == 1, f"one cell must contain only {name}"
+        assert f"{name}.reveal(" in sources[sources.index(name) + 1]
+        options = {keyword.arg: keyword.value for keyword in question.value.keywords}
+        assert "why" in options and len(options["explain"].keys) == 1, f"{name} must explain exactly one result"
+    assert "".join(sources).count(".reveal(") == len(questions)
+    assert not [cell.source for cell in read(path).cells if "**Predict" in cell.source], "a prediction takes an answer"

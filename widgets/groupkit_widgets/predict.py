@@ -47,7 +47,7 @@ class _Guess:
 _guesses: dict[str, _Guess] = {}
 
 
-class Predict(VBox):  # type: ignore[misc]
+class Predict(VBox):
     """A multiple-choice question that asks a student to predict the result of an experiment.
 
     Display the question in one cell. Run the experiment in the next, and pass its result to ``reveal``. That result

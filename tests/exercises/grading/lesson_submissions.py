@@ -9,7 +9,7 @@ from groupkit.exercises.grading.file_formats import read
 from tests.exercises.solutions import append, commit, disk, timeout, vote
 from tests.repository import tree
 
-LESSONS = sorted([*tree.ROOT.glob("notebooks/*.ipynb"), *Path(__file__).parent.glob("lessons_0_2_1/*.json")])
+LESSONS = sorted([*tree.ROOT.glob("notebooks/*.ipynb"), *Path(__file__).parent.glob("lessons_*/*.json")])
 PARTS = {
     "vote": vote.StepByStep, "timeout": timeout.TenTimes, "append": append.Slices, "commit": commit.Median,
     "disk": disk.FigureTwo,

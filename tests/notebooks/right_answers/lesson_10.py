@@ -1,0 +1,8 @@
+"""Answers that the checks of lesson 10 must accept. ``test_checks.py`` describes the tables."""
+
+STYLES = [
+    (0, "    if theirs", "    return (theirs[-1], len(theirs)) >= (mine[-1], len(mine))\n    if theirs"),
+    (0, "theirs[-1] > mine[-1]", "max(theirs) > max(mine)"),
+    (0, "theirs[-1] > mine[-1]", "int(theirs.pop() > mine.pop())"),
+]
+SURVIVORS = {0: {"theirs[-1] > mine[-1] -> theirs[-1] >= mine[-1]": "the terms differ there"}}

@@ -1,0 +1,142 @@
+"""Tests what lesson 4 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+from dataclasses import replace
+
+import pytest
+
+from groupkit import fork
+from groupkit_widgets.dashboard.episodes import episode_at
+from groupkit_widgets.dashboard.explanation import can_replay
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+
+async def bad_day():
+    reader = SlowReader(4)
+    await reader.run("quick = ")
+    await reader.run("def bad_day")
+    await reader.run("bad_cluster = ")
+    return reader, reader["timeline"]
+
+
+@virtual
+async def test_lesson_04_outage_after_a_crash_or_partition_lasts_about_one_election_timeout():
+    reader, run = await bad_day()
+    reader.reads("The two together took only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
+    assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
+    assert run.timers()["timeout"].between(0.8, 1.2).all()
+
+    reader.reads("only the heartbeat gets shorter. The followers still wait for the whole election timeout")
+    outages = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).timeline.outages()
+    (crash,) = outages.query("reason == 'kill'")["duration"]
+    assert crash > 0.75
+
+    reader.reads("One of them must be the leader, `b`", "The outage lasts about one election timeout")
+    for other in "acde":
+        outages = (await reader["bad_day"](cut_off={"b", other})).timeline.outages()
+        (split,) = outages.query("reason == 'partition'")["duration"]
+        assert 0.6 < split < 1.3
+
+
+@virtual
+async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers_can_win():
+    reader, run = await bad_day()
+    reader.reads("about 50 writes", "it has been a follower since its restart")
+    assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
+
+    reader.reads("Only `c` and `d` could win", "does not cause committed writes to be lost")
+    winners = set()
+    for seed in range(4):
+        async with fork(run, 25, seed=seed) as other:
+            other.kill("b")
+            other.heal()
+            await other.clock.advance(4)
+            winners.add(other.leader())
+            assert not other.violations
+    assert winners <= {"c", "d"}
+
+
+@virtual
+async def test_lesson_04_downtime_is_mostly_split_votes_if_the_election_jitter_is_too_small():
+    reader, solved = SlowReader(4), definitions(4)
+    usual, small = await solved["ten_crashes"](0.4), await solved["ten_crashes"](0.02)
+    share = solved["downtime_share"]
+    assert usual["outage"].nunique() == small["outage"].nunique() == 10
+
+    reader.reads("more than 90% of the downtime is spent waiting for the first timer, and no election fails")
+    assert share(usual, "timeout") > 0.9 and share(usual, "failed_election") == 0
+
+    reader.reads("failed elections take about three quarters of the downtime", 'Their `reason` is `"split_vote"`')
+    assert 0.7 < share(small, "failed_election") < 0.8
+    assert set(small.query("phase == 'failed_election'")["reason"]) == {"split_vote"}
+
+    reader.reads("about a third of the rows with the small jitter, but less than 2% of the downtime")
+    assert 0.3 < (small["phase"] == "election").mean() < 0.37 and share(small, "election") < 0.02
+
+
+@virtual
+async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
+    reader, run = await bad_day()
+    reader.reads(
+        "four of the customers up to about a second each, and the customer of `d` five", "not served for ten seconds"
+    )
+    stuck = run.outages(clients=True)
+    crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
+    assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
+
+    reader.reads("only three stuck clients, those of `a`, `d` and `e`", "`b` and `c` only had to wait out the outage")
+    (outage,) = run.outages().itertuples()
+    assert set(stuck[stuck["end"] > outage.end + 0.2]["peer"]) == {"a", "d", "e"}
+
+
+@virtual
+async def test_lesson_04_table_of_writes_updates_to_the_time_range_selected_in_the_plot():
+    reader, _ = await bad_day()
+    reader.reads("from about 17 to 25 seconds", "Only at `b`, `c` and `d`")
+    shown = []
+    reader.names["display"] = lambda *outputs: shown.append(outputs[0])
+    await reader.run("def count_writes")
+    assert shown[-1].loc["committed"].all()
+
+    for window in (17, 25), (16.2, 25.7), (19, 24):
+        reader["live_plot"].window = window
+        committed = shown[-1].loc["committed"]
+        assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
+    reader["live_plot"].window = (0.1, 0.2)  # no write yet
+    assert shown[-1].empty
+
+
+@virtual
+async def test_lesson_04_outage_explanation_replays_the_leaders_crash_and_the_next_election():
+    reader, _ = await bad_day()
+    reader.reads("at about 6 seconds", "replays the crash of `d` and the election of `b`", "Most of the outage")
+    await reader.run("copy = fork(")
+    run = reader["copy"].timeline
+    assert can_replay(reader["copy"])
+
+    episode = episode_at(run, 6.4)
+    (outage,) = run.outages().itertuples()
+    assert episode.cause.text == "d was killed" and episode.start < outage.start < outage.end <= episode.earliest_end
+    assert run.leadership()["leader"].tolist() == ["d", "b"]
+    assert run.elections().query("start > 5")["start"].min() - outage.start > 0.9 * outage.duration
+
+
+@virtual
+async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_outage():
+    reader, _ = await bad_day()
+    reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
+    await reader.run("def second_day")
+    run = reader["second"]
+    assert run.outages().empty and run.outages(clients=True).empty and run.status().alive.all().all()
+    messages = run.messages()
+    assert set(messages["fate"]) <= {"delivered", "on its way"}
+    is_slow = messages.eval("(src == 'c' or dst == 'c') and sent > 18")
+    usual, slow = messages.eval("arrived - sent").groupby(is_slow).mean()
+    assert slow > 10 * usual
+
+    reader.reads("their customers hardly notice")
+    waits = run.commands().query("origin != 'c'").groupby(run.commands()["submitted"] > 18)["waited"].mean()
+    assert waits[True] < 1.1 * waits[False]

@@ -1,0 +1,79 @@
+"""Tests what lesson 5 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+import pytest
+
+from groupkit import fork, sweep
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+
+@virtual
+async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_writes():
+    reader = SlowReader(5)
+    await reader.run("def story")
+    run = reader["run"]
+    reader.reads("The last messages arrived at about 5.92 seconds, and `c` drew the shortest timeout")
+    timers = run.timers().query("time < 6 and peer != 'd'").drop_duplicates("peer", keep="last").set_index("peer")
+    assert set(timers["time"].round(2)) == {5.92}
+    assert timers["timeout"].idxmin() == timers["due"].idxmin() == "c"
+
+    reader.reads("`c` wins about a quarter of the runs. With it, `c` never wins", "`range(100, 130)`")
+    solved = definitions(5)
+    solved["run"] = run
+    for seeds in (range(30), range(100, 130)):
+        trials = sweep(solved["trial"], {"cut": [False, True]}, seeds)
+        wins = trials.query("leader == 'c'")
+        assert 5 <= len(wins) <= 10 and not wins["cut"].any()
+
+    reader.reads("Its timer does expire first, but `c` has missed the latest writes")
+    for seed in range(5):
+        async with fork(run, 5, seed=seed) as other:
+            other.cut("d", "c")
+            await other.clock.advance(4)
+        assert other.timeline.timers().query("due > 5 and ran_out").sort_values("due")["peer"].iloc[0] == "c"
+        logs = other.timeline.log().loc[:6].iloc[-1]
+        assert logs["c"] < logs.drop("c").min()
+
+
+@virtual
+async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
+    reader = SlowReader(5)
+    await reader.run("def story")
+    run = reader["run"]
+    assert reader["cluster"].clock.paused  # so a slow reader sees the same run
+    reader.reads("`d` leads until it crashes. For two seconds, nothing is committed")
+    assert run.leadership()["leader"].tolist() == ["d", "c"] and run.outages()["duration"].round().tolist() == [2]
+
+    reader.reads("identical for the first 6 seconds", "The other three peers elect a leader")
+    await reader.run("calm = ")
+    assert reader["other"].timeline.until(5.999).committed().equals(run.until(5.999).committed())
+    assert reader["other"].leader() in "ace"
+
+    reader.reads("Now the client is on the majority's side")
+    other = fork(run, without=reader["crash"])
+    other.partition({"d", "a"})
+    await other.clock.advance(5)
+    assert other.timeline.commands()["committed"].max() > 10.5
+
+    reader.reads("No. The leader and three followers are still a majority", "without `b` its writes fail")
+    for follower in "abce":
+        other = fork(run, 5, without=reader["crash"])
+        other.kill(follower)
+        await other.clock.advance(6)
+        commits = other.timeline.commands().query("committed > 5.1")["committed"]
+        assert commits.empty if follower == "b" else len(commits) > 20 and commits.diff().max() < 0.3
+
+    reader.reads("Without other seeds, these are a hundred copies of one future")
+    again = fork(run, without=reader["crash"])
+    await again.clock.advance(5)
+    assert again.timeline.digest() == reader["calm"].timeline.digest()
+
+    reader.reads("That is why `c` wins every future")
+    assert run.elections().query("start > 6")["duration"].sum() < 0.06
+
+    reader.reads("that write was on all five peers almost three seconds before the crash")
+    extra = (await reader["story"](3, extra=True)).timeline
+    assert extra.until(3.1).entries()["copies"].tolist() == [5, 5]  # with the client's first write

@@ -1,0 +1,169 @@
+"""Tests what lesson 11 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+import inspect
+
+import matplotlib.pyplot as plt
+import pytest
+
+from groupkit import Cluster, exercises
+from groupkit.textbook import Raft
+from tests.helpers import others, virtual
+from tests.notebooks.statements.common import variant
+from tests.notebooks.student import Student, lesson, says
+
+
+def rules(terms, **attributes):
+    """Returns a stub server with the solved log and commit rules of lesson 11, and a log with these terms."""
+    methods = {name: getattr(lesson(11)["MyRaft"], name) for name in ("fits", "take", "can_commit", "term_at")}
+    return type("Server", (), {"log": [(term, "x") for term in terms], **methods, **attributes})()
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@pytest.mark.parametrize("is_right", [True, False])
+@virtual
+async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_of_the_students(is_right):
+    student = Student(11)
+    student.names["grade"] = is_right
+    for _ in range(2):
+        printed = await student.run("Replicated = ")
+        assert student.shown is student["cluster"] and max(peer.node.value for peer in student.shown) == 7
+        assert issubclass(student["Replicated"], student["MyRaft"]) == is_right
+        assert ("finished Raft runs instead" in printed) != is_right
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@pytest.mark.parametrize("is_right", [True, False])
+@virtual
+async def test_lesson_11_server_whose_timer_expires_first_wins_the_next_election(is_right):
+    says(11, "**Predict** from the arcs which server will start an election first")
+    student = Student(11, reading=60)
+    student.names["grade"] = is_right
+    await student.run("Replicated = ")
+    cluster = student["cluster"]
+    term = cluster[cluster.leader()].node.term
+    cluster.kill(cluster.leader())
+    peers = cluster.view()["peers"]
+    (sooner, first), (later, _) = sorted((peers[peer.id]["timer"][1], peer.id) for peer in cluster if peer.alive)
+    assert cluster.clock.paused and later - sooner > 0.1
+    await cluster.clock.advance(2)
+    assert cluster.leader() == first and cluster[first].node.term == term + 1
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@pytest.mark.parametrize("reading", [0.1, 0.37, 1.3, 6])
+@virtual
+async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(reading):
+    says(11, "Only the server that was never killed", "The restarted server applies it again")
+    student = Student(11, reading)
+    student.names["grade"] = True
+    await student.run("Replicated = ")
+    cluster = student["cluster"]
+    cluster.kill(old := cluster.leader())
+    await student.run(".request(1)")
+    cluster.kill(new := student["leader"])
+    cluster.restart(old)
+    assert cluster[old].node.value == 0
+    cluster.timeout_now(old)
+    await cluster.clock.advance(3)
+    assert cluster.leader() not in (None, old, new)
+    assert [peer.node.value for peer in cluster if peer.alive] == [8, 8]
+
+
+@pytest.mark.in_ci
+@pytest.mark.slow
+@virtual
+async def test_lesson_11_minimized_fault_storm_shows_a_vote_for_a_candidate_with_an_older_last_term():
+    says(11, "`b` has the committed entry, yet it voted for `a`, whose last entry is from an older term")
+    student = Student(11)
+    student.names["grade"] = True
+    report = await student.run("deep=deep")
+    assert "MyRaft, deep=False: 3 of 3 passed\nMyRaft, deep=True: 3 of 3 passed" in report
+    await student.run(".shrunk()")
+    plt.close("all")
+    a, b, c = (peer.node for peer in student["failed"].cluster)
+    assert (a.role, b.vote, c.role) == ("leader", "a", "leader") and c.term < a.term
+    assert c.log[c.committed - 1] in b.log and b.log[-1][0] > a.log[-1][0]
+    assert student["failed"].cluster.timeline.faults().query("open")["args"].tolist() == ["c | a b"]
+
+
+@pytest.mark.further
+def test_lesson_11_predictions_about_appending_and_committing_match_the_solutions():
+    says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "The same three entries")
+    follower = rules([1, 1, 2])
+    assert [follower.fits(*message) for message in [(3, 2), (4, 2), (3, 1), (1, 1)]] == [True, False, False, True]
+    follower.take(1, [(1, "x")])
+    assert [term for term, _ in follower.log] == [1, 1, 2]
+
+    says(11, "| 4 | 4 | 3 | 3 | 1 |", "It cannot commit any yet")
+    leader = rules([1, 2, 2, 4], term=4, peers="abcde", match=dict(zip("abcde", [4, 4, 3, 3, 1])))
+    assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
+    leader.match["c"] = 4
+    assert leader.can_commit(4)
+
+
+@pytest.mark.further
+def test_lesson_11_textbook_raft_has_about_200_lines():
+    says(11, "of about 200 lines")
+    assert 160 < len(inspect.getsource(Raft).splitlines()) < 240
+
+
+@pytest.mark.further
+@pytest.mark.slow
+def test_lesson_11_always_yes_voter_votes_twice_and_causes_two_leaders_in_one_term():
+    says(11, "`c` votes for both `a` and `b`. As a result, at the red line `b` becomes a second leader")
+    timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
+    assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
+    assert timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_11_equal_election_timeouts_split_every_vote():
+    says(11, "exactly 200 ms", "each votes for itself. Nobody gets a majority")
+    cluster = Cluster(5, node=variant(Raft, election_timeout=lambda self: (0.2, 0.2)))
+    await cluster.clock.advance(4.1)
+    assert all((peer.node.role, peer.node.term, peer.node.vote) == ("candidate", 20, peer.id) for peer in cluster)
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_11_one_wiped_disk_allows_a_leader_that_lacks_a_committed_entry():
+    says(11, "a single disk that loses its data can cause a violation of Leader Completeness")
+    cluster = Cluster(3, node=Raft, invariants=[])
+    leader = await cluster.when().leader_elected()
+    behind, wiped = others(cluster, leader)
+    cluster.isolate(behind)
+    await cluster[leader].request("x")
+    cluster.kill(leader)
+    cluster.kill(wiped)
+    await cluster.clock.advance(1)
+    cluster.restart(wiped, wipe=True)
+    cluster.heal()
+    assert cluster[await cluster.when().leader_elected()].node.log == []
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_11_durable_role_restarts_a_leader_that_sends_no_heartbeats():
+    says(11, "restarts as a leader that sends no heartbeats")
+    cluster = Cluster(3, node=variant(Raft, durable=(*Raft.durable, "role")))
+    leader = await cluster.when().leader_elected()
+    cluster.kill(leader)
+    await cluster.clock.advance(0.04)  # The replies to its last heartbeats are lost.
+    cluster.restart(leader)
+    restarted = cluster.clock.now
+    await cluster.clock.advance(2 * Raft.heartbeat)
+    messages = cluster.timeline.messages()
+    assert cluster[leader].node.role == "leader" and messages[messages["src"] == leader]["sent"].max() <= restarted
+
+
+@pytest.mark.further
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
+def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attribute(name):
+    says(11, "only `committed` may be saved. Saving any other attribute fails part of the check")
+    grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
+    assert bool(grade) == (name == "committed")

@@ -1,0 +1,58 @@
+"""Tests what lesson 12 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+import pytest
+
+from groupkit import Cluster, storm
+from groupkit.check import Linearizable
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+
+@virtual
+async def test_lesson_12_retry_is_logged_twice_and_an_incomplete_snapshot_makes_the_copies_differ():
+    reader, lesson = SlowReader(12), definitions(12)
+    reader.reads("The logs contain the order twice", "a blank entry, with no command, that the new leader appended")
+    entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
+    assert entries["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
+
+    reader.reads("the one that received the snapshot has sold 26", "The peers agree on the log")
+    cluster, late = await lesson["fall_behind"](lesson["Thrifty"])
+    await cluster[late].group.execute(("ann", 1))
+    await cluster.clock.advance(1)
+    assert [peer.id for peer in cluster if peer.node.machine.sold == 26] == [late]
+    assert len({peer.group.status().log_position for peer in cluster}) == 1
+
+
+@virtual
+async def test_lesson_12_state_machine_that_reads_the_clock_differs_on_a_restarted_peer():
+    SlowReader(12).reads("a peer that restarts applies its log much later", "and the copies differ")
+
+    class Forgetful(definitions(12)["Once"]):
+        last_order_at = 0
+
+        def apply(self, order, ctx):
+            if cluster.clock.now > self.last_order_at + 10:  # in place of an hour
+                self.answers.clear()
+            self.last_order_at = cluster.clock.now
+            return super().apply(order, ctx)
+
+    cluster = Cluster(3, machine=Forgetful)
+    for _ in range(2):
+        await cluster["a"].group.execute(("ann", 1))
+        await cluster.clock.advance(11)
+    cluster.kill("c")
+    cluster.restart("c")
+    await cluster.clock.advance(5)
+    assert [peer.node.machine.sold for peer in cluster] == [2, 2, 1]
+
+
+@pytest.mark.parametrize("machine, words", [("Office", "inearizable"), ("Thrifty", "snapshot")])
+def test_lesson_12_storms_find_the_duplicate_sale_and_the_incomplete_snapshot(machine, words):
+    SlowReader(12).reads("`Office` sells a second seat for a repeated order", "snapshot of `Thrifty` is incomplete")
+    lesson = definitions(12)
+    options = {"machine": lesson[machine], "commands": lesson["random_order"], "peers": 3, "seconds": 10}
+    storms = (storm(seed, invariants=[Linearizable(lesson["OneOffice"])], shrink=False, **options) for seed in range(5))
+    assert words in str(next(result for result in storms if not result).harm)

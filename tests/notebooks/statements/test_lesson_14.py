@@ -1,0 +1,221 @@
+"""Tests what lesson 14 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+from itertools import combinations, product
+
+import pytest
+
+from groupkit import Counter, KeyValue, schedules
+from tests.helpers import INC, led, others, virtual
+from tests.notebooks.statements.common import quick_or_slow
+from tests.notebooks.student import Student, lesson, says
+
+
+async def succeeds(cluster, call):
+    """Advances the clock by a minute, and returns whether the future ``call`` has succeeded."""
+    await cluster.clock.advance(60)
+    return not call.cancel() and call.exception() is None
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@quick_or_slow
+@virtual
+async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_added_as_a_voter(reading):
+    says(14, "It receives the log, but it has no vote yet")
+    student = Student(14, reading)
+    await student.run("cluster = Cluster(3")
+    for voters in ("abcd", "abcde"):
+        await student.run("execute_many")
+        assert await student.run("new = cluster.add_peer()") == f"{voters[-1]} is an observer\n"
+        new = student["new"].group
+        assert new.role() == "observer" and new.committed() == (student["group"].committed() if reading else 0)
+        for _ in range(2):
+            assert await student.run("add_voter(new)") == f"voters: {' '.join(voters)}\n"
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@quick_or_slow
+@virtual
+async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_through_joint_consensus(reading):
+    says(14, "kills `b`", "`d`, has joined as an observer", "so the dashboard does not change")
+    student = Student(14, reading)
+    for _ in range(2):
+        await student.run("def damaged_cluster")
+        assert (await student.run("def check_replace")).startswith("Right")
+        shown = student.shown
+        assert [peer.id for peer in shown if not peer.alive] == ["b"] and shown.leader() == "a"
+        assert shown["d"].group.role() == "observer" and [*shown["a"].group.voters()] == [*"abc"]
+
+        says(14, "as soon as the leader `a` has appended the entry with both lists", "It must wait for `c`")
+        await student.run("voters_changed()")
+        paused = student.shown
+        assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [2, 1, 1]
+        assert paused.timeline.voters().query("peer == 'a'")["before"].iloc[-1] == "a b c"
+        paused.cut("a", "c")
+        await paused.clock.advance(0.2)
+        assert len(paused["d"].node.log) == 2 and paused["a"].node.committed == 1
+        paused.heal()
+        await student.run("await change")
+        voters = student.shown.timeline.voters().query("peer == 'a'")
+        assert [*zip(voters["before"], voters["voters"])] == [("", "a b c"), ("a b c", "a c d"), ("", "a c d")]
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@quick_or_slow
+@virtual
+async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(reading):
+    says(14, "transfers the leadership from `d` to `a`", "the cluster was without a leader for less than 0.1 s")
+    student = Student(14, reading)
+    for _ in range(2):
+        await student.run("five = Cluster(")
+        old, new = student.shown.timeline.leadership().itertuples()
+        assert (old.leader, new.leader) == ("d", "a") and 0 < new.start - old.end < 0.1
+        assert [peer.alive for peer in student.shown] == [True] * 5
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@virtual
+async def test_lesson_14_commit_is_reverted_with_a_bonded_quorum_but_not_with_a_members_quorum():
+    says(14, "no confirmed order is lost", "In standard Raft, it would wait for ever")
+    student = Student(14, reading=60)
+    for _ in range(2):
+        assert "falls to 0\nin the end: bread rice\n" in await student.run('split_shop("bonded")')
+    shop = await student["split_shop"]("members")
+    waits = [peer.group.when().committed().reverted() for peer in shop]
+    await shop.clock.advance(60)
+    assert all(wait.cancel() for wait in waits)
+    assert [*(await shop["a"].group.query(KeyValue.Items())).result] == ["bread", "rice"]
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("removes", [True, False])
+@virtual
+async def test_lesson_14_group_survives_a_second_failure_only_if_the_dead_voter_was_removed(removes):
+    says(14, "A majority of four voters is three, and only three are running")
+    cluster, leader = await led()
+    group, (dead, second) = cluster[leader].group, others(cluster, leader)
+    cluster.kill(dead)
+    await group.add_voter(cluster.add_peer())
+    if removes:
+        await group.remove_voter(dead)
+    cluster.kill(second)
+    assert await succeeds(cluster, group.execute(INC(1))) == removes
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_commits_can_stall_unless_a_new_voter_catches_up_first():
+    says(14, "nothing could be committed until the new peer had received the whole log")
+    assert "commit nothing" in (await schedules.newcomers_catch_up.play()).harm
+    assert not (await schedules.newcomers_catch_up.play(rule=True)).harm
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_rolling_update_needs_fewer_leadership_transfers_if_the_new_leader_is_already_updated():
+    says(14, "fewer transfers are then needed")
+
+    async def transfers(heirs):
+        cluster, _ = await led(5)
+        await cluster["a"].group.transfer_leadership("a")
+        first_term = cluster["a"].group.term()
+        for peer, heir in zip("abcde", heirs):
+            if cluster.leader() == peer:
+                await cluster[peer].group.transfer_leadership(heir)
+            await lesson(14)["update"](cluster, peer)
+        return cluster["a"].group.term() - first_term
+
+    assert (await transfers("baaaa"), await transfers("bcdea")) == (2, 5)
+
+
+@pytest.mark.further
+def test_lesson_14_three_pairs_of_old_and_new_majorities_are_disjoint():
+    says(14, "one of three possible answers")
+    pairs = product(combinations("abcde", 3), combinations("bcd", 2))
+    assert sum(set(first).isdisjoint(second) for first, second in pairs) == 3
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
+@virtual
+async def test_lesson_14_membership_bug_of_2015_commits_the_stated_voters_and_values_on_each_side(rule, of_b_and_c):
+    says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "is not allowed to remove `a`")
+    cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
+    for peer in cluster:
+        value = (await peer.group.query(Counter.Value(), "weak")).result
+        assert ("".join(peer.group.voters()), value) == (of_b_and_c if peer.id in "bc" else ("abcde", 11))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("d_has_it", [True, False])
+@virtual
+async def test_lesson_14_old_leader_can_win_again_only_if_the_deciding_voter_lacks_the_new_leaders_entry(d_has_it):
+    says(14, "If `d` receives it, `d` refuses to vote for `a`", "If `d` does not receive it, `a` can still win")
+    cluster = schedules.own_term_before_change.cluster(rule=True)
+
+    async def wins(name):
+        for _ in range(3):
+            cluster.timeout_now(name)
+            await cluster.clock.advance(1)
+            if cluster[name].group.is_leader():
+                return True
+        return False
+
+    assert await wins("a")
+    await cluster["a"].group.execute(INC(1))
+    await cluster.clock.advance(1)
+    cluster.partition({"a", "e"}, {"b", "c", "d"})
+    adding = cluster["a"].group.add_voter("e")
+    assert await wins("b")
+    if d_has_it:
+        await cluster["b"].group.execute(INC(1))
+    cluster.partition({"a", "d", "e"}, {"b", "c"})
+    await cluster.clock.advance(1)
+    assert await wins("a") != d_has_it
+    adding.cancel()
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_two_of_five_peers_cannot_change_the_voters_and_may_lack_a_committed_command():
+    says(14, "`change_voters` never succeeds", "Each removal needs a majority", "by the three dead servers alone")
+    cluster, leader = await led(5)
+    left = others(cluster, leader)[:2]
+    dead = others(cluster, *left)
+    cluster.partition(left, dead)
+    await cluster[leader].group.execute(INC(1))
+    for name in dead:
+        cluster.kill(name)
+    await cluster.clock.advance(1)
+    cluster.heal()
+    group = cluster[left[0]].group
+    assert not await succeeds(cluster, group.change_voters(add=[cluster.add_peer() for _ in dead], remove=dead))
+    assert not await succeeds(cluster, group.remove_voter(dead[0]))
+    assert (await group.query(Counter.Value(), "weak")).result == 0
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_with_a_bonded_quorum_the_minority_wins_after_a_partition_heals_if_its_term_is_higher():
+    cluster, leader = await led(5, machine=KeyValue, quorum="bonded")
+    small = others(cluster, leader)[:2]
+    cluster.partition(small, others(cluster, *small))
+    await cluster.clock.advance(20)
+    for peer, thing in [(small[0], "tea"), (leader, "bread"), (leader, "rice")]:
+        await cluster[peer].group.execute(KeyValue.Put(thing, 1))
+    assert cluster[small[0]].group.term() > cluster[leader].group.term()
+    cluster.heal()
+    await cluster.clock.advance(20)
+    assert [*(await cluster[leader].group.query(KeyValue.Items())).result] == ["tea"]
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_largest_side_of_a_partition_has_no_leader_without_a_majority():
+    cluster, _ = await led(5)
+    cluster.partition({"a", "b"}, {"c", "d"}, {"e"})
+    await cluster.clock.advance(30)
+    assert not any(peer.group.is_leader() for peer in cluster)

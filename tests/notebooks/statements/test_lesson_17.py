@@ -1,0 +1,86 @@
+"""Tests what lesson 17 and its answers say about its runs. The expected values come from the quoted sentences."""
+
+import pytest
+
+from groupkit import Cluster, explore
+from tests.helpers import virtual
+from tests.notebooks.statements.common import answer, quick_or_slow, variant
+from tests.notebooks.student import Student, lesson, says
+
+
+def search_two_values(node, **limits):
+    return explore(node, invariants=[lesson(17)["agreement"]], requests=lesson(17)["two_clients"], **limits).verdict
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@quick_or_slow
+@virtual
+async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
+    says(17, "the promises from `a` and `c` are on their way", "`c` still shows no chosen value")
+    student = Student(17, reading)
+    for _ in range(2):
+        assert await student.run("node=Paxos") == "x\n"
+        cluster = student["cluster"]
+        assert cluster.clock.paused and cluster["b"].node.ballot == 2 and cluster["a"].node.accepted == (1, "x")
+        assert {(m.src, m.kind) for m in cluster.in_flight()} == {("a", "promise"), ("c", "promise")}
+        assert [*cluster["b"].node.promises] == ["b"]
+
+        assert await student.run("await second") == "x\n"
+        assert cluster["b"].node.accepted == (2, "x")
+        assert [peer.node.chosen for peer in student["cluster"]] == ["x", "x", None]
+
+
+@pytest.mark.further
+def test_lesson_17_acceptors_that_keep_their_first_value_never_choose_two_values():
+    says(17, "Then two values can never be chosen")
+    assert search_two_values(lesson(17)["FirstOnly"], ordered=False) == "holds"
+
+
+@pytest.mark.further
+@pytest.mark.slow
+@pytest.mark.parametrize("saved", ["promised", "accepted"])
+def test_lesson_17_acceptor_that_omits_promised_or_accepted_from_durable_fails_only_with_a_crash(saved):
+    says(17, "Both `promised` and `accepted`", "is found only with `crashes=1`")
+    node = variant(lesson(17)["Paxos"], durable=(saved,))
+    assert (search_two_values(node), search_two_values(node, crashes=1)) == ("holds", "broken")
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("reading", [0, 60])
+@virtual
+async def test_lesson_17_proposer_that_missed_a_ballot_succeeds_only_with_a_higher_one(reading):
+    says(17, "The second client never gets a response", "`c` uses ballot 3", "uses ballot 1", "1 + 3 = 4")
+    cluster = Cluster(3, node=lesson(17)["Paxos"], seed=1)
+    cluster.isolate("a")
+    await cluster["c"].request("x")
+    await cluster.clock.advance(reading)
+    cluster.heal()
+    assert await answer(cluster["a"], "y", timeout=3600) is None
+    assert (cluster["c"].node.ballot, cluster["a"].node.ballot) == (3, 1)
+    assert await answer(cluster["a"], "y") == "x" and cluster["a"].node.ballot == 4
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("pause, chooses", [(0.45, False), ((0.45, 0.9), True)])
+@virtual
+async def test_lesson_17_duelling_proposers_choose_no_value_unless_they_wait_for_a_random_time(pause, chooses):
+    says(17, "again and again, and no value is chosen. Random waiting times help")
+
+    class Retrying(lesson(17)["Paxos"]):
+        def on_prepare(self, sender, ballot):
+            super().on_prepare(sender, ballot)
+            if self.requests and sender != self.id:  # it is outbid
+                self.after(pause, self.retry)
+
+        def retry(self):
+            if self.chosen is None:
+                self.on_client_request(self.requests.pop(), self.value)
+
+    cluster = Cluster(3, node=Retrying, latency=0.5)
+    cluster["a"].request("x")
+    await cluster.clock.advance(0.6)
+    cluster["b"].request("y")
+    await cluster.clock.advance(60)
+    assert any(peer.node.chosen for peer in cluster) == chooses
+    assert chooses or cluster["a"].node.ballot > 50
