@@ -41,7 +41,7 @@ def page(replay):
 
 
 def show_folded(question, output):
-    display(HTML(f'<details class="gk-answer"><summary>Answer</summary>{output["text/html"]}</details>'))
+    display(HTML(f"<details><summary>Answer</summary>{output['text/html']}</details>"))
 
 
 def show():

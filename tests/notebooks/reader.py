@@ -11,13 +11,18 @@ from groupkit_widgets.dashboard.actions import Actions
 DO = Run.apply_fault
 
 
+def variable(name):
+    """Returns one of the lesson's variables, such as a button."""
+    return vars(sys.modules["__main__"])[name]
+
+
 def cluster():
-    return vars(sys.modules["__main__"])["cluster"]
+    return variable("cluster")
 
 
 def live():
     """The cluster in the dashboard of lessons 6, 7 and 9."""
-    return vars(sys.modules["__main__"])["live"]
+    return variable("live")
 
 
 def leader():
@@ -38,7 +43,7 @@ def cause(verb, *args):
 
 def unseat_leader_in_next_cell():
     """Freezes the leader when the next cell starts. It is thawed later, because the cell may be waiting on it."""
-    events = vars(sys.modules["__main__"])["get_ipython"]().events
+    events = variable("get_ipython")().events
 
     def freeze(_):
         events.unregister("pre_run_cell", freeze)

@@ -8,6 +8,7 @@ import pytest
 
 from groupkit_widgets import Predict, predict
 from tests.front_end import front_end
+from tests.repository.tree import ROOT
 from tests.seeds import seeds
 
 PEERS = ["c", "a", "b"]
@@ -149,3 +150,14 @@ def test_click_in_a_kernel_survives_rerunning_the_cell_that_creates_the_question
         page.finish(page.click(page.id_of("guess.children[1].children[1]")))
         page.run(cell)
         assert page.run("guess.reveal('b')") == "✓ You chose “b”; the result was “b”.\nWho?"
+
+
+@pytest.mark.slow
+def test_documentation_site_shows_the_question_and_folds_its_answer(tmp_path):
+    with front_end(tmp_path) as page:
+        page.run(f"import sys; sys.path.append({str(ROOT / 'docs' / 'site')!r}); import replays")
+        page.run("from groupkit_widgets import Predict\nguess = Predict('Who?', ['a', 'b'], {'b': 'Because.'})")
+        cell = page.finish(page.start("display(guess); guess.reveal('b')", allow_stdin=False))
+        question, answer = (output["data"]["text/html"] for output in page.answers(cell, "display_data"))
+    assert "Who?" in question and "Because." not in question
+    assert re.fullmatch(r"<details><summary>Answer</summary>.*“b”.*Because\..*</details>", answer)

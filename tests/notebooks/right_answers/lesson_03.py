@@ -8,7 +8,7 @@ LOOKS_FOR_THE_ORDER = """await group.when().committed().reaches(await group.feed
         if (await group.query(KeyValue.Get(order.key), "weak")).result != order.value:
             return 'unknown'
     except (CommandError, TimeoutError)"""
-EXECUTE_ONCE = "await group.execute(order, timeout=2)"
+EXECUTE_ONCE = "await group.execute(order, timeout=1)"
 RETRIES_IF_LOST = """from groupkit import CommandLost
         try:
             await group.execute(order, timeout=1.4)
@@ -17,11 +17,12 @@ RETRIES_IF_LOST = """from groupkit import CommandLost
 STYLES = [
     (0, "group.is_online()", "group.status().online"),
     (1, "not group.is_online()", "False"),
-    (1, "timeout=2", "timeout=3"),
-    (1, "timeout=2", "timeout=0.5"),
+    (1, "timeout=1", "timeout=3"),
+    (1, "timeout=1", "timeout=2"),
+    (1, "timeout=1", "timeout=0.5"),
     (1, "except CommandError:", LOST_IS_CLOSED),
     (1, "except CommandError:", "except Exception:"),
-    (1, "await group.execute(order, timeout=2)\n    except CommandError", LOOKS_FOR_THE_ORDER),
+    (1, "await group.execute(order, timeout=1)\n    except CommandError", LOOKS_FOR_THE_ORDER),
     (1, EXECUTE_ONCE, RETRIES_IF_LOST),
     (2, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
     (2, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),

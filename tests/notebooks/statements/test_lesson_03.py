@@ -5,62 +5,103 @@ import pytest
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
-from tests.notebooks.statements.common import TWICE, each_pause
+from tests.notebooks.statements.common import TWICE
 
-pytestmark = [pytest.mark.slow]
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 
-async def start_lesson(pause):
-    """Runs the cell that starts the lesson's cluster. Returns the reader and the cluster."""
-    reader = SlowReader(3, pause)
+async def start_lesson():
+    reader = SlowReader(3)
+    await reader.run("# Set-up")
     await reader.run("import pprint")
-    return reader, reader["cluster"]
+    return reader
 
 
-@each_pause
+def statuses(reader):
+    return [peer.group.status() for peer in reader["cluster"]]
+
+
 @virtual
-async def test_lesson_03_shop_that_confirms_an_order_before_it_commits_loses_it_and_outputs_match_the_text(pause):
-    reader, cluster = await start_lesson(pause)
+async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_replaced_by_the_bread():
+    reader = await start_lesson()
+    assert reader["cluster"].leader() is None
     for _ in TWICE:
-        await reader.run("when().online()")
-        assert reader.printed == "online: False\nonline: True\n"
+        await reader.run("await your_shop()")
+        cluster = reader["cluster"]
+        assert cluster.leader() == "c" and cluster.clock.paused
 
-    reader.reads('"confirmed", but the tea is only in the log of `c`', "it is not committed", "Only the bread")
-    for fragment in ("start_case", "order_tea", "may_order_twice", "my_shop", "check_shop", "quick_shop"):
-        await reader.run(f"def {fragment}")
-    reader.reads("`c` has the tea at the index where the other two have the bread")
-    for _ in TWICE:
-        for _ in TWICE:
-            await reader.run('cluster.isolate("c")')
-            cluster = reader["cluster"]
-            assert reader.printed == "tea: confirmed\n" and cluster.clock.paused
-            a, b, c = (peer.group.status() for peer in cluster)
-            assert a.log_position.index == b.log_position.index == c.committed == c.log_position.index - 1
-        for _ in TWICE:
-            await reader.run('Append("bread", 1)')
-            first_orders = [peer.node.log[0][1].key for peer in cluster]
-            assert cluster.clock.paused and first_orders == ["bread", "bread", "tea"]
-        for _ in TWICE:
-            await reader.run("orders = await")
-            assert cluster.clock.paused and reader.printed == "orders: bread\n"
-    tea = cluster.timeline.entries().query("command.str.contains('tea')")
-    assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
+        reader.reads("only `c` has it, and it is pale and dashed because it is not committed")
+        await reader.run("guess_response.reveal")
+        assert [(one.log_position.index, one.committed) for one in statuses(reader)] == [(0, 0), (0, 0), (1, 0)]
+        assert cluster["c"].group.is_online()
 
-    reader.names.update(my_shop=definitions(3)["safe_shop"], verdict="Right")
-    await reader.run('cluster.isolate("c")')
-    assert reader.printed == "tea: unknown\n"
+        reader.reads("`c` has the tea at the index where the other two have the bread")
+        await reader.run("guess_duration.reveal")
+        assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
-    reader.reads("Not yet. The follower only applies an entry to its copy when a later message")
-    for before, after in [(None, 1), (1, 2)]:
-        await reader.run("async for status")
-        index = int(reader["index"])
-        assert reader.printed.splitlines()[-2:] == [
-            f"log: {index}, committed: {index - 1}, milk: {before}",
-            f"log: {index}, committed: {index}, milk: {after}",
-        ]
+        reader.reads("which is now struck through in the log of `c`")
+        await reader.run("guess_orders.reveal")
+        tea = cluster.timeline.entries().query("command.str.contains('tea')")
+        assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
 
-    reader.reads("waits until that follower knows of a new leader", "it cannot commit anything without a majority")
-    for _ in TWICE:
-        await reader.run("leader_changed()")
-        assert reader.printed == f"{reader['cluster'].leader()} took over; the index of {reader['old'].id} rose by 0\n"
-        assert len(reader["cluster"].timeline.between(reader["now"], reader["now"] + 12).outages()) == 1
+
+@virtual
+async def test_lesson_03_first_shop_stays_open_for_two_seconds_after_the_cut():
+    reader = await start_lesson()
+    reader.reads("Your shop would confirm every order during those two seconds")
+    await reader.run("await your_shop()")
+    cluster = reader["cluster"]
+    cut = cluster.clock.now
+    await cluster["c"].group.when().offline()
+    assert cluster.clock.now - cut == pytest.approx(2, abs=0.05)
+
+
+@virtual
+async def test_lesson_03_experiments_use_the_students_shop_only_if_it_passes():
+    reader, solved = await start_lesson(), definitions(3)
+    for name, passes in [("my_shop", False), ("safe_shop", True)]:
+        reader.names["safe_shop"] = solved[name]
+        await reader.run('cluster.at(delay, "heal")')
+        assert (reader["shop"] is solved[name]) == passes == ("does not pass" not in reader.printed)
+    reader.names["my_shop"] = solved["safe_shop"]
+    await reader.run("await your_shop()")
+    await reader.run("guess_response.reveal")
+    assert "The result was “confirmed”" in reader.printed
+
+
+@virtual
+async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leaders_last_heartbeat():
+    reader = await start_lesson()
+    reader.reads("The last one is sent between 1.5 and 1.75 seconds after the cut", 'Only "unknown" is true in both')
+    for delay in [quarters / 4 for quarters in range(1, 13)]:
+        reader["slider"].value = delay
+        await reader.run('cluster.at(delay, "heal")')
+        assert ("You saved the tea" in reader.printed) == (delay <= 1.5)
+        assert reader["response"] == ("confirmed" if delay < 1 else "unknown")
+        assert ("You found the limit" in reader.printed) == (delay == 1.75)
+    timeline = reader["cluster"].timeline
+    last_heartbeat = timeline.messages().query("src == 'c' and kind in ['append', 'heartbeat']")["sent"].max()
+    assert 1.5 < last_heartbeat - timeline.faults()["time"].min() < 1.75
+
+
+@virtual
+async def test_lesson_03_clock_waits_while_only_the_leader_knows_that_the_milk_is_committed():
+    reader = await start_lesson()
+    reader.reads("A majority has the milk in its logs")
+    await reader.run("guess_milk.reveal")
+    assert [one.committed for one in statuses(reader)] == [0, 0, 1]
+    assert sum(one.log_position.index for one in statuses(reader)) >= 2
+
+
+@virtual
+async def test_lesson_03_customer_sees_the_rice_only_if_read_after_waits():
+    reader = await start_lesson()
+    reader.reads("watch the bar of `b` lag behind")
+    await reader.run("# wait here")
+    await reader.run("def order_rice")
+    await reader["order_rice"]()
+    assert reader["page"].value == "Your orders: {}"
+    reader.names["read_after"] = definitions(3)["read_after"]
+    start = reader["cluster"].clock.now
+    await reader["order_rice"]()
+    assert reader["page"].value == "Your orders: {'rice': 2}" and reader["cluster"].clock.now > start + 0.5
