@@ -102,6 +102,13 @@ def test_number_matches_its_choice_whatever_its_type(result, multiple, reveal):
     assert reveal(guess, result) == "The result was “20”.\nHow many?\nTwenty."
 
 
+@pytest.mark.parametrize("result", [[1, 2], "version 2.0"])
+def test_list_or_text_is_a_single_choice_that_is_shown_unchanged(result, reveal):
+    guess = Predict("Which?", [result, "other"])
+    assert buttons(guess)[str(result)].description == f"○ {result}"
+    assert reveal(guess, result) == f"The result was “{result}”.\nWhich?"
+
+
 def test_html_is_shown_as_text_and_only_the_teachers_texts_have_markup(reveal):
     odd = "<img src=x> &amp; **2** `3`"
     guess = Predict("<img> **is `a`** `2**3**4`?", [odd, "no"], {odd: "<img>"})
