@@ -177,10 +177,10 @@ class Predict(VBox):
         selected, unselected = "☑☐" if self._multiple else "●○"
         if guess.locked:
             hint = f"You chose {self._quote(guess.chosen)}. Your choice is now locked."
-        elif guess.chosen:
-            hint = "To find out, run the next cell: press Shift+Enter twice."
         else:
             hint = "Choose all that apply." if self._multiple else "Choose one."
+            if guess.chosen:
+                hint += " Then press Shift+Enter twice, to run the next cell."
         for widget in guess.widgets:
             widget._hint.value = _paragraph(hint)
             for choice, button in widget._buttons.items():

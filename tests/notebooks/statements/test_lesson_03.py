@@ -35,7 +35,7 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
         assert [(one.log_position.index, one.committed) for one in statuses(reader)] == [(0, 0), (0, 0), (1, 0)]
         assert cluster["c"].group.is_online()
 
-        reader.reads("`c` has the tea at the index where the other two have the bread")
+        reader.reads("Two logs **conflict** if they have different entries at the same index")
         await reader.run("guess_duration.reveal")
         assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
@@ -88,6 +88,7 @@ async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leade
 async def test_lesson_03_clock_waits_while_only_the_leader_knows_that_the_milk_is_committed():
     reader = await start_lesson()
     reader.reads("A majority has the milk in its logs")
+    await reader.run("# c leads again")
     await reader.run("guess_milk.reveal")
     assert [one.committed for one in statuses(reader)] == [0, 0, 1]
     assert sum(one.log_position.index for one in statuses(reader)) >= 2
@@ -104,4 +105,4 @@ async def test_lesson_03_customer_sees_the_rice_only_if_read_after_waits():
     reader.names["read_after"] = definitions(3)["read_after"]
     start = reader["cluster"].clock.now
     await reader["order_rice"]()
-    assert reader["page"].value == "Your orders: {'rice': 2}" and reader["cluster"].clock.now > start + 0.5
+    assert reader["page"].value == "Your orders: {'rice': 2}" and reader["cluster"].clock.now > start + 1
