@@ -71,7 +71,7 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
         page.set_viewport_size({"width": 760, "height": 768})  # The ring is now above the card.
         nb.click_on("[data-do=open-card]")
         page.locator(".gk-card-steps > button").last.click()
-        page.locator(".gk[data-ring-behind=false]").wait_for()
+        page.locator(".gk[data-time=rewound]").wait_for()
         page.locator(".gk-card").evaluate("card => card.scrollIntoView({ block: 'start' })")
         expect(page.locator(".gk-ring")).not_to_be_in_viewport(ratio=0.5)
 
@@ -79,7 +79,7 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
         nb.click_on("[data-do=watch-card]")
         page.locator("[data-do=next-caption]").wait_for()
         page.wait_for_function(SKIP_TO_THE_END, polling=300)
-        page.locator(".gk[data-ring-behind=false][data-replay=false]").wait_for()
+        page.locator(".gk[data-time=rewound][data-replay=false]").wait_for()
         expect(page.locator(".gk-ring")).to_be_in_viewport(ratio=0.99)
         assert not page.evaluate("window.wasRingHidden")
     finally:

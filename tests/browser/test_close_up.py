@@ -55,7 +55,7 @@ def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismiss
     chart, mouse = nb.locator(CHART), nb.page.mouse
     chart.scroll_into_view_if_needed()
 
-    acts = [lambda: nb.click("End zoom"), lambda: nb.click("Whole run"), lambda: nb.run_cell(2)]
+    acts = [lambda: nb.click("Back to now"), lambda: nb.click("Whole run"), lambda: nb.run_cell(2)]
     for act in acts:
         nb.click("Zoom")
         wait_close_up(nb, 100)

@@ -90,13 +90,13 @@ def test_clicking_a_peer_in_the_past_kills_nothing_and_offers_to_return_or_fork(
     peer = "[data-peer=a]"
     nb.click_on(peer)
     nb.wait_text(".gk-menu-title", "This is the past, .* s: it cannot be changed.")
-    nb.locator(".gk-menu button").filter(has_text="Back to now").click()
+    nb.page.keyboard.press("Escape")
+    nb.click("Back to now")
     wait_attribute(nb, ".gk", "data-state", "live")
     nb.locator(".gk-timeline").press("ArrowLeft")
     wait_attribute(nb, ".gk", "data-state", "past")
     assert nb.locator(".gk-controls button:visible").all_inner_texts() == [
         "Play",
-        "Back to now",
         "Watch",
         "Try another future",
         "⋯",

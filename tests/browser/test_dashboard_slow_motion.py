@@ -182,7 +182,7 @@ def test_dashboard_buttons_neither_flash_on_load_nor_move_when_the_state_changes
     assert places() == before
 
 
-def test_a_double_click_on_back_to_now_leaves_the_clock_paused(notebook):
+def test_a_second_click_on_back_to_now_hits_nothing_else(notebook):
     nb = led_dashboard(notebook, "cluster.clock.paused, cluster.clock.now", build=PAUSED)
     box = nb.locator(".gk-timeline").bounding_box()
     nb.page.mouse.click(x_of(box, 0.5), box["y"] + box["height"] - 8)
@@ -190,7 +190,8 @@ def test_a_double_click_on_back_to_now_leaves_the_clock_paused(notebook):
     box = nb.locator("[data-do=live]").bounding_box()
     nb.page.mouse.click(box["x"] + 20, box["y"] + 10)
     nb.locator("[data-do=next-change]").wait_for()
-    nb.page.mouse.down(click_count=2)
-    nb.page.mouse.up(click_count=2)
+    nb.page.mouse.down()
+    nb.page.mouse.up()
+    assert nb.locator(".gk-way-back:hover").bounding_box() == box
     nb.run_cell(1)
     assert nb.outputs()[1] == "(True, 2.5)"

@@ -165,7 +165,7 @@ def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label
             nb.page.evaluate(ANSWERED)
             nb.page.evaluate(DRAWN)
         if root.locator(".gk-controls[data-shows=replay]").count():  # A replay would end at an arbitrary step.
-            root.locator(".gk-controls [data-do=live]").click()
+            root.locator("[data-do=live]").click()
             assert actions_sent(nb.page) == "explain end"
             root.locator(".gk-controls[data-shows=present]").wait_for()
         # The past that is played could reach the present, and the open text about a fork covers the tabs.

@@ -189,7 +189,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     plot.shows(start, end)
 
     plot.mouse.click(*plot.point(float(ask(nb, "float(live_plot.timeline.outages().start.iloc[0])")) + 0.5))
-    nb.page.locator(".gk-side [data-do=close-card]").click()
+    nb.page.locator(".gk-side [data-do=live]").click()
     plot.shows(start, end)
     assert ask(nb, "live_plot.window, live_plot.time") == f"({(start, end)}, inf)"
 
@@ -254,7 +254,7 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     plot.shows(60, 70)
     expect(plot.heading).to_contain_text("still to come")
     expect(plot.root.locator(".gk-plot-title")).to_have_text("<b>$1 or $2</b>")
-    nb.click_on("[data-do=whole-run]")
+    nb.click("Clear window")
     plot.shows(0, 20)
 
     for height in 600, 400:

@@ -12,7 +12,7 @@ export class DashboardCard extends CardPanel {
   // Whether a replay has ended, and the ring keeps its last image until the events of the current step have loaded.
   keepsRing = false;
   #hadCaptions = false; // Whether slow motion was on before the replay, so that its caption already has space.
-  #isInUse = false; // Whether the last drawing had a card or a replay.
+  #isInUse = false; // Whether the last drawing had a card, a replay, or a replay's last image.
 
   /**
    * @param {Rewinding} rewinding
@@ -22,6 +22,7 @@ export class DashboardCard extends CardPanel {
   constructor(rewinding, chart, root) {
     const { store, openCard, player, explanation, visiblePanes } = rewinding;
     super(openCard, { player, zoomTo: (band) => chart.zoomTo(band), onDismiss: () => store.shown.backToNow() });
+    this.closeButton.remove(); // Back to now closes the card.
     this.rewinding = rewinding;
     this.root = root;
     chart.offerCards(openCard);
@@ -56,15 +57,14 @@ export class DashboardCard extends CardPanel {
     if (!isReplay) this.#hadCaptions = store.slowPhase !== null;
     if (!this.isOpen && !isReplay && !this.#isInUse) return;
 
-    this.#isInUse = this.isOpen || isReplay;
     const hasReplayBegun = isReplay && this.next.hidden;
     const hasReplayEnded = !isReplay && !this.next.hidden;
-    const isRingBehind = this.isOpen && store.shown.state === "loading";
+    const isRingBehind = store.shown.state === "loading";
     this.keepsRing = isRingBehind && (isReplay || hasReplayEnded || this.keepsRing);
+    this.#isInUse = this.isOpen || isReplay || this.keepsRing;
     this.next.hidden = !isReplay;
     setData(this.root, {
       card: this.isOpen,
-      "ring-behind": isRingBehind,
       "keeps-ring": this.keepsRing,
       "lends-space": this.isOpen && isReplay && !this.#hadCaptions,
     });

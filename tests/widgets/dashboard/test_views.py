@@ -1,4 +1,4 @@
-"""Tests the views of a live chart (*Latest*, *Now* and *Whole run*), with the widgets' JavaScript running in Node.js.
+"""Tests the views of a live chart (*Last change*, *Now* and *Whole run*), with the widgets' JavaScript in Node.js.
 
 The expected periods, counts and commit indexes come from the times at which a test acts, and from the DataFrames. The
 election timeout is 2 s, so a run is long after 60 s, and a chart holds 8 s after the last change.

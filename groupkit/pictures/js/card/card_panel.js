@@ -67,8 +67,8 @@ export class CardPanel {
     const zoom = options.zoomTo
       ? link("zoom-card", "Zoom", "Show this period in the chart", (event) => this.#zoom(event))
       : null;
-    const close = link("close-card", "Close", "Close this explanation (Escape)", () => this.dismiss());
-    const tools = h("span", { class: "gk-card-links gk-card-tools" }, zoom, close);
+    this.closeButton = link("close-card", "Close", "Close this explanation (Escape)", () => this.dismiss());
+    const tools = h("span", { class: "gk-card-links gk-card-tools" }, zoom, this.closeButton);
     this.header = h("div", { class: "gk-card-header" }, this.title, this.when, this.pager, tools);
 
     this.watch = h("button", { type: "button", "data-do": "watch-card", onclick: () => options.player?.toggle() });

@@ -171,18 +171,18 @@ export class Chart {
  * Lays out the chart of the dashboard or of a replay, which must fit into `height`. The result does not include the
  * shapes of the commit index, which `Plot` (chart_plot.js) draws.
  *
- * `seen` lists the keys of the lanes in earlier redraws, from the bottom up. New lanes are appended to it, so they
- * appear on top and do not move the existing lanes.
+ * `seen` lists the names of the lanes in earlier redraws, and new lanes are appended to it.
  * @type {(setting: Omit<ViewSetting, "hadOldLeader">, height: number, seen: string[]) => Chart}
  */
 export function compactChart(setting, height, seen) {
   const view = new View({ ...setting, hadOldLeader: seen.includes(OLD_LEADER) });
-  const places = compactPlaces(view, height, seen);
+  const places = compactPlaces(view, height);
+  seen.push(...places.lanes.map(({ name }) => name).filter((name) => !seen.includes(name)));
   return new Chart(view, places, [...compactShapes(view, places)]);
 }
 
-/** @type {(view: View, height: number, seen: string[]) => Places} */
-function compactPlaces(view, height, seen) {
+/** @type {(view: View, height: number) => Places} */
+function compactPlaces(view, height) {
   const { content, time, detailed } = view;
   const axis = height - AXIS;
   const leastPlot = content.commits ? LEAST_PLOT : 0;
@@ -199,11 +199,6 @@ function compactPlaces(view, height, seen) {
     ...harmLanes(view.bands, time),
     ...faultLanes(view.faults.filter(hasLane), time, lanesForFaults),
   ];
-
-  const keyOf = (/** @type {Lane} */ { look, name }) => look ?? name;
-  const added = lanes.map(keyOf).filter((key) => !seen.includes(key));
-  seen.push(...added.reverse());
-  lanes.sort((one, other) => seen.indexOf(keyOf(other)) - seen.indexOf(keyOf(one)));
 
   const row = Math.floor(clamp((room + leastPlot / 2) / lanes.length, LEAST_ROW, usualRow));
   return { ceiling: 0, top: SPACE, bottom: axis - row * lanes.length - SPACE, lanes, row, axis };

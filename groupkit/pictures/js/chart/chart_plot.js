@@ -164,19 +164,33 @@ export class Plot {
   }
 
   /**
+   * Whether a live widget's ring, which is at `shownTime`, has another number of commits. If so, `count` is drawn small.
+   * @type {(count: number, shownTime: number) => boolean}
+   */
+  contradictsRing(count, shownTime) {
+    const { isLive, time, content } = this.view;
+    const ringTime = Math.min(shownTime, content.now);
+    const isOutside = ringTime < time.low || ringTime > time.high;
+    return isLive && isOutside && count !== ownIndexes(this.commits, [ringTime])[0];
+  }
+
+  /**
    * Returns the labels for the number of commits by `shownTime`. A held chart says which time that is.
    * @type {(shownTime: number) => Shape[]}
    */
   total(shownTime) {
     const { top } = this.strip;
     const { isHeld, time } = this.view;
-    const [count, all] = this.counts(shownTime);
+    const countedAt = this.view.isLive && shownTime < time.low ? Infinity : shownTime;
+    const [count, all] = this.counts(countedAt);
     const ofAll = count === all ? "" : `of ${all.toLocaleString("en")}`;
-    const note = isHeld ? `by ${exactTimeText(Math.min(shownTime, time.high))}` : ofAll;
+    const note = isHeld ? `by ${exactTimeText(Math.min(countedAt, time.high))}` : ofAll;
     const number = `${this.commits.isApproximate ? "≈" : ""}${count.toLocaleString("en")}`;
     return [
       label("Commits", 0, top + 8, "quiet", "left"),
-      label(number, 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
+      this.contradictsRing(count, shownTime)
+        ? label(number, 0, top + 25, "quiet", "left")
+        : label(number, 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
       ...(note ? [label(note, 0, top + 41, "quiet", "left")] : []),
     ];
   }

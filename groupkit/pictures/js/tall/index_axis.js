@@ -51,10 +51,10 @@ function* gridLine(time, y, labels) {
 
 /**
  * Returns the total for the right margin, with `lines` below the number.
- * @type {(time: Scale, count: number, y: number, lines?: string[]) => Shape[]}
+ * @type {(time: Scale, count: number, y: number, lines?: string[], isSmall?: boolean) => Shape[]}
  */
-export const totalInMargin = (time, count, y, lines = ["committed"]) => [
-  boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE),
+export const totalInMargin = (time, count, y, lines = ["committed"], isSmall = false) => [
+  boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 && !isSmall ? TOTAL_SIZE : SIZE),
   ...lines.map((text, place) => label(text, time.last + 9, y + 15 + 12 * place, "quiet", "left")),
 ];
 
