@@ -74,7 +74,7 @@ async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leade
     reader = await start_lesson()
     reader.reads("The last one is sent between 1.5 and 1.75 seconds after the cut", 'Only "unknown" is true in both')
     for delay in [quarters / 4 for quarters in range(1, 13)]:
-        reader["slider"].value = delay
+        reader["slider"].value = delay * (1 - 1e-15)  # A browser sends values with rounding errors.
         await reader.run('cluster.at(delay, "heal")')
         assert ("You saved the tea" in reader.printed) == (delay <= 1.5)
         assert reader["response"] == ("confirmed" if delay < 1 else "unknown")
