@@ -29,6 +29,7 @@ from groupkit.exercises.classroom.layouts import LAYOUTS, UnclearLayout
 from groupkit.exercises.grading.catalogue import ALL, Entry, look_up
 from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.handed_out import classes_in
+from groupkit.experiments.cpu_limits import add_workers_option
 from groupkit.internal.console import print_any_text
 from groupkit.internal.whole_files import write_whole
 from groupkit.internal.wording import counted
@@ -153,6 +154,9 @@ def _class_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--worksheet", metavar="FILE", help="Moodle's grading worksheet, which is used to match submissions to students"
     )
+    add_workers_option(parser)
+    # These were valid abbreviations of --worksheet before --workers existed.
+    parser.add_argument("--w", "--wo", "--wor", "--work", dest="worksheet", help=argparse.SUPPRESS)
     return parser
 
 
@@ -182,7 +186,9 @@ def _grade_class(arguments: list[str]) -> int:
             parser.error(f"--worksheet is only for Moodle, but the layout is {LAYOUTS[course.layout]}: omit the option")
         count = len(course.submissions)
         print(f"Layout: {LAYOUTS[course.layout]}, {counted(count, 'student')}", flush=True)
-        grading = class_grading.GradingOptions(options.exercise, options.seed, options.file, options.names)
+        grading = class_grading.GradingOptions(
+            options.exercise, options.seed, options.file, options.names, options.workers
+        )
         marks = class_grading.grade_all(grading, course.submissions)
 
     path = _save_tables(Path(options.csv), course, marks, options.points)

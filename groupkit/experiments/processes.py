@@ -19,19 +19,11 @@ from multiprocessing.context import SpawnContext, SpawnProcess
 from types import FrameType, ModuleType
 from typing import Any
 
+from groupkit.experiments.cpu_limits import cores
 from groupkit.nodes.folder import Folder
-from groupkit.runtime.event_loop import pyodide
 
 # Starting a worker temporarily changes the environment and other state that all threads of this process share.
 _starting = threading.Lock()
-
-
-def cores() -> int:
-    """Returns the number of cores that this process may use."""
-    if pyodide.IN_BROWSER:
-        return 1
-    allowed = getattr(os, "sched_getaffinity", None)  # not on every system
-    return len(allowed(0)) if allowed is not None else os.cpu_count() or 1
 
 
 class _Worker(SpawnProcess):
@@ -112,9 +104,9 @@ class _Workers(SpawnContext):
 
 @contextmanager
 def own_processes(
-    runs: int, interruptible: Callable[..., Any] | None = None, hash_seed: int | None = None
+    runs: int, interruptible: Callable[..., Any] | None = None, hash_seed: int | None = None, count: int | None = None
 ) -> Iterator[Executor]:
-    """Yields a process pool with one worker per core, up to a maximum of ``runs`` workers.
+    """Yields a process pool with ``count`` workers (by default, one per core), but no more than ``runs``.
 
     The workers are terminated when the ``with`` block ends, even after an interrupt. In a worker, Ctrl-C raises
     ``KeyboardInterrupt`` only while the function ``interruptible`` is running. ``hash_seed`` sets the workers'
@@ -122,7 +114,7 @@ def own_processes(
     """
     workers = _Workers(hash_seed)
     with _folder_for_adapters() as folder:
-        pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible, folder))
+        pool = ProcessPoolExecutor(min(count or cores(), runs), workers, _prepare_worker, (interruptible, folder))
         try:
             yield pool
         finally:

@@ -20,7 +20,7 @@ from groupkit.exercises.grading.catalogue import Entry
 from groupkit.exercises.grading.file_formats import Unreadable, read
 from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.results import FileResult, ungraded
-from groupkit.experiments.processes import cores
+from groupkit.experiments.cpu_limits import cores
 
 # Seconds of wall-clock time per file. On POSIX, processor time is limited separately, so this limit can be generous
 # enough that a busy computer does not cost students points.
@@ -36,6 +36,7 @@ class GradingOptions(NamedTuple):
     seed: int = 1
     file: str = "*"  # a glob pattern for the names of the files to grade
     names: str = ""  # the names of the classes to grade, separated by commas
+    workers: int | None = None  # how many submissions to grade at a time, or None for one per core
 
 
 class Mark(NamedTuple):
@@ -46,8 +47,8 @@ class Mark(NamedTuple):
 
 
 def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Mark]:
-    """Grades all submissions in parallel, one per processor core. Prints a progress line as each one finishes."""
-    pool, ended = ThreadPoolExecutor(cores()), Event()
+    """Grades all submissions in parallel. Prints a progress line as each one finishes."""
+    pool, ended = ThreadPoolExecutor(options.workers or cores()), Event()
     try:
         students = {pool.submit(grade_student, options, one, ended): one.student for one in submissions}
         for count, done in enumerate(as_completed(students), 1):

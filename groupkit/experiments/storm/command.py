@@ -26,6 +26,7 @@ from xml.etree import ElementTree
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.codegen.import_paths import short_path
+from groupkit.experiments.cpu_limits import add_workers_option
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import Storm, storm
 from groupkit.experiments.storm.activity_counts import Reached, count_rows, reached_by, total
@@ -127,7 +128,7 @@ def main(arguments: Sequence[str]) -> int:
     begun = time.monotonic()
     try:
         task = task._replace(subject=_class_to_run(task).__name__)
-        results = list(_run_all(task, given.seeds))
+        results = list(_run_all(task, given.seeds, given.workers))
         checked = _summary(task, results)
         failed_seed = next((result.seed for result in results if result.harm), None)
         failure = Failure() if failed_seed is None else _shrink_in_worker(task, failed_seed)
@@ -154,8 +155,8 @@ def main(arguments: Sequence[str]) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="groupkit storm",
-        description="Test a protocol, a state machine or apps under random faults. Runs one storm per seed, using all "
-        "CPU cores.",
+        description="Test a protocol, a state machine or apps under random faults. Runs one storm per seed, in "
+        "parallel.",
         epilog="The options --requests, --settled, --commands, --queries, --setup and --invariants correspond to the "
         "arguments of groupkit.storm. If you omit one, the function or variable of that name in FILE is used, if "
         "there is one. Exit status: 0 if every storm passed, 1 if any failed, 2 for a usage error or if too little "
@@ -193,6 +194,7 @@ def _parser() -> argparse.ArgumentParser:
     )
     # "--r" was a valid abbreviation of --requests before --races existed.
     parser.add_argument("--r", dest="requests", help=argparse.SUPPRESS)
+    add_workers_option(parser)
     parser.add_argument("--json", metavar="FILE", help="also write the results to this file as JSON")
     parser.add_argument("--junit", metavar="FILE", help="also write the results to this file as JUnit XML")
     return parser
@@ -210,8 +212,8 @@ def _seeds(text: str) -> range:
 # -- Running -------------------------------------------------------------------------------------------------------
 
 
-def _run_all(task: StormTask, seeds: range) -> Iterator[SeedResult]:
-    with own_processes(len(seeds), hash_seed=own_hash_seed() or 0) as pool:
+def _run_all(task: StormTask, seeds: range, workers: int | None) -> Iterator[SeedResult]:
+    with own_processes(len(seeds), hash_seed=own_hash_seed() or 0, count=workers) as pool:
         yield from pool.map(partial(_run_one, task), seeds, chunksize=max(1, min(10, len(seeds) // 20)))
 
 

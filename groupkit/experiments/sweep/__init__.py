@@ -19,7 +19,8 @@ from contextlib import nullcontext
 from hashlib import sha1
 from typing import TYPE_CHECKING, Any, Literal
 
-from groupkit.experiments.processes import cores, own_processes
+from groupkit.experiments.cpu_limits import cores
+from groupkit.experiments.processes import own_processes
 from groupkit.experiments.sweep.arguments import checked_plan
 from groupkit.experiments.sweep.executors import ExecutorRuns, run_chunk
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, run_plan
