@@ -233,13 +233,21 @@ def lab(arguments: "list[str]") -> int:
         from groupkit import lessons  # from this folder; it needs no library
 
         lessons.copy(LESSONS.parent, COPIES, say)
-    fixed = ["--ServerApp.ip=127.0.0.1", f"--ServerApp.root_dir={LESSONS if edit else COPIES}"]
-    fixed.append(f"--LabApp.default_url=/lab/tree/{FIRST}")
+    # JupyterLab refuses a setting that is passed twice, so each default lists the user's options that replace it.
+    folder_options = {"notebook_dir", "root_dir"}
+    defaults = {
+        "--ServerApp.ip=127.0.0.1": {"ip"},
+        f"--ServerApp.root_dir={LESSONS if edit else COPIES}": folder_options,
+        f"--LabApp.default_url=/lab/tree/{FIRST}": {"default_url", *folder_options},
+    }
     if hasattr(os, "geteuid") and os.geteuid() == 0:
-        fixed.append("--allow-root")
+        defaults["--allow-root"] = {"allow_root"}
+    options = [word.lstrip("-").partition("=")[0] for word in arguments if word.startswith("-")]
+    passed = {option.removeprefix("ServerApp.").removeprefix("LabApp.").replace("-", "_") for option in options}
+    kept = [default for default, names in defaults.items() if names.isdisjoint(passed)]
     if VENV.is_dir():  # or Node.js applies our package.json to JupyterLab's yarn.js, and prints a long error
         (VENV / "package.json").write_text('{"type": "commonjs"}\n', encoding="utf-8")
-    return run_python("-m", "jupyterlab", *fixed, *(word for word in arguments if word != "--edit"))
+    return run_python("-m", "jupyterlab", *kept, *(word for word in arguments if word != "--edit"))
 
 
 def test(arguments: "list[str]") -> int:

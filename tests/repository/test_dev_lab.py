@@ -104,3 +104,21 @@ def test_dev_py_lab_with_the_edit_option_opens_the_original_lessons_instead_of_c
 
 def test_gitignore_lists_the_folder_of_lesson_copies():
     assert "my-lessons/" in (tree.ROOT / ".gitignore").read_text(encoding="utf-8").splitlines()
+
+
+@pytest.mark.parametrize(
+    ("options", "replaced"),
+    [
+        ("--port 9000 --KernelManager.ip=127.0.0.1", set()),
+        ("--ip 127.0.0.1", {"ip"}),
+        ("--ServerApp.ip=127.0.0.1", {"ip"}),
+        ("--LabApp.default_url /lab", {"default_url"}),
+        ("--notebook-dir=course", {"root_dir", "default_url"}),
+    ],
+)
+def test_dev_py_lab_omits_the_defaults_that_the_users_options_replace(course, options, replaced):
+    course.dev.run_python = lambda *words: " ".join(words)
+    command = course.dev.lab(options.split())
+    assert command.endswith(options)
+    defaults = command.removesuffix(options)
+    assert {name for name in ("ip", "root_dir", "default_url") if f"App.{name}=" not in defaults} == replaced
