@@ -5,16 +5,18 @@ from __future__ import annotations
 import argparse
 import shlex
 import sys
+import warnings
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from time import monotonic
 from typing import TextIO
 
-from groupkit.check import CounterModel, KeyValueModel, Model, RegisterModel, linearizable
+from groupkit.check import CounterModel, KeyValueModel, Model, Operation, RegisterModel, linearizable
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import ParsedHistory, model_for
 from groupkit.check.formats.text import MAX_BYTES
-from groupkit.check.history_warnings import coarse_times
+from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
 from groupkit.check.report import report
 from groupkit.internal.wording import counted
@@ -27,6 +29,14 @@ MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
 LINEARIZABLE, NOT_LINEARIZABLE, REFUSED, NOT_KNOWN = range(4)  # exit statuses
 QUIET_SECONDS = 2.0  # before the first progress report
 OWN_MODEL = "for another workload, write a model and call check.linearizable(check.read_history(FILE), model)"
+
+
+class _UnsupportedCall(Exception):
+    """The model cannot check this ``operation``."""
+
+    def __init__(self, operation: Operation, reason: str) -> None:
+        super().__init__(reason)
+        self.operation = operation
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -101,9 +111,7 @@ def _limit(text: str) -> int:
 
 def _check(options: argparse.Namespace) -> int:
     """Reads and checks the file, prints the verdict, and returns the exit status."""
-    history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory)
-    model_class = MODELS[_model_name(history, options)]
-    model = model_class() if options.initial is None else model_class(value_of(options.initial))
+    history, model = _history_and_model(options)
     summary = "\n".join(_summary(history, model))
     result = linearizable(
         history.operations,
@@ -124,6 +132,33 @@ def _check(options: argparse.Namespace) -> int:
     return status
 
 
+def _history_and_model(options: argparse.Namespace) -> tuple[ParsedHistory, Model]:
+    """Reads the file and chooses its model. Raises ``ValueError`` with the location of a call that is not supported."""
+    # The reader's warnings become part of the summary or of the refusal, which they would otherwise repeat.
+    with warnings.catch_warnings(record=True, action="default", category=HistoryWarning) as caught:
+        history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory)
+    remarks = dict.fromkeys(f"Note that {warning.message}." for warning in caught)
+    history.notes += remarks
+
+    try:
+        model_class = MODELS[_model_name(history, options)]
+        model = model_class() if options.initial is None else model_class(value_of(options.initial))
+        _check_calls(history, model)
+    except _UnsupportedCall as error:
+        refusal = f"{Path(options.file).name}, {history.location(error.operation)}: {error}"
+        raise ValueError(". ".join([refusal, *remarks])) from None
+    return history, model
+
+
+def _check_calls(history: ParsedHistory, model: RegisterModel | KeyValueModel | CounterModel) -> None:
+    """Raises ``_UnsupportedCall`` for the first call whose arguments or result the model rejects."""
+    for position, operation in enumerate(history.operations):
+        try:
+            model.check(operation)
+        except ValueError as error:
+            raise _UnsupportedCall(operation, f"{error}, in history[{position}]: {operation}") from None
+
+
 def _initial_option(value: object) -> str:
     """Returns the option that sets this initial value, in a form that can be pasted into a shell."""
     is_word = isinstance(value, str) and value.isidentifier() and value_of(value) == value
@@ -131,7 +166,7 @@ def _initial_option(value: object) -> str:
 
 
 def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
-    """Returns the name of the built-in model that supports all the calls, or raises ``ValueError``.
+    """Returns the name of the built-in model that supports all the calls, or raises ``_UnsupportedCall``.
 
     Failed calls are taken into account only if the user did not pass ``--model``.
     """
@@ -140,13 +175,16 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     for operation in calls:
         fitting = _model_of_call(operation.input)
         if fitting is None:
-            raise ValueError(
+            raise _UnsupportedCall(
+                operation,
                 f"no built-in model supports {operation}. The supported calls are read, write V, cas OLD NEW "
                 "(register); get K, put K V, append K V, delete K, cas K OLD NEW (key-value); and value, inc N, dec N, "
-                f"reset (counter); {OWN_MODEL}"
+                f"reset (counter); {OWN_MODEL}",
             )
         if fitting != name:
-            raise ValueError(f"{operation} belongs to the {fitting} model, not to the {name} model; {OWN_MODEL}")
+            raise _UnsupportedCall(
+                operation, f"{operation} belongs to the {fitting} model, not to the {name} model; {OWN_MODEL}"
+            )
     # A history that contains only reads looks like that of a register. But if the reads return lists or dicts, it may
     # come from a different workload, and "not linearizable" would be misleading. By passing --model or --initial, the
     # user confirms that it is a register.
@@ -154,8 +192,9 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     if is_guessed and all(operation.input[0] == "read" for operation in calls):
         for operation in calls:
             if isinstance(operation.output, dict | list):
-                raise ValueError(
-                    f"no call writes the value returned by {operation}. For a register, pass --initial; {OWN_MODEL}"
+                raise _UnsupportedCall(
+                    operation,
+                    f"no call writes the value returned by {operation}. For a register, pass --initial; {OWN_MODEL}",
                 )
     return str(name)
 

@@ -184,3 +184,25 @@ def test_dataframe_is_accepted_as_a_history_if_it_has_the_required_columns() -> 
 
 def test_read_history_can_be_unpickled_under_its_former_module_name() -> None:
     assert pickle.loads(b"cgroupkit.check.histories\nread_history\n.") is read_history
+
+
+@pytest.mark.parametrize("call", ["frob x>ok", "frob x>timeout", "inc 1>ok", "inc 1>fail", "append x 3>ok"])
+@pytest.mark.parametrize("earlier", [1, 4])
+def test_refusal_names_the_line_of_an_unsupported_call_in_a_table(check: Check, call: str, earlier: int) -> None:
+    status, text = check(table("put x 2>fail", *["put x 1>ok"] * earlier, call, "get x>1"))
+    assert status == 2 and text.startswith(f"groupkit check: history, line {earlier + 3}: ")
+
+
+@pytest.mark.parametrize("lines", [3, 4])
+def test_refusal_names_the_line_of_an_unsupported_event_even_if_it_never_returns(check: Check, lines: int) -> None:
+    history = events((0, "write", 1, 1, 5, 6), (1, "frob", 1, 1, 0, 1)).splitlines()[:lines]
+    status, text = check("\n".join(history))
+    assert status == 2 and text.startswith("groupkit check: history, line 3, event 3: no built-in model")
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "expected"), [("put 3", "read", 2), ("put 3", "get", 2), ("write k 3", "read k", 0)]
+)
+def test_unused_key_column_is_reported_once(check: Check, first: str, second: str, expected: int) -> None:
+    status, text = check(f"key,{HEADER}x,a,{first},0,1,ok\ny,a,{second},2,3,3\n")
+    assert status == expected and text.count("the column key is not read") == 1

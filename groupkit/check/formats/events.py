@@ -55,7 +55,7 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
         called_at, call = open_calls.pop(event.process, (now, None))
         if event.kind == "invoke":
             if call is not None:  # it never returned
-                history.operations.append(_pending_operation(called_at, call, keyed))
+                history.add(_pending_operation(called_at, call, keyed), call.where)
             open_calls[event.process] = now, event
             continue
         if call is None or call.name != event.name:
@@ -64,8 +64,9 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
         operation = _pending_operation(called_at, call, keyed)
         if event.kind == "ok":
             operation = Operation(operation.client, called_at, now, operation.input, _output(call, event, keyed))
-        (history.failed if event.kind == "fail" else history.operations).append(operation)
-    history.operations += [_pending_operation(called_at, call, keyed) for called_at, call in open_calls.values()]
+        history.add(operation, call.where, has_failed=event.kind == "fail")
+    for called_at, call in open_calls.values():
+        history.add(_pending_operation(called_at, call, keyed), call.where)
     history.operations.sort(key=attrgetter("call"))
     return history
 

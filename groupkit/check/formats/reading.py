@@ -24,6 +24,16 @@ class ParsedHistory:
     operations: list[Operation] = field(default_factory=list)
     failed: list[Operation] = field(default_factory=list)  # the calls that had no effect
     notes: list[str] = field(default_factory=list)  # sentences that tell the user what the parser assumed
+    _locations: dict[int, str] = field(default_factory=dict)  # by the ``id`` of an operation
+
+    def add(self, operation: Operation, where: str, *, has_failed: bool = False) -> None:
+        """Adds a call that was read at ``where``, such as "line 3"."""
+        (self.failed if has_failed else self.operations).append(operation)
+        self._locations[id(operation)] = where
+
+    def location(self, operation: Operation) -> str:
+        """Returns where a call was read."""
+        return self._locations[id(operation)]
 
 
 def call_name(name: str) -> str:
