@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
+from difflib import get_close_matches
 from typing import Any, Final
 
 from groupkit.plain import short_repr
@@ -14,7 +15,7 @@ Cells = dict[tuple[str, str], Any]  # by row and column
 
 
 def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) -> Cells:
-    """Returns the latencies by (row, column), leaving out the diagonal and empty cells.
+    """Returns the latencies by (row, column), leaving out the diagonal, empty cells and unused places.
 
     If the DataFrame has no labels, its rows and columns are named after ``peers``.
     """
@@ -24,11 +25,18 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
     if rows == columns == list(range(len(peers))):
         rows = columns = list(peers)
+
+    # A cloud provider lists all of its regions. But if one of ours is missing, an unknown name may be a misspelling.
+    known = {*peers, *places}
+    missing = _missing_names(rows, columns, peers, places)
+    if not missing:
+        frame = frame.loc[[name in known for name in rows], [name in known for name in columns]]
+        rows, columns = ([name for name in names if name in known] for names in (rows, columns))
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
         raise ValueError(
             f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place "
             "must appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it "
-            "is not comma-separated"
+            f"is not comma-separated{_lacking_text(missing)}"
         )
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
@@ -37,8 +45,30 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
             if a != b and is_filled and not is_blank:
                 cells[a, b] = _in_seconds(value, a, b)
     cells = _without_half_of_zeros(cells, rows)
+    if unknown := sorted({name for pair in cells for name in pair if isinstance(name, str)} - known):
+        [nearest] = get_close_matches(missing[0], unknown, n=1, cutoff=0)
+        raise ValueError(unknown_name_text(nearest, peers, places) + _lacking_text(missing))
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
     return cells
+
+
+def unknown_name_text(name: str, peers: Sequence[str], places: Collection[str]) -> str:
+    """Returns the error message for a name in the argument ``latency`` that is neither a peer nor a place."""
+    choices = f"the places are {', '.join(sorted(places))}" if places else "there are no places (see places=)"
+    return f"latency refers to {name!r}, but {choices}, and the peers are {', '.join(peers)}"
+
+
+def _missing_names(
+    rows: Sequence[Any], columns: Sequence[Any], peers: Sequence[str], places: Collection[str]
+) -> list[str]:
+    """Returns the places that lack a row or a column or, if the table lists peers, the peers that do."""
+    listed = [names for names in (places, peers) if not {*rows, *columns}.isdisjoint(names)]
+    expected = {str(name) for names in listed or [places or peers] for name in names}
+    return sorted(name for name in expected if name not in rows or name not in columns)
+
+
+def _lacking_text(missing: Sequence[str]) -> str:
+    return f". The table needs a row and a column for {missing[0]!r}: check the spelling" if missing else ""
 
 
 def _without_empty_rows(frame: Any) -> Any:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
-from groupkit.sim.latency_table import pairs_of_frame
+from groupkit.sim.latency_table import pairs_of_frame, unknown_name_text
 from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.sim.releases import release_of
 
@@ -111,6 +111,17 @@ class Latencies:
                 links[ends] = None
         return list(links)
 
+    def slow_places(self) -> list[str]:
+        """Returns the places in which a link has the default latency, if a link between places is faster on average."""
+        peers_in = self.peers_by_place()
+        if not any(sum(latency) < sum(self.default) for (a, _), latency in self.named.items() if a in peers_in):
+            return []
+        return [
+            place
+            for place, peers in peers_in.items()
+            if any(self.between(a, b) is self.default for a, b in combinations(peers, 2))
+        ]
+
     def extremes(self) -> Range:
         """Returns the lowest and the highest value among the default latency and those in ``named``."""
         ranges = [self.default, *self.named.values()]
@@ -208,8 +219,7 @@ def _checked_pair(key: Any, places: set[str], peers: Sequence[str]) -> tuple[str
         )
     for name in key:
         if name not in places and name not in peers:
-            choices = f"the places are {', '.join(sorted(places))}" if places else "there are no places (see places=)"
-            raise ValueError(f"latency refers to {name!r}, but {choices}, and the peers are {', '.join(peers)}")
+            raise ValueError(unknown_name_text(name, peers, places))
     a, b = map(str, key)
     if (a in places) != (b in places):
         raise ValueError(f"the latency key {key!r} mixes a place and a peer: use two places or two peers")

@@ -167,3 +167,40 @@ def test_latency_argument_accepts_the_peers_of_named_groups(way):
         return Cluster(groups, **arguments[way]).link("east", "asia").latency
 
     assert run(main, seed=1) == (0.11, 0.11)
+
+
+def table_of_regions(random):
+    """Returns a table with ``SECONDS`` between the ``NAMES``, and asymmetric values for other regions."""
+    rows, columns = (random.sample([*NAMES, "north", "south", "polar"], 6) for _ in range(2))
+    frame = pd.DataFrame([[random.random() for _ in columns] for _ in rows], rows, columns)
+    frame.loc[NAMES, NAMES] = SECONDS
+    return frame
+
+
+@virtual
+async def test_unused_regions_of_a_latency_table_are_ignored():
+    for seed in range(6):
+        frame = table_of_regions(Random(seed)).assign(remarks="measured in May")
+        by_place = {"peers": 3, "places": dict(zip(NAMES, [["a"], ["b"], ["c"]]))}
+        options, peers = (by_place, "abc") if seed % 2 else ({"peers": NAMES}, NAMES)
+        async with Cluster(**options, latency=frame) as cluster:
+            for (row, a), (column, b) in permutations(enumerate(peers), 2):
+                assert cluster.link(a, b).latency == (SECONDS[row, column],) * 2
+
+
+@pytest.mark.parametrize("axes", [["index"], ["columns"], ["index", "columns"]])
+@virtual
+async def test_misspelt_place_is_noticed_among_unused_regions(axes):
+    frame = table_of_regions(Random(1)).rename(**{axis: {"west": "wesst"} for axis in axes})
+    with pytest.raises(ValueError, match=r"'wesst'.* needs a row and a column for 'west': check the spelling"):
+        Cluster(3, places=dict(zip(NAMES, [["a"], ["b"], ["c"]])), latency=frame)
+
+
+@pytest.mark.parametrize(
+    ("seconds", "east", "has_note"), [(0.0065, "ab", True), (0.02, "ab", False), (0.0065, "b", False)]
+)
+@virtual
+async def test_note_says_if_a_datacentre_is_slower_than_the_link_to_another(caplog, seconds, east, has_note):
+    frame = pd.DataFrame([[None, seconds], [seconds, None]], NAMES[:2], NAMES[:2])
+    await Cluster([*east, "c"], places={"east": list(east), "west": ["c"]}, latency=frame).close()
+    assert ("The links within east have the default latency of 0.01 to 0.015 s" in caplog.text) == has_note
