@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from itertools import cycle
 from typing import Any
 
 import pandas as pd
@@ -37,7 +38,9 @@ def _usual_html(frame: Any) -> str | None:
 
 def _html_with_full_why(frame: pd.DataFrame) -> str | None:
     hides_columns = 0 < (pd.get_option("display.max_columns") or 0) < len(frame.columns)
-    if "why" not in frame or hides_columns or not pd.get_option("display.notebook_repr_html"):
+    is_long = 0 < (pd.get_option("display.max_rows") or 0) < len(frame)
+    is_summary = is_long and pd.get_option("display.large_repr") == "info"
+    if "why" not in frame or hides_columns or is_summary or not pd.get_option("display.notebook_repr_html"):
         return _usual_html(frame)
     return _table_with_full_why(frame)
 
@@ -48,9 +51,22 @@ def _table_with_full_why(frame: pd.DataFrame) -> str:
     if max_rows and len(frame) > max_rows:  # pandas then shows only a few rows from each end
         max_rows = min(pd.get_option("display.min_rows") or max_rows, max_rows)
     table = frame.to_html(max_rows=max_rows, show_dimensions=pd.get_option("display.show_dimensions"))
+    table = _with_short_cells(table, frame, max_rows)
     if frame.index.names != [None] or frame.columns.names != [None]:  # The header has several rows.
         return table
     return re.sub(r"<tr.*?</tr>", partial(_mark_cells, list(frame.columns)), table, flags=re.DOTALL)
+
+
+def _with_short_cells(table: str, frame: pd.DataFrame, max_rows: int | None) -> str:
+    """Replaces the cells of all columns except ``why`` with those that pandas shortens to ``display.max_colwidth``."""
+    cell = re.compile("<td>.*?</td>", re.DOTALL)
+    short_cells = zip(cycle(frame.columns), cell.findall(frame.to_html(max_rows=max_rows, notebook=True)))
+
+    def choose(full: re.Match[str]) -> str:
+        column, short = next(short_cells)
+        return full[0] if column == "why" else str(short)
+
+    return cell.sub(choose, table)
 
 
 def _mark_cells(columns: list[str], row: re.Match[str]) -> str:
@@ -78,4 +94,4 @@ def _html_without_stalls(frame: pd.DataFrame) -> str | None:
     if table is None or not is_stall.any():
         return table
     stalls = counted(int(is_stall.sum()), "stall")
-    return table + note_html(f"{stalls} (busy kernel) not shown: `.query(\"verb == 'stall'\")`")
+    return table + note_html(f"{stalls} (busy kernel) not shown. To omit these rows, use `faults(stalls=False)`.")

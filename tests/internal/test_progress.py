@@ -111,6 +111,10 @@ def test_notebook_shows_a_progress_bar_for_a_slow_replay_and_clears_it_afterward
         (first,), (*_, last) = (page.answers(request, kind) for kind in ("display_data", "update_display_data"))
         assert "<progress" in str(first) and "replay: playing" in str(first) and "replay" not in str(last["data"])
 
+        page.run("%env TQDM_DISABLE=1")
+        request = page.finish(page.start("again = replay(cluster.timeline)"))
+        assert not page.answers(request, "display_data", "error")
+
 
 @pytest.mark.parametrize(
     ("options", "lines"), [({}, 1), ({"leave": False}, 0), ({"delay": 1000}, 0), ({"disable": True}, 0)]

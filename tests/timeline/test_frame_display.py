@@ -7,7 +7,7 @@ from html import unescape
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, Counter, run
+from groupkit import Cluster, Counter, fork, run
 from groupkit.cluster.network import run_of
 
 
@@ -73,3 +73,35 @@ def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(t
     assert "<table" in frame._repr_html_()
     del frame["verb" if method == "faults" else "why"]
     assert frame._repr_html_() == frame.copy()._repr_html_()
+
+
+def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(timeline):
+    faults = timeline.faults(stalls=False)
+    pd.testing.assert_frame_equal(faults, timeline.faults().query("verb != 'stall'"))
+    assert len(faults) == 6 and "stall" not in faults._repr_html_()
+    assert "faults(stalls=False)" in timeline.faults()._repr_html_()
+
+    async def main():
+        async with fork(timeline, without=faults.iloc[2]) as other:
+            return other.clock.now
+
+    assert run(main) == faults.time.iloc[2]
+
+
+@pytest.mark.parametrize("method", ["outages", "downtime", "elections"])
+@pytest.mark.parametrize("width", [20, 50, None])
+def test_all_columns_except_why_are_shortened_as_pandas_would(timeline, method, width):
+    frame = getattr(timeline, method)()
+    frame.insert(1, "log", "<td>x" * 100)
+    with pd.option_context("display.max_colwidth", width):
+        html, plain = frame._repr_html_(), frame.drop(columns=["why", "reason"], errors="ignore")._repr_html_()
+    assert re.findall("<td>.*?</td>", html) == re.findall("<td>.*?</td>", plain)
+    assert cells_of(html, "why") == list(frame["why"])
+
+
+def test_only_a_long_dataframe_is_summarised_if_large_repr_is_info(timeline):
+    frame = timeline.downtime()
+    with pd.option_context("display.large_repr", "info", "display.max_rows", len(frame)):
+        assert cells_of(frame._repr_html_(), "why") == list(frame["why"])
+    with pd.option_context("display.large_repr", "info", "display.max_rows", len(frame) - 1):
+        assert "Data columns" in frame._repr_html_()
