@@ -8,7 +8,7 @@ never, so a contradiction that remains is also present in the full history. Ther
 2. Of the other requests, keep those that are needed to explain the remaining responses, such as a pending write whose
    value was read.
 
-This takes many searches, so it is done only when a result is displayed or copied, and it has a budget.
+This takes many searches, so it is done only when a result is displayed, and it has a budget.
 """
 
 from __future__ import annotations

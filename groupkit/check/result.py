@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import InitVar, dataclass, field
+from copy import deepcopy
+from dataclasses import InitVar, dataclass, field, replace
 from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check.conflict import conflicting_positions
 from groupkit.check.explanation import explanation, headline
 from groupkit.check.history_warnings import doubt, warn_user
-from groupkit.check.models import Model, Operation
+from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.picture import CONFLICT_LEGEND, WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
 from groupkit.check.report import (
@@ -101,6 +102,9 @@ class LinearizabilityResult:
       returned is included only if it takes effect in this order. If the verdict is unknown, ``order`` is empty.
     - ``failure``: the details of the failure, or None.
     - ``memory``: a message if the search reached the memory limit, and "" otherwise.
+
+    A pickle does not contain your own model. To keep the report's marks on the conflicting requests in that case, call
+    ``str(result)`` before you pickle the result.
     """
 
     # Users build DataFrames from ``vars(result)`` and ``asdict(result)``. A slot appears in neither.
@@ -131,13 +135,33 @@ class LinearizabilityResult:
         object.__setattr__(self, "_findings", findings)  # the class is frozen
 
     def __getstate__(self) -> dict[str, Any]:
-        # The user's model may not be picklable, so the conflict is stored instead.
-        return {**vars(self), "_expected": self._findings.expected, "_conflict": self._conflict}
+        # The search for the conflict can take seconds, so it is left to whoever displays the result. A user's model is
+        # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
+        findings = self._findings
+        state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
+        is_built_in = type(findings.model) in (RegisterModel, KeyValueModel, CounterModel)
+        if is_built_in and not any(map(callable, vars(findings.model).values())):
+            state["_model"] = findings.model
+        return state
+
+    def __copy__(self) -> LinearizabilityResult:
+        return self._with_attributes(vars(self))
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> LinearizabilityResult:
+        return self._with_attributes(deepcopy(vars(self), memo))
+
+    def _with_attributes(self, attributes: dict[str, Any]) -> LinearizabilityResult:
+        """Returns a copy that, unlike a pickle, keeps any model."""
+        result = object.__new__(type(self))
+        vars(result).update(attributes)
+        result._set_findings(replace(self._findings))
+        return result
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         fields = dict(state)
-        # Pickles up to 0.16.0 have neither of these entries, and those of 0.17.0 have only the first.
-        self._set_findings(Findings(fields.pop("_expected", Expected()), conflict=fields.pop("_conflict", ())))
+        # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
+        expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
+        self._set_findings(Findings(expected, fields.pop("_model", None), conflict))
         vars(self).update(fields)
 
     @property

@@ -85,8 +85,19 @@ def test_copied_linearizability_result_keeps_the_conflicting_requests_even_with_
     class Local(OwnRegister):
         pass
 
-    for make_copy in (copy.copy, copy.deepcopy, lambda result: pickle.loads(pickle.dumps(result))):
+    for make_copy in (copy.copy, copy.deepcopy):
         assert marked_numbers(make_copy(linearizable(STALE_READ[:4], Local))) == [1, 2]
+    result = linearizable(STALE_READ[:4], Local)
+    assert marked_numbers(result) == marked_numbers(pickle.loads(pickle.dumps(result))) == [1, 2]
+
+
+@pytest.mark.parametrize(("model", "marked"), [(RegisterModel, [1, 2]), (OwnRegister, [])])
+def test_pickling_a_result_does_not_search_for_the_conflict(monkeypatch, model, marked):
+    result = linearizable(STALE_READ[:4], model)
+    with monkeypatch.context() as patch:
+        patch.setattr(conflict, "_ConflictSearch", lambda *_: pytest.fail("the conflict was searched for"))
+        loaded = pickle.loads(pickle.dumps(result))
+    assert marked_numbers(loaded) == marked and vars(loaded).keys() == vars(result).keys()
 
 
 def test_linearizability_report_shows_the_last_responses_if_finding_the_conflict_takes_too_many_steps(monkeypatch):

@@ -165,7 +165,9 @@ def test_result_plot_draws_into_the_axes_that_are_passed(figures: Any) -> None:
 
 def test_result_plot_renders_labels_that_are_invalid_mathtext(figures: Any) -> None:
     history = [Operation("$a$", 0, 1, ("write", r"$\frac{$")), Operation("b_{", 1, 1, ("read",), "$")]
-    linearizable(history, RegisterModel).plot().figure.canvas.draw()
+    ax = linearizable(history, RegisterModel).plot()
+    ax.figure.canvas.draw()
+    assert {label.get_text().replace("\\$", "$") for label in ax.get_yticklabels()} == {"$a$", "b_{"}
 
 
 @pytest.mark.slow
