@@ -136,4 +136,5 @@ class NotRecorded(_Frame):
 
     @without_formulas
     def _repr_html_(self) -> str:
-        return f"{self.to_html()}<p>{escape(self.hint)}</p>"
+        table = pd.DataFrame(self)._repr_html_() or self.to_html()  # type: ignore[operator]
+        return f"{table}<p>{escape(self.hint)}</p>"
