@@ -74,11 +74,17 @@ def mentions(junk: Any, text: str) -> bool:
         words += [f"={junk:g}"]
     if any(word in text for word in words):
         return True
-    if isinstance(junk, str) and junk[:20] in text:
+    if isinstance(junk, str) and junk.strip() and junk[:20] in text:
         return True
     return isinstance(junk, str | bytes | bytearray | list | tuple | set | frozenset | dict | range) and any(
         repr(part) in text for part in junk
     )
+
+
+@pytest.mark.parametrize("junk", ["", " ", b"", (), None, 7])
+def test_message_that_omits_a_value_does_not_count_as_mentioning_it(junk: Any) -> None:
+    assert not mentions(junk, "the call failed")
+    assert mentions(junk, f"the call failed for {junk!r}")
 
 
 @contextmanager

@@ -50,6 +50,8 @@ def test_raft_invariants_recognise_leaders_under_common_role_names(leading, foll
 
 def test_election_safety_invariant_accepts_two_coordinators_that_name_the_same_leader():
     one_leader_a_term([SimpleNamespace(id=name, role="coordinator", term=1, leader="a") for name in "ab"])
+    with pytest.raises(AssertionError, match="term 1"):
+        one_leader_a_term([SimpleNamespace(id=name, role="coordinator", term=1, leader=name) for name in "ab"])
 
 
 @pytest.mark.parametrize(("role", "term"), [("leader", 1), ("Leader", 1), ("primary", 1), ("backup", 2)])

@@ -33,7 +33,9 @@ def test_plot_draws_each_side_of_a_split_brain_as_one_line_with_its_peers_and_co
     whole, (second_poll, _) = split.timeline, split.ledger[1]
     for timeline in whole, split.during, whole.last(whole.end - second_poll + 0.001):
         commits = content_of(timeline, timeline.start, timeline.end).commits
-        for time, peers in (poll for poll in split.ledger if poll[0] > timeline.start):
+        polls = [poll for poll in split.ledger if poll[0] > timeline.start]
+        assert polls and commits.branches
+        for time, peers in polls:
             histories = {
                 frozenset(name for name in peers if peers[name] == state): state[0] for state in peers.values()
             }
@@ -62,7 +64,7 @@ def test_split_brain_plot_has_one_arrow_per_losing_side_and_its_commit_line_drop
         assert after > before or (kind == "bonded" and abs(time - commits.falls[0].time) < 0.1)
     counts = [text for text in labels(figure_shapes(timeline)) if re.match(r"\d+ .*lost", text)]
     assert sorted(int(text.split()[0]) for text in counts) == sorted(fall.lost for fall in commits.falls)
-    assert len(re.findall(r">\d+ (?:writes )?lost<", still(timeline))) <= len(commits.falls)
+    assert 0 < len(re.findall(r">\d+ (?:writes )?lost<", still(timeline))) <= len(commits.falls)
     cause = {
         "two copies": f"{split.old} committed without a majority (2 of 5 peers)",
         "voters": "had majorities of different voters",
@@ -87,7 +89,7 @@ def test_plot_labels_the_losing_side_of_a_split_brain_as_a_separate_history_and_
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_surviving_history_is_drawn_solid_and_lost_histories_are_dashed(kind, seed):
     lines = [shape for shape in figure_shapes(played(kind, seed).timeline) if isinstance(shape, Line)]
-    assert not any(line.dashed for line in lines if isinstance(line, GroupLine))
+    assert {line.dashed for line in lines if isinstance(line, GroupLine)} == {False}
     others = [line for line in lines if not isinstance(line, GroupLine) and line.colour.startswith("leader")]
     assert others and all(line.dashed for line in others)
 

@@ -10,6 +10,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, Counter, Index, run
+from groupkit.raft.log import MAX_ENTRIES_PER_MESSAGE
 from tests.front_end import front_end
 from tests.helpers import led, others, virtual
 from tests.seeds import seeds
@@ -91,3 +92,19 @@ cluster.heal()""")
             request = front.finish(front.start("for index in fed: await group.when().committed().reaches(index)"))
             [note] = front.answers(request, "display_data", "stream", "error")
             assert note["data"]["text/plain"].startswith("Another leader has replaced the entry at index 1,")
+
+
+@virtual
+async def test_hint_names_the_replaced_end_of_a_batch_whose_beginning_survived(caplog):
+    cluster, leader = await led(machine=Counter, latency=0.01)
+    fed = await cluster[leader].group.feed_many([FED] * (MAX_ENTRIES_PER_MESSAGE + 3))
+    await cluster.clock.advance(0.015)  # Only the first message has arrived.
+    cluster.kill(leader)
+    await cluster.clock.advance(8)
+    group = cluster[cluster.leader()].group
+    await group.execute_many([OTHER] * 5)
+
+    await group.when().committed().reaches(fed)
+    survivors = (await group.query(Counter.Value())).result // 1000
+    assert survivors == MAX_ENTRIES_PER_MESSAGE
+    assert f"entries at indexes {int(fed.start) + survivors} to {fed.end}," in caplog.text

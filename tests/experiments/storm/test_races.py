@@ -9,6 +9,7 @@ import time
 from collections import Counter
 from dataclasses import replace
 from itertools import permutations
+from random import Random
 
 import pytest
 
@@ -23,6 +24,7 @@ from groupkit.experiments.storm.plan import NodePlan
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.races.race import Race
 from groupkit.experiments.storm.races.series import RACES_PER_SEED, empty_plan
+from groupkit.experiments.storm.races.workload import RaceWorkload
 from tests.seeds import seeds
 
 ALL_FAULTS = ("restarts", "loss", "duplicate", "reorder", "slow")
@@ -387,3 +389,38 @@ def test_storm_cli_counts_message_race_runs_and_keeps_the_races_flag_in_the_reru
 
     assert command.main([f"{file}:Quorums", "--races", "--deep", "--seeds", "1"]) == 2
     assert "different kinds of storm" in capsys.readouterr().err
+
+
+class ClockNeverGoesBack:
+    """An invariant with memory, which fails if one object sees two runs."""
+
+    latest = 0.0
+
+    def __call__(self, nodes):
+        now = max((event[0] for node in nodes for event in node.events[-1:]), default=0.0)
+        assert now > 0 or self.latest == 0
+        self.latest = max(self.latest, now)
+
+
+def test_each_race_gets_its_own_copy_of_an_invariant():
+    invariant = ClockNeverGoesBack()
+    assert storm(
+        1, node=Chatty, requests=requests, invariants=[invariant], faults=ALL_FAULTS[1:], races=True, shrink=False
+    )
+    assert invariant.latest == 0
+
+
+def test_request_with_a_timestamp_is_generated_at_the_time_when_it_is_sent():
+    workload = RaceWorkload(
+        lambda random, now: ("put", random.choice("xyz"), now), STORE["invariants"], Random(1), timestamps=True
+    )
+    for race in range(RACES_PER_SEED):
+        next_request, times = workload.for_next_race(), [race + 0.25, race + 0.5]
+        assert [next_request(now)[-1] for now in times] == times
+
+
+def test_passing_races_return_the_race_with_the_most_responses():
+    result = storm(1, node=Quorums, races=True, **STORE)
+    others = [race.answered for race in result.further]
+    answered = sum(operation.ret is not None for operation in result.cluster.history())
+    assert answered >= max(others) > min(others)

@@ -9,7 +9,7 @@ import random
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Group, KeyValue, Network, Quorum
+from groupkit import Cluster, CommandError, ConsensusConfig, Group, KeyValue, Network, Quorum
 from tests.helpers import virtual
 from tests.raft.bonded.helpers import (
     PATIENCE,
@@ -234,10 +234,10 @@ async def test_command_of_an_isolated_leader_is_resolved_after_healing_without_f
         await assert_equal(groups)
         assert waiting.done(), "its caller has an answer, though nothing else was written"
         if quorum is Quorum.MEMBERS:
-            with pytest.raises(Exception, match="is lost: a leader of term"):
+            with pytest.raises(CommandError, match="is lost: a leader of term"):
                 await waiting
         else:
-            waiting.exception()
+            assert (waiting.exception() is None) == ("nobody else has it" in await items(cut_off))
         await cluster.close()
 
 
