@@ -33,10 +33,11 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         frame = frame.loc[[name in known for name in rows], [name in known for name in columns]]
         rows, columns = ([name for name in names if name in known] for names in (rows, columns))
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
+        spelling = "" if known.isdisjoint(rows) else _lacking_text(missing)
         raise ValueError(
             f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place "
             "must appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it "
-            f"is not comma-separated{_lacking_text(missing)}"
+            f"is not comma-separated{spelling}"
         )
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):

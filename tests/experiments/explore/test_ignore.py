@@ -27,7 +27,8 @@ class TalkingDiary(Diary):
 class SendingDiary(Diary):
     def on_client_request(self, request, value):
         self.journal.append(value)
-        if len(self.journal) == 2:
+        self.answer(request)
+        if len(self.journal) == 3:
             self.send(self.id, "reminder", first=self.journal[0])
 
     def on_reminder(self, sender, first):
