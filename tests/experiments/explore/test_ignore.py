@@ -27,9 +27,8 @@ class TalkingDiary(Diary):
 class SendingDiary(Diary):
     def on_client_request(self, request, value):
         self.journal.append(value)
-        self.answer(request)
         if len(self.journal) == 3:
-            self.send(self.id, "reminder", first=self.journal[0])
+            self.broadcast("reminder", first=self.journal[0])
 
     def on_reminder(self, sender, first):
         pass
@@ -40,7 +39,7 @@ class SendingDiary(Diary):
     [(Diary, "ignore='journal'"), (TalkingDiary, "a handler depends on it"), (SendingDiary, "a handler depends on it")],
 )
 def test_explore_suggests_ignoring_an_attribute_only_if_it_has_had_no_effect(node, advice):
-    result = explore(node, 1, requests=[("a", n) for n in range(7)], invariants=[], most_states=300)
+    result = explore(node, 2, requests=[("a", n) for n in range(7)], invariants=[], most_states=300)
     (note,) = [note for note in result.notes if "self.journal" in note]
     assert advice in note
 
