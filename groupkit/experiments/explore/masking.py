@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
 
 from groupkit.experiments.explore.sequence.differences import Value
 from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Words
@@ -42,6 +43,13 @@ class Mask:
     def _value(self, name: str, value: Value) -> Value:
         _, _, text = self.text(f"{name}={value}").partition("=")
         return value if text == value else Value(text)  # A new ``Value`` has no parts that the layout could reveal.
+
+
+def masked_result(request: Any, result: str) -> str:
+    """The ``ShowResult`` that masks the result of a request with a secret key."""
+    from groupkit.experiments.storm import secrets  # local, because storms import this package
+
+    return secrets.result_text(request, result)
 
 
 def _texts_in(diagram: Diagram) -> Iterator[str]:

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from html import escape
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from groupkit.experiments.explore.masking import masked_result
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, WrongResponse
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.notes import limits_text
@@ -128,7 +129,8 @@ def _step_rows(result: Exploration) -> Iterator[list[str]]:
             match effect:
                 case ("answer" | "refusal") as kind, request, value:
                     requested = request_steps[request]
-                    text = f"{'response' if kind == 'answer' else 'refusal'} {short_repr(value)}"
+                    shown = masked_result(model.asked(actions[requested - 1]), short_repr(value))
+                    text = f"{'response' if kind == 'answer' else 'refusal'} {shown}"
                     text += "" if requested == step else f" (to step {requested})"
                     marker = ""
                     if wrong and (wrong.request_step, wrong.response_step) == (requested, step):

@@ -8,7 +8,7 @@ from typing import Any
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.live_run import STEP, run_live
-from groupkit.experiments.explore.masking import Mask
+from groupkit.experiments.explore.masking import Mask, masked_result
 from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.report import ReportFacts, as_html, as_text
@@ -128,14 +128,16 @@ class Exploration:
 
     def _diagram(self) -> Diagram:
         wrong = self._facts.wrong_response
-        return diagram_of(self._model, self._actions, self._subject.ignore, wrong.text if wrong else self.why)
+        violation = wrong.text if wrong else self.why
+        return diagram_of(self._model, self._actions, self._subject.ignore, violation, masked_result)
 
     def _steps_with_replies(self) -> list[str]:
         return with_replies(self.steps, self._replies)
 
     def _masked(self) -> tuple[Diagram, list[str], Mask]:
         """Returns the diagram and the steps without their passwords, and the mask for any further text."""
-        diagram, steps = self._diagram(), self._steps_with_replies()
+        replies = self._model.replies(self._actions, masked_result) if self._replies else {}
+        diagram, steps = self._diagram(), with_replies(self.steps, replies)
         mask = Mask(diagram, steps, map(name_of, self._limits.invariants))
         return mask.diagram(diagram), [mask.text(step) for step in steps], mask
 

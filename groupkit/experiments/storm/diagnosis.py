@@ -13,7 +13,7 @@ from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import raft_of, run_of
 from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.runs import Failure, NodeRun, RaftRun
-from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, is_secret, masked
+from groupkit.experiments.storm.secrets import Secrets, has_secret_key, is_secret, masked, only_key_text
 from groupkit.history.operation import Operation
 from groupkit.plain import short_repr
 from groupkit.plain.text import cut
@@ -87,8 +87,8 @@ def _of_history(played: RaftRun | NodeRun, headline: str, history: Linearizabili
     hides_values = any(has_secret_key(short_repr(operation.input)) for operation in history.prefix)
 
     def show(value: Any) -> str:
-        is_key = isinstance(value, str) and value == history.key
-        return HIDDEN if hides_values and not is_key else cut(masked(short_repr(value), secrets), MAX_CELL_CHARS)
+        text = only_key_text(history.key, value) if hides_values else short_repr(value)
+        return cut(masked(text, secrets), MAX_CELL_CHARS)
 
     # With the built-in Raft, the storm's clients are already named after their peers.
     peer_of = _peer_finder(played.cluster) if isinstance(played, NodeRun) else None

@@ -22,7 +22,7 @@ from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.event_texts import latency_text
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.run_secrets import secrets_of
-from groupkit.experiments.storm.secrets import Secrets, hide, masked, without_secrets
+from groupkit.experiments.storm.secrets import HIDDEN, Secrets, hide, masked, without_secrets
 from groupkit.experiments.storm.trace import location_of
 from groupkit.experiments.storm.twins.trials import Step
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
 
 INTERRUPTED: Final = "shrinking was interrupted, so some of these actions may not be needed"
+UNMASKED_CODE: Final = "note: the code below is not masked, so check it for secrets before you share it"
 MAX_STEPS: Final = 15  # how many steps of machines outside the group are shown
 STEP_TEXTS: Final = {  # for each verb of a trial, which machine performs the step, and a template for its value
     "apply": ("both", "apply({})"),
@@ -58,6 +59,7 @@ def report(storm: Storm, again: str = "") -> str:
     details = run.details or _stored_details(run)
     secrets = secrets_of(storm) | secrets_of(run)
     notes = remarks([*_warnings(storm), *_outside_memories(run), *_shrunk_to(storm, details), storm.note], secrets)
+    settings = settings_text(storm.plan, has_lost_peers=run.plan.peers != storm.plan.peers)
     text = join_sections(
         [*_verdict(details), *notes],
         _where(run, details),
@@ -66,9 +68,11 @@ def report(storm: Storm, again: str = "") -> str:
         [
             *([f"again: {hide(without_secrets(again), secrets)}"] if again else []),
             *_locations(run.plan),
-            *remarks([_hash_seed_remark(storm), f"settings: {settings_text(storm.plan)}"], secrets),
+            *remarks([_hash_seed_remark(storm), f"settings: {settings}"], secrets),
         ],
     )
+    if HIDDEN in text:
+        text += f"\n\n{UNMASKED_CODE}"
     # Programs can find the code by looking for the first empty line, so each blank line before it contains a space.
     text = "\n".join(line or " " for line in [*text.splitlines(), ""])
     if in_notebook():
@@ -89,13 +93,16 @@ def remarks(texts: Iterable[str], secrets: Secrets = frozenset()) -> list[str]:
     return [line for text in texts for line in paragraph(masked(text, secrets), hanging="  ")]
 
 
-def settings_text(plan: Plan | NodePlan) -> str:
-    """Describes the cluster and the faults that were drawn from the seed."""
+def settings_text(plan: Plan | NodePlan, *, has_lost_peers: bool = False) -> str:
+    """Describes the cluster and the faults that were drawn from the seed.
+
+    ``has_lost_peers`` means that the rest of the report describes a shrunk run with fewer peers.
+    """
     if isinstance(plan, NodePlan) and not isinstance(plan.peers, int):
         peers = without_secrets(f"Cluster({plan.cluster})")
     else:
         peers = counted(plan.peers, "peer")
-    parts = [peers, f"latency {latency_text(plan.latency)}"]
+    parts = [f"{peers} before shrinking" if has_lost_peers else peers, f"latency {latency_text(plan.latency)}"]
     if isinstance(plan, Plan):
         config = plan.config
         parts.append(f"heartbeat {config.heartbeat_interval:g} s")
@@ -145,7 +152,8 @@ def _shrunk_to(storm: Storm, details: Details) -> Iterator[str]:
         return
     plan = storm.shown.plan
     actions = counted(len(plan.actions) + details.has_final_command, "action")
-    peers = f" on {counted(plan.peers, 'peer')}" if plan.peers != storm.plan.peers else ""
+    has_fewer_peers = plan.peers != storm.plan.peers
+    peers = f" on {counted(plan.peers, 'peer')} instead of {storm.plan.peers}" if has_fewer_peers else ""
     final = ", including the final command" if details.has_final_command else ""
     yield f"This run was shrunk to {actions}{peers}{final}."
 

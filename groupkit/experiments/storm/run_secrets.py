@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.plan import NodePlan, Plan
     from groupkit.experiments.storm.play import Storm
+    from groupkit.nodes.shared import Trigger
     from groupkit.sim.recorder import Recorder, Row
 
 # A report shows only the end of a long run, and each message or state may contain a whole log.
@@ -43,6 +44,12 @@ def secrets_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
     values += [result for results in recorder.results.values() for result in results]
     texts += map(full_repr, [*states[-MAX_SEARCHED:], *_last_messages(recorder)])
     return secrets_in_values(values) | secret_strings(texts)
+
+
+def secrets_in_triggers(triggers: Iterable[Trigger]) -> Secrets:
+    """Returns the secrets in the peers' messages to themselves, which the recorder does not see."""
+    messages = [cause for *_, cause in triggers if isinstance(cause, NodeMessage)]
+    return secret_strings(full_repr(message.flat().fields) for message in messages[-MAX_SEARCHED:])
 
 
 def _last_messages(recorder: Recorder) -> Iterator[dict[str, Any]]:

@@ -5,7 +5,7 @@ two ways:
 
 - By name. ``masked`` hides a value that is next to a name that suggests a secret, as in ``{'password': 'x'}``.
 - By value. ``secret_strings`` collects the strings in such values, and ``hide`` masks them wherever else they appear,
-  for example as the result of a later command.
+  for example as the result of a later command, but not inside a longer word.
 
 Wrapping a line or splitting it into columns can break up a name and its value, so always mask a text before laying it
 out.
@@ -15,23 +15,26 @@ from __future__ import annotations
 
 import ast
 import re
+import sys
 import warnings
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache
-from typing import Final
+from typing import Any, Final
+
+from groupkit.plain import opened, short_repr
 
 Secrets = frozenset[str]
 _Span = tuple[int, int]  # the start and the end of a part of a text
 
 SECRET: Final = r"passw|secret(?!ar[iy])|api[ _-]?key"  # a name with this pattern suggests a secret
-MIN_SECRET_CHARS: Final = 4  # A shorter string would also be found in unrelated words, so it is masked only by name.
+MIN_SECRET_CHARS: Final = 4  # A shorter string would also be found in unrelated text, so it is masked only by name.
 EXCERPT_CHARS: Final = 12  # Any part of a secret that is this long is masked.
-MAX_FIELD_CHARS: Final = 20  # enough for any name in ``_OPERATION_FIELD``
+MAX_FIELD_CHARS: Final = 40  # how far before a value to look for the name of its field or its operation
 HIDDEN: Final = "***"
 _TEXT: Final = r"""b?(?:'(?:\\.|[^'\n])*'?|"(?:\\.|[^"\n])*"?)"""  # a truncated value has no closing quote
 _NAME: Final = re.compile(  # a secret name and its separator, if followed by a literal or a call that starts with one
-    rf"""(?:{SECRET})[\w-]*(?:['"]: |['"]\] is | = |=)(?=(?:[\w.]+\()?(?:b?['"]|[-\d\[({{]))""", re.IGNORECASE
+    rf"""(?:{SECRET})[\w-]*(?:['"]: |['"]\] is |['"]\]=| = |=)(?=(?:[\w.]+\()?(?:b?['"]|[-\d\[({{]))""", re.IGNORECASE
 )
 _TOKEN: Final = re.compile(rf"{_TEXT}|\*\*\*|[\w.-]+\(?|.")
 _KEY: Final = re.compile(  # a secret name passed as a value. Text between two strings has outer spaces
@@ -39,6 +42,12 @@ _KEY: Final = re.compile(  # a secret name passed as a value. Text between two s
 )
 _VALUE_FIELD: Final = re.compile(r"(?:\b(?:value|val|new|old|data)=|'(?:value|val|new|old|data)': )")
 _OPERATION_FIELD: Final = re.compile(r"\b(?:op|operation|verb|kind|type|action|cmd|command|f)(?:=|': )$")
+_TUPLE: Final = re.compile(r"(?<!\w)\((?:'[^'\n]*'|[\w.-]+)(?:, (?:'[^'\n]*'|[\w.-]+))*,?\)")  # of strings and numbers
+# The text before a tuple that is the key of a request, as in ('put', KEY, 1), Put(KEY, 1) or copy(key=KEY, new=1).
+_BEFORE_KEY: Final = re.compile(r"(?:[(\[]'\w+', |\w\(|\bkey=|'key': )$")
+_AFTER_KEY: Final = re.compile(r": |\] is |\]=")  # the text between the key of a dict and its value
+_FIRST_ITEM: Final = re.compile(r"(?<!\w)[(\[]$")
+_INSIDE_WORD: Final = re.compile(r"(?<=\w)(?<!\\[nrt])(?<!\\x\w\w)\w")  # An escape, such as \n in a repr, ends a word.
 _STRING: Final = re.compile(rf"({_TEXT})(:?)")  # with the colon that follows the key of a dict
 _ELLIPSIS: Final = re.compile(r"…|\.\.\.")
 _NEXT_ARGUMENT: Final = re.compile(r", (?:\w+=|'\w+': |(?=(?:[\w.]+\()?(?:b?['\"]|[-*\d\[({])|None|True|False))")
@@ -91,17 +100,45 @@ def masked(text: str, secrets: Secrets = frozenset()) -> str:
     return hide(_replaced(text, _beside_keys(text)), secrets)
 
 
-def _beside_keys(text: str) -> Iterator[_Span]:
-    """Yields all arguments that follow a secret key, and those before it that have a name such as ``value``."""
-    keys = list(_KEY.finditer(text))
-    for key in keys:
-        yield from _next_arguments(text, key.end())
+def _beside_keys(text: str, *, to_collect: bool = False) -> Iterator[_Span]:
+    """Yields all arguments that follow a secret key, and those before it that have a name such as ``value``.
 
-    key_spans = {key.span() for key in keys}
-    for field in _VALUE_FIELD.finditer(text) if keys else ():
+    ``to_collect`` omits those that are likely to be public, such as the user in ``('set_password', user, password)``.
+    """
+    keys = [key.span() for key in _KEY.finditer(text)]
+    if not keys:
+        return
+    tuple_keys = dict(_tuple_keys(text))
+    for start, end in keys:
+        arguments = list(_next_arguments(text, end))
+        if not to_collect or not (_follows(_FIRST_ITEM, text, start) or _follows(_OPERATION_FIELD, text, start)):
+            yield from arguments
+        elif start - 1 not in tuple_keys:  # It names the operation, rather than beginning a key.
+            yield from arguments[-1:]
+
+    for end in tuple_keys.values():
+        if separator := _AFTER_KEY.match(text, end):
+            yield separator.end(), _end_of_value(text, separator.end())
+        else:
+            yield from _next_arguments(text, end)
+
+    key_spans = {*keys, *tuple_keys.items()}
+    for field in _VALUE_FIELD.finditer(text):
         end = _end_of_value(text, field.end())
         if not key_spans.isdisjoint(_next_arguments(text, end)):
             yield field.end(), end
+
+
+def _tuple_keys(text: str) -> Iterator[_Span]:
+    """Yields the secret keys that are tuples, such as ``('ann', 'password')``."""
+    for found in _TUPLE.finditer(text):
+        is_key = _follows(_BEFORE_KEY, text, found.start()) or _AFTER_KEY.match(text, found.end())
+        if is_key and has_secret_key(found[0]):
+            yield found.span()
+
+
+def _follows(pattern: re.Pattern[str], text: str, position: int) -> bool:
+    return pattern.search(text, max(0, position - MAX_FIELD_CHARS), position) is not None
 
 
 def _next_arguments(text: str, position: int) -> Iterator[_Span]:
@@ -115,8 +152,8 @@ def secret_strings(texts: Iterable[str]) -> Secrets:
     """Returns the strings in the values that ``masked`` would hide, both as they are printed and as in a ``repr``."""
     found: set[str] = set()
     for text in filter(is_secret, texts):
-        for start, end in [*_after_names(text), *_beside_keys(text)]:
-            if not _OPERATION_FIELD.search(text, max(0, start - MAX_FIELD_CHARS), start):  # "write" is not a password
+        for start, end in [*_after_names(text), *_beside_keys(text, to_collect=True)]:
+            if not _follows(_OPERATION_FIELD, text, start):  # "write" is not a password
                 found.update(_strings_in(text[start:end]))
     return frozenset(secret for secret in found if len(secret) >= MIN_SECRET_CHARS)
 
@@ -149,18 +186,36 @@ def hide(text: str, secrets: Secrets) -> str:
     """
     if not secrets:
         return text
-    excerpts = _excerpts(secrets)
-    spans = [(at, at + EXCERPT_CHARS) for at in range(len(text)) if text[at : at + EXCERPT_CHARS] in excerpts]
     ellipses = [ellipsis.span() for ellipsis in _ELLIPSIS.finditer(text)]
+    excerpts = _excerpts_in(text, secrets)
+    candidates = list(excerpts)
     for secret in secrets:
         if secret in text:
-            spans += [found.span() for found in re.finditer(re.escape(secret), text)]
+            candidates += [found.span() for found in re.finditer(re.escape(secret), text)]
         for start, end in ellipses:
             if length := _part_at_end(text[:start], secret):
-                spans.append((start - length, start))
+                candidates.append((start - length, start))
             if length := _part_at_end(text[end:][::-1], secret[::-1]):
-                spans.append((end, end + length))
+                candidates.append((end, end + length))
+
+    spans = [span for span in candidates if not any(_INSIDE_WORD.match(text, edge) for edge in span)]
+    cuts = {edge for ellipsis in ellipses for edge in ellipsis}
+    spans += [span for span in excerpts if not cuts.isdisjoint(span)]
+    # Keys come first. If a secret is "password" itself, masking it would otherwise leave no key to mask by.
+    if any(is_secret(text[start:end]) for start, end in spans):
+        spans += [*_after_names(text), *_beside_keys(text)]
     return _replaced(text, spans)
+
+
+def _excerpts_in(text: str, secrets: Secrets) -> list[_Span]:
+    """Returns the long parts of ``secrets`` in ``text``. Parts that overlap or touch are joined."""
+    excerpts = _excerpts(secrets)
+    spans: list[_Span] = []
+    for at in range(len(text)):
+        if text[at : at + EXCERPT_CHARS] in excerpts:
+            start, _ = spans.pop() if spans and at <= spans[-1][1] else (at, None)
+            spans.append((start, at + EXCERPT_CHARS))
+    return spans
 
 
 @lru_cache(maxsize=1)
@@ -180,6 +235,17 @@ def _part_at_end(text: str, secret: str) -> int:
 def has_secret_key(text: str) -> bool:
     """Whether the request that is formatted as ``text`` may return a secret, as ``('get', 'password')`` does."""
     return _KEY.search(text) is not None
+
+
+def result_text(request: Any, result: str) -> str:
+    """Returns the text of an actual or expected ``result``, or ``***`` if its request has a secret key."""
+    return HIDDEN if has_secret_key(short_repr(opened(request), sys.maxsize)) else result
+
+
+def only_key_text(key: Any, value: Any) -> str:
+    """Formats a value in a history that has a secret key. Everything is masked except the ``key`` itself."""
+    is_key = isinstance(value, str | tuple) and short_repr(value) == short_repr(key)
+    return masked(short_repr(value)) if is_key else HIDDEN
 
 
 def is_secret(name: str) -> bool:

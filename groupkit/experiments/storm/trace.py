@@ -10,11 +10,13 @@ import inspect
 import linecache
 import os
 import re
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import suppress
 from dataclasses import is_dataclass
 from functools import partial
 from itertools import groupby, zip_longest
+from operator import itemgetter
 from traceback import format_exception_only, walk_tb
 from types import CodeType, FrameType, ModuleType
 from typing import Any, Final, NamedTuple
@@ -149,7 +151,7 @@ def _source_lines(
     values = dict(_value_at(path, variables) for path in paths if path.partition(".")[0] in known)
     for path, value in values.items():
         if _is_data(value):
-            yield f"    {named_value(path, value)}"
+            yield f"    {_variable_text(path, value)}"
     # If the last line is like ``assert got == self.expected``, also show where the two values differ.
     if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
         with suppress(Exception):  # comparing the user's values may raise
@@ -193,6 +195,19 @@ def _is_data(value: Any) -> bool:
 def named_value(name: str, value: Any) -> str:
     """Formats a variable and its value on one line. The value is masked if the name suggests a password."""
     return f"{name} = {HIDDEN if is_secret(name) else value_text(value)}"
+
+
+def _variable_text(name: str, value: Any) -> str:
+    """Like ``named_value``, but writes a long list as ``[1] * 80 + [2, 1]`` if that avoids truncating it."""
+    if type(value) is list and not is_secret(name) and len(short_repr(value, sys.maxsize)) > MAX_VALUE_CHARS:
+        repeats = [(item, len(list(same))) for item, same in groupby(map(value_text, value))]
+        parts = []
+        for count, items in groupby(repeats, key=itemgetter(1)):
+            texts = [item for item, _ in items]
+            parts += [f"[{', '.join(texts)}]"] if count == 1 else [f"[{item}] * {count}" for item in texts]
+        if len(text := " + ".join(parts)) <= MAX_VALUE_CHARS:
+            return f"{name} = {text}"
+    return named_value(name, value)
 
 
 def value_text(value: Any) -> str:

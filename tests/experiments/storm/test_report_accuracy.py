@@ -208,7 +208,7 @@ def test_shrunk_storm_keeps_the_peers_that_its_failure_needs_and_its_generated_c
 ):
     monkeypatch.setattr(Crowded, "enough", enough)
     found = storm(0, node=Crowded, peers=4, seconds=2, faults=[], invariants=[])
-    assert found.smallest.peers == enough and f" on {enough} peers." in str(found)
+    assert found.smallest.peers == enough and f" on {enough} peers instead of 4." in str(found)
     assert sum(map(float, re.findall(r"advance\(([\d.]+)\)", found.cell))) >= 1
 
 

@@ -135,6 +135,14 @@ class WrongResponse(NamedTuple):
     response_step: int
 
 
+ShowResult = Callable[[Any, str], str]  # takes a request and the text of its result, and returns the text to display
+
+
+def unmasked(request: Any, result: str) -> str:
+    """The ``ShowResult`` that hides nothing."""
+    return result
+
+
 class Wanted(tuple[str, ...]):
     """The set of voters that a client requests in a membership change."""
 
@@ -304,7 +312,7 @@ class ProtocolModel(Protocol):
             return f"{action.sender} -> {action.peer}: {described}{fate}"
         return f"a client asks {action.peer} for {described}" if action.kind == "request" else described
 
-    def replies(self, way: Sequence[Action]) -> Mapping[int, str]:
+    def replies(self, way: Sequence[Action], show: ShowResult = unmasked) -> Mapping[int, str]:
         """Describes the peers' replies to clients along ``way``, keyed by step number."""
         return {}
 
