@@ -67,8 +67,8 @@ async def test_timeline_plot_has_one_label_per_set_loss_or_set_latency_call():
     figure = cluster.timeline.plot().figure
     figure.canvas.draw()
     labels = [text.get_text() for text in figure.findobj(Text) if re.search("loss|latency", text.get_text())]
-    headline = "No outage, despite a change of latency and packet loss"
-    assert sorted(labels) == ["10 % packet loss for 10 s", "200 ms latency at c for 10 s", headline]
+    headline = "10 % packet loss for 10 s and 200 ms latency at c for 10 s: no outage"
+    assert sorted(labels) == ["10 % packet loss for 10 s", headline, "200 ms latency at c for 10 s"]
 
 
 @pytest.mark.parametrize("verb", ["set_loss", "set_latency"])

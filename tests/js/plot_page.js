@@ -2,11 +2,12 @@
 // It answers with what it has sent and what it shows. tests/widgets/dashboard/test_timeline_page.py runs it.
 
 import { createInterface } from "node:readline";
-import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js";
+import { contentOf } from "../../groupkit/pictures/js/chart/chart.js";
 import { indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
 import { SharedView } from "../../groupkit/pictures/js/run/shared_view.js";
 import { Store } from "../../groupkit/pictures/js/run/store.js";
-import { findingsIn, laterText } from "../../groupkit/pictures/js/chart/window_words.js";
+import { PeriodHeading } from "../../groupkit/pictures/js/chart/period_heading.js";
+import { laterText } from "../../groupkit/pictures/js/chart/window_words.js";
 
 const stores = [];
 const sent = [];
@@ -20,8 +21,8 @@ function newStore(number) {
 
 function wordsOf(store, [low, high]) {
   const content = contentOf(store, store.time);
-  const bands = store.history.bands.map((band) => bandUntil(band, store.time));
-  return { findings: findingsIn(content, bands, { low, high }), later: laterText(content, high) };
+  store.periodHeading ??= new PeriodHeading(store);
+  return { headline: store.periodHeading.of({ low, high }), later: laterText(content, high) };
 }
 
 createInterface({ input: process.stdin }).on("line", (line) => {
@@ -35,13 +36,13 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   if (rewind !== undefined) store.shown.rewind(rewind);
 
   const answer = {
+    words: words && wordsOf(store, words), // This may send a request.
     sent: sent.splice(0),
     window: view.window,
     time: store.viewTime,
     title: view.title,
     error: store.error?.text ?? "",
     rows: store.rows.length,
-    words: words && wordsOf(store, words),
     indexes: indexes?.map((time) => indexAt(store.history.group, time)),
   };
   console.log(JSON.stringify(answer));

@@ -172,12 +172,11 @@ class Pictures:
     def check_standstills_and_stalls(self):
         for band in self.wait_bands:
             assert any(abs(self.waits.start - band["start"]) < ROUNDING)
-            if not band["standstill"]:
-                continue
-            start, end = band["standstill"][0], band["standstill"][1] or self.now
-            assert band["start"] - ROUNDING < start < end < self.period_of(band)[1] + ROUNDING
-            assert not [time for time in self.rises if start + ROUNDING < time < end - ROUNDING]
-            assert all(overlap((start, end), self.period_of(outage)) < ROUNDING for outage in self.outage_bands)
+            for start, until in band["standstill"]:
+                end = until or self.now
+                assert band["start"] - ROUNDING < start < end < self.period_of(band)[1] + ROUNDING
+                assert not [time for time in self.rises if start + ROUNDING < time < end - ROUNDING]
+                assert all(overlap((start, end), self.period_of(outage)) < ROUNDING for outage in self.outage_bands)
 
         for band in self.outage_bands:
             if band["stall"]:

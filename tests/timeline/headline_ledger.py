@@ -10,6 +10,7 @@ from random import Random
 from typing import NamedTuple
 
 from groupkit import Cluster, ConsensusConfig, Counter, fork, run, textbook
+from groupkit.cluster.network import run_of
 from groupkit.timeline.content.headline import headline_of
 from tests.timeline.eventful_runs import QUICK
 
@@ -30,6 +31,9 @@ class Look(NamedTuple):
     cut: frozenset
     settings: frozenset  # such as "40 % packet loss", with "at c" if only the links of c have it
     committed: int
+    terms: dict  # of the running peers
+    indexes: dict  # the highest commit index of each peer since its disk was last wiped
+    logs: dict  # the (index, term) of each entry of the running peers
 
 
 class Ledger:
@@ -40,6 +44,11 @@ class Ledger:
         self.latency = self.links["a", "b"].latency
         self.looks, self.stood, self.clients, self.live = [], {}, [], []
         self.harms = []  # (kind, start, end) of each problem that ``two_harms`` has caused
+        self.logs = {}
+        self.discards = []  # (time, peer, entry) for each entry that a running peer removed from its log
+        self.done = []  # (time, what, peer) of each action that a ``Look`` does not show
+        self.recoveries = []  # the time of each ``recover``
+        self.indexes = dict.fromkeys(self.names, 0)
         self.look()
 
     def look(self):
@@ -59,9 +68,29 @@ class Ledger:
                 serving.add(leader)
         committed = max([one.committed for one in (*peers.values(), *self.looks[-1:])], default=0)
         sets = leaders, serving, set(self.names) - peers.keys(), frozen, cut, self.settings()
+        logs = {name: self.log(name) for name in peers}
+        for name, old in self.looks[-1].logs.items() if self.looks else ():
+            if logs.get(name, old) is not old:
+                self.discards += [(cluster.clock.now, name, entry) for entry in old - logs[name]]
         if self.looks and self.looks[-1].time == cluster.clock.now:
             self.looks.pop()
-        self.looks.append(Look(cluster.clock.now, *map(frozenset, sets), committed))
+        self.indexes = self.indexes | {name: max(self.indexes[name], peer.committed) for name, peer in peers.items()}
+        terms = {name: peer.term for name, peer in peers.items()}
+        self.looks.append(Look(cluster.clock.now, *map(frozenset, sets), committed, terms, self.indexes, logs))
+
+    def log(self, name):
+        [host] = run_of(self.cluster).world.processes[name].hosts.values()
+        log = host.node.log
+        length = len(log) if self.is_node else log.last_index
+        term_at = (lambda index: log[index - 1][0]) if self.is_node else log.term_including_compacted
+        last = length, length and term_at(length)
+        if last not in self.logs:  # By the Log Matching property, the last entry identifies a log.
+            self.logs[last] = {(index, term_at(index)) for index in range(1, length + 1)}
+        return self.logs[last]
+
+    def recover(self):
+        self.recoveries.append(self.cluster.clock.now)
+        self.cluster.recover()
 
     def settings(self):
         having = {}
@@ -76,7 +105,8 @@ class Ledger:
         self.look()
         end = self.cluster.clock.now + seconds
         while self.cluster.clock.now < end:
-            await self.cluster.clock.step()
+            is_idle = len(self.looks[-1].down | self.looks[-1].frozen) == len(self.names) and not self.clients
+            await (self.cluster.clock.advance(seconds) if is_idle else self.cluster.clock.step())  # Idle: no events.
             self.look()
             if len(self.looks) % 50 == 0:  # as a live widget does
                 self.live.append((self.looks[-1], headline_of(self.cluster.timeline)))
@@ -144,6 +174,8 @@ def make_fault(cluster, kind, random):
 async def play(cluster, kind, seed):
     random, ledger = Random(f"{kind} {seed}"), Ledger(cluster)
     cluster.clock.pause()
+    if kind == "experiment":
+        return await experiment(ledger, random)
     if kind == "two harms":
         return await two_harms(ledger, random, *list(permutations(HARMS, 2))[seed % 6])
     await ledger.wait(random.choice([0, 1.5]))
@@ -156,6 +188,60 @@ async def play(cluster, kind, seed):
             await ledger.wait(2)
         return ledger.close()
     return await disturb(ledger, kind, random)
+
+
+async def experiment(ledger, random):
+    """Performs one or two actions of any kind, with a client or with single requests, and may repair their faults."""
+    cluster = ledger.cluster
+    await ledger.wait(1.5)
+    if random.random() < 0.6:
+        ledger.clients.append((cluster.client(every=PAUSE).name, cluster.clock.now))
+    await ledger.wait(1.5)
+    for number in range(random.choice([1, 1, 2])):
+        if number or random.random() < 0.4:
+            make_fault(cluster, random.choice(["raft", "raft", "slow"]), random)
+        else:
+            await special_action(ledger, random)
+        await ledger.wait(2)
+        look = ledger.looks[-1]
+        for leader in () if ledger.clients or look.settings or ledger.done else look.serving:
+            group = cluster[leader].group
+            ignore(group.execute(Counter.Increment(1)) if random.random() < 0.7 else group.query(Counter.Value()))
+        await ledger.wait(0.7)
+        if random.random() < 0.6:
+            ledger.recover()
+            await ledger.wait(1.5)
+    return ledger.close()
+
+
+def ignore(future):
+    future.add_done_callback(lambda done: done.cancelled() or done.exception())
+
+
+async def special_action(ledger, random):
+    cluster, leader = ledger.cluster, str(ledger.cluster.leader())
+    peer, group = random.choice([name for name in ledger.names if name != leader]), cluster[leader].group
+    actions = {
+        "wipe": lambda: cluster.restart(peer, wipe=True),
+        "slow disk": lambda: cluster.slow_disk(peer, 0.2),
+        "drifting clock": lambda: cluster.drift(peer, 1.5),
+        "election forced": lambda: cluster.timeout_now(peer),
+        "timers aligned": lambda: (cluster.kill(leader), cluster.align_timers()),
+        "planned transfer": lambda: ignore(group.transfer_leadership(peer)),
+        "removed from": lambda: ignore(group.remove_voter(peer)),
+        "cut": lambda: cluster.cut(leader, peer),
+        "split": lambda: cluster.partition(*({name} for name in ledger.names)),
+        "power cut": lambda: cluster.kill(*ledger.names),
+        "heavy loss": lambda: cluster.set_loss(0.6),
+        "feed": lambda: (cluster.isolate(leader), ignore(group.feed(Counter.Increment(1)))),
+    }
+    what = random.choice(list(actions))
+    if what == "wipe":
+        cluster.kill(peer)
+        await ledger.wait(0.5)
+        ledger.indexes = ledger.indexes | {peer: 0}
+    ledger.done.append((cluster.clock.now, what, "" if what == "timers aligned" else peer))
+    actions[what]()
 
 
 async def two_harms(ledger, random, larger, smaller):
@@ -178,7 +264,7 @@ async def two_harms(ledger, random, larger, smaller):
             cluster.set_latency(0.11)
             await ledger.wait(cost / 0.65)
         if not ledger.harms or random.random() < 0.6:
-            cluster.recover()
+            ledger.recover()
             await ledger.wait(2.5)
         ledger.harms.append((harm, start, cluster.clock.now))
     return ledger.close()
@@ -191,7 +277,7 @@ async def disturb(ledger, kind, random):
             make_fault(cluster, kind, random)
             await ledger.wait(random.choice([0.2, 2.5, 4]))
         if left or random.random() < 0.6:
-            cluster.recover()
+            ledger.recover()
             await ledger.wait(2.5)
     return ledger.close()
 
@@ -215,8 +301,9 @@ def ledger_of(kind, seed):
         async with fork(original.timeline, seed=seed + 1000) as cluster:
             ledger = Ledger(cluster)
             ledger.looks, ledger.stood, ledger.clients = original.looks, original.stood, original.clients
-            ledger.latency = original.latency
-            cluster.recover()
+            ledger.discards = original.discards
+            ledger.latency, ledger.indexes, ledger.recoveries = original.latency, original.indexes, original.recoveries
+            ledger.recover()
             await ledger.wait(2)
             return await disturb(ledger, kind, Random(seed))
 

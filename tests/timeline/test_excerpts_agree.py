@@ -6,6 +6,7 @@ The expected DataFrames are those of the whole run, cut with pandas.
 import gzip
 import json
 import pickle
+import re
 import sys
 from functools import cache
 from pathlib import Path
@@ -163,7 +164,10 @@ async def test_figure_and_static_image_show_the_cause_and_full_duration_of_a_par
     cluster, figure = await leader_fails("isolate"), Figure(figsize=(9, 5))
     cluster.timeline.between(*window).plot(ax=figure)
     for text in svg_words(figure), " ".join(still_texts(TimelinePlot(cluster, window=window))):
-        assert "Isolating the leader stopped the cluster for 1.9 s" in text and "1.9 s in all" in text
+        assert (
+            re.search(r"eader d (was )?isolated: (e elected after an )?outage of 1.9 s", text)
+            and "1.9 s in all" in text
+        )
         assert "so far" not in text and "before this recording" not in text
 
 

@@ -21,7 +21,7 @@ from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import falls_of
 from groupkit.timeline.content.headline import headline_of
-from groupkit.timeline.content.incidents import incidents_of
+from groupkit.timeline.content.incident_views import incidents_as_json
 from groupkit.timeline.content.user_calls import user_calls_of
 from groupkit.timeline.recording import Recording
 
@@ -34,7 +34,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     - ``bands``: the outages, and the client waits that are marked in the chart, sorted by start time. See ``Band``.
     - ``lingering``: ``[start, end, band]`` for each interval in which a client was still waiting after an outage, but
       too briefly to be marked. ``band`` describes the client's whole wait.
-    - ``headline``: the headline, which reports the worst problem.
+    - ``headline``: the headline of the whole run.
     - ``sentence``: the summary below the chart, as ``[lead, band]`` for each of its lines. See ``sentence_of``.
     - ``titled``: the bars from ``title_bars``, as ``[subject, start, end, style, term, labels, colour, leader]``.
     - ``falls``: the arrows that mark lost writes, as ``[time, index before, index after, labels]``.
@@ -43,7 +43,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     A live widget passes ``most``. Only that many of the newest falls, branches and bands of each kind are then
     included, plus any bands that are still open. There are also two more keys, with which its chart follows the run:
 
-    - ``incidents``: see ``Incident``.
+    - ``incidents``: see ``incidents_as_json``.
     - ``user_faults``: how many faults and repairs the user has caused.
     """
     newest = slice(-most if most else 0, None)
@@ -66,7 +66,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
 
 def _for_live_chart(run: Recording, bands: Sequence[Band]) -> dict[str, Any]:
     return {
-        "incidents": [incident.json for incident in incidents_of(run, bands)],
+        "incidents": incidents_as_json(run, bands),
         "user_faults": user_calls_of(run).faults_until(run.end),
     }
 

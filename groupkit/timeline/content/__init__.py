@@ -12,10 +12,11 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
   ``bands.py`` caches the bands of a run, and writes a summary of the worst of them.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.
 - ``changes.py``: the events that a live chart follows. ``incidents.py`` groups them, and ``user_calls.py`` supplies
-  those that came from cells and clicks.
+  those that came from cells and clicks. ``incident_views.py`` gives each incident a period and a headline.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: decides which peers share a row of the role chart.
 - ``feed.py``: the list of events shown in a widget. ``clients.py``: what each client is doing.
+  ``returned_feeds.py`` uses that to keep a ``feed`` that has returned from counting as a stuck client.
 - ``one_line.py``: a one-line summary of a run. ``names.py``, ``times.py``: format names and times for labels.
 """

@@ -50,8 +50,8 @@ class Band:
     is_failing: bool = False  # Requests fail immediately, rather than hanging.
     grade: Grade = "marked"
     parts: Sequence[StartAndEnd] = ()  # The significant parts of the wait in which the group was available.
-    # An interval in which the group was available but committed nothing. The end is inf while this continues.
-    standstill: StartAndEnd | None = None
+    # The intervals in which the group was available but committed nothing. An end is inf while this continues.
+    standstills: Sequence[StartAndEnd] = ()
     peers: Sequence[str] = ()  # The peers at which the client spent a significant part of its wait.
     is_on_smaller_side: bool = False  # All of ``peers`` are on the smaller side of a partition.
     next_peer: str = ""  # The peer that the client switched to, if the switch ended the wait.
@@ -97,7 +97,7 @@ class Band:
                 "word": self.word,
                 "is_failing": self.is_failing,
                 "grade": self.grade,
-                "standstill": _period_as_json(self.standstill),
+                "standstill": [_period_as_json(standstill) for standstill in self.standstills],
                 "peers": self.peers,
                 "is_on_smaller_side": self.is_on_smaller_side,
                 "next_peer": self.next_peer,

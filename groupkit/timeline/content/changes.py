@@ -67,12 +67,13 @@ class Change(NamedTuple):
 
     start: float
     end: float
-    text: str = ""  # A description for a headline, such as "d restarted".
+    text: str = ""  # A description for a tooltip or a link, such as "d restarted".
     rank: Rank = Rank.UNNAMED
     since: float = math.inf  # If the change ends a fault or an outage: when that began.
     is_outage: bool = False
     delays_requests: bool = False
     is_cut_short: bool = False
+    starts_client: bool = False
 
 
 def note_fork_start(recorder: Recorder, time: float) -> None:
@@ -231,7 +232,9 @@ def _of_routine(run: Recording, since: float) -> Iterator[Change]:
     """Yields the changes of the kinds that also occur while a cluster is being set up."""
     calls = user_calls_of(run)
     for time, has_started in calls.client_events_since(since):
-        yield _instant(time, "a client started" if has_started else "a client stopped")
+        yield _instant(time, "a client started" if has_started else "a client stopped")._replace(
+            starts_client=has_started
+        )
     for start, end in calls.request_series_since(since):
         yield Change(start, end, "a request from a cell or a click", Rank.REQUEST)
 

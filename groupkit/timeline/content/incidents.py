@@ -1,7 +1,7 @@
 """Groups the changes in a run into *incidents*, so that a live chart can show the latest one at a readable scale.
 
 An incident is a series of changes (see ``changes.py``) without a long pause, such as a crash, the outage that follows
-it, and the election that ends the outage. ``js/run/periods.js`` decides which time range to show for an incident.
+it, and the election that ends the outage. ``incident_views.py`` decides which time range to show for an incident.
 
 A live chart requests the incidents several times per second, and must not slow down as the run grows. Changes that
 began more than ``SETTLED_TIMEOUTS`` ago can no longer be revised, so they are merged into a cached list only once.
@@ -13,7 +13,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
 from typing import Any, Final, NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -39,28 +38,27 @@ class Incident:
     rank: Rank = Rank.UNNAMED
     change_count: int = 0
     fault_count: int = 0
-    begins_with_fault: bool = False
+    only_starts_clients: bool = True
     causes: tuple[float, ...] = ()  # When the earlier faults and outages began that end in this incident.
     is_minor: bool = True  # It consists only of requests.
     has_outage: bool = False  # An outage began in it.
     delays_requests: bool = False  # Requests were slow or failed during one of its faults.
     is_cut_short: bool = False  # One of its problems lasted for longer than a chart follows it.
 
-    @cached_property
+    @property
+    def is_busy(self) -> bool:
+        """Whether the incident has too many changes to show at a readable scale."""
+        return self.change_count > MAX_CALM_CHANGES
+
+    @property
     def json(self) -> dict[str, Any]:
-        """The incident as JSON data for the browser. The result is cached, so callers must not modify it."""
-        # If a repair is directly followed by a new problem, showing the old fault too would make the new one tiny.
-        causes = () if self.has_outage or self.delays_requests else self.causes
+        """The incident as JSON data for the browser."""
         more_faults = f", and {counted(self.fault_count - 1, 'more fault')}" if self.fault_count > 1 else ""
         return {
             "start": round(self.start, 6),
             "end": round(self.end, 6),
             "title": self.title + more_faults,
-            "causes": [round(time, 6) for time in causes],
-            "begins_with_fault": self.begins_with_fault,
-            "is_busy": self.change_count > MAX_CALM_CHANGES,
-            "is_minor": self.is_minor,
-            "delays_requests": self.delays_requests,
+            "is_busy": self.is_busy,
             "is_cut_short": self.is_cut_short,
         }
 
@@ -74,7 +72,7 @@ class Incident:
             title=change.text if change.rank > self.rank else self.title,
             rank=max(self.rank, change.rank),
             fault_count=self.fault_count + is_fault,
-            begins_with_fault=self.begins_with_fault or (is_fault and change.start == self.start),
+            only_starts_clients=self.only_starts_clients and change.starts_client,
             change_count=self.change_count + 1,
             causes=(*self.causes, change.since) if has_new_cause else self.causes,
             is_minor=self.is_minor and change.rank == Rank.REQUEST,

@@ -55,7 +55,7 @@ def test_client_wait_that_spans_several_outages_is_marked_and_named_in_the_headl
     story = isolate_leader(isolate_leader(call(led().at(10), 1, client=1), 10, 14), 14.5, 18)
     timeline = waited(answer(story.at(18.5), 1), 30, 36, number=2).at(50).timeline
     assert [(band.start, band.end) for band in bands_of(timeline) if band.noun] == [(10, 18.5), (30, 36)]
-    assert "stuck for 8.5 s" in headline_of(timeline).texts[0]
+    assert "stuck for 8.5 s" in headline_of(timeline).cause
 
 
 def test_headline_omits_a_stuck_client_if_a_wait_that_only_just_outlasted_an_outage_was_longer():
@@ -118,10 +118,10 @@ async def test_stall_after_a_leader_freeze_lasts_until_a_write_succeeds(has_othe
     assert outage.ending == "elected"
     if has_other_writer:
         assert outage.stall is None or outage.stall[1] < outage.end + 1
-        assert wait.standstill is None
+        assert not wait.standstills
     else:
         assert outage.stall == (min(outage.start, wait.start), math.inf)
-        assert wait.standstill == (pytest.approx(outage.end, abs=0.1), math.inf)
+        assert wait.standstills == [(pytest.approx(outage.end, abs=0.1), math.inf)]
 
 
 @virtual
@@ -131,7 +131,10 @@ async def test_live_headline_does_not_mention_requests_with_normal_latency_after
         await cluster.clock.advance(3)
         cluster.kill(follower_of(cluster))
         await cluster.clock.advance(3)
-        assert headline_of(cluster.timeline, is_live=True).texts[0] == "No outage so far, despite a crash"
+        assert (
+            headline_of(cluster.timeline, is_live=True).texts[0]
+            == "Peer b killed: writes being committed and no outage"
+        )
 
 
 def test_figure_content_is_marked_as_an_excerpt_unless_it_covers_the_whole_run():

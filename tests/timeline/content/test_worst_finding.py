@@ -1,4 +1,4 @@
-"""Tests which finding the headline reports: a safety problem first, and otherwise the most costly problem.
+"""Tests which finding a summary headline reports: a safety problem first, and otherwise the most costly problem.
 
 The expected values come from the live cluster, from the injected faults, and from the DataFrames.
 """
@@ -10,7 +10,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, NodeFailed, textbook
 from groupkit.timeline.content.findings import Window, findings_of, service, tally
-from groupkit.timeline.content.headline import SAFE, headline_of
+from groupkit.timeline.content.headline import SAFE, summary_of
 from tests.helpers import others, virtual
 from tests.timeline.content.primary_backup import Replica, quick, seeds
 from tests.timeline.eventful_runs import cluster_of, disturb
@@ -36,7 +36,7 @@ async def test_headline_counts_the_acknowledged_writes_missing_from_the_leaders_
         cluster.heal()
         await cluster.clock.advance(2)
         missing = set(written) - {value for _, value in cluster[cluster.leader()].node.log}
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
         assert (headline.safe == SAFE) == (not missing)
         if missing:
             assert re.fullmatch(
@@ -55,7 +55,7 @@ async def test_headline_reports_no_safety_problem_for_correct_raft_even_with_sna
             if step % 8 == 7:
                 disturb(cluster, kind, random)
             await cluster.clock.advance(0.125)
-            headline = headline_of(cluster.timeline)
+            headline = summary_of(cluster.timeline)
             assert not headline.red and "lacks" not in headline.cause
 
 
@@ -71,7 +71,7 @@ async def test_headline_reports_a_split_brain_for_as_long_as_several_primaries_o
                 cluster.heal()
             await cluster.clock.advance(0.05)
             looks.append({peer.id for peer in cluster if peer.node.role == "primary"})
-        text = headline_of(cluster.timeline).texts[0]
+        text = summary_of(cluster.timeline).texts[0]
     names, seconds = re.fullmatch(r"Split brain: (.*) (?:were|have) .*primary for (\S+) s(?: so far)?", text).groups()
     named = set(re.findall(r"\b[a-d]\b", names))
     assert named == max(looks, key=len) and text.endswith("so far") == (named <= looks[-1])
@@ -86,7 +86,7 @@ async def test_leaders_of_different_named_groups_are_not_reported_as_a_split_bra
         for peer in "ad" if node is textbook.Raft else "":
             cluster.client(every=0.2, peer=peer)
         await cluster.clock.advance(3)
-        assert not headline_of(cluster.timeline).red
+        assert not summary_of(cluster.timeline).red
 
 
 class TwoSpeeds(Node):
@@ -105,7 +105,7 @@ async def test_change_in_the_mix_of_reads_and_writes_is_not_reported_as_a_slowdo
                 await cluster["a"].request(value)
                 await cluster.clock.advance(0.1)
             cluster.kill("b")
-        assert headline_of(cluster.timeline).kind == "none"
+        assert summary_of(cluster.timeline).kind == "none"
 
 
 @virtual
@@ -115,7 +115,7 @@ async def test_restarted_primary_that_steps_down_promptly_is_not_reported_as_a_s
         await cluster.clock.advance(3)
         cluster.restart("a")
         await cluster.clock.advance(1)
-        assert headline_of(cluster.timeline).kind == "none"
+        assert summary_of(cluster.timeline).kind == "none"
 
 
 @virtual
@@ -126,7 +126,7 @@ async def test_two_leaders_under_bonded_quorum_are_reported_as_a_split_brain_eve
         await cluster.clock.advance(4)
         cluster.heal()
         await cluster.clock.advance(2)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
     assert re.fullmatch(r"Split brain: [ab] and [cd] were both leader for [23](\.\d)? s", headline.texts[0])
     assert headline.cause.startswith("It coincided with a network split.")
 
@@ -141,7 +141,7 @@ async def test_headline_names_all_faults_during_a_slowdown_but_does_not_date_it_
         await cluster.clock.advance(1)
         cluster.set_latency(0.1)
         await cluster.clock.advance(4)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
     assert headline.texts[0].endswith("per second during a crash and 100 ms latency")
     assert headline.rates[1].start == pytest.approx(4)
 
@@ -153,14 +153,17 @@ async def test_headline_reports_increased_request_latency_only_if_there_is_no_wo
         await cluster.clock.advance(3)
         cluster.set_latency(0.08)
         await cluster.clock.advance(3)
-        calls, text = cluster.timeline.commands(), headline_of(cluster.timeline).texts[0]
-        medians = [1000 * calls[part].waited.median() for part in (calls.submitted < 3, calls.submitted > 3)]
-        said = re.fullmatch(r"Requests slowed from (\d+) ms to (\d+) ms during 80 ms latency", text).groups()
-        assert list(map(int, said)) == pytest.approx(medians, rel=0.15)
+        calls, text = cluster.timeline.commands(), summary_of(cluster.timeline).texts[0]
+        means = [
+            1000 * calls[part].waited.mean()
+            for part in (calls.submitted.between(calls.committed.min(), 3), calls.submitted > 3)
+        ]
+        said = re.fullmatch(r"The mean wait rose from (\d+) ms to (\d+) ms during 80 ms latency", text).groups()
+        assert list(map(int, said)) == pytest.approx(means, rel=0.15)
         cluster.recover()
         cluster.kill(cluster.leader())
         await cluster.clock.advance(2)
-        assert headline_of(cluster.timeline).kind == "outage"
+        assert summary_of(cluster.timeline).kind == "outage"
 
 
 @virtual
@@ -175,7 +178,7 @@ async def test_headline_does_not_blame_a_successful_transfer_for_later_request_f
         cluster.kill(home)
         cluster.restart(home)
         await cluster.clock.advance(1)
-        headline, outcomes = headline_of(cluster.timeline), cluster.timeline.commands().outcome
+        headline, outcomes = summary_of(cluster.timeline), cluster.timeline.commands().outcome
     assert headline.texts[0].startswith("No outage, but a client was")
     errors, _ = headline.cause.split(". No write failed in 1 planned")
     counts = re.findall(r"(\d+) (?:requests? )?(?:failed|had an unknown outcome)", errors)
@@ -191,26 +194,26 @@ async def test_ongoing_outage_becomes_the_headline_once_it_is_longer_than_the_ea
             await cluster.clock.advance(2)
             cluster.kill(*others(cluster, cluster.leader()))
             await cluster.clock.advance(seconds)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
         assert "stopped the cluster for 2" in headline.texts[0]
         assert headline.cause == "The cluster has been out of service for 500 ms so far."
-        assert headline_of(cluster.timeline, is_live=True).cause == "The current outage has lasted under 1 s so far."
+        assert summary_of(cluster.timeline, is_live=True).cause == "The current outage has lasted under 1 s so far."
         await cluster.clock.advance(1.4)
-        assert "about 2 s so far" in str(headline_of(cluster.timeline, is_live=True))
+        assert "about 2 s so far" in str(summary_of(cluster.timeline, is_live=True))
         await cluster.clock.advance(16.87)
-        assert headline_of(cluster.timeline).texts[0] == "The cluster has been out of service for 18.8 s so far"
-        assert headline_of(cluster.timeline, is_live=True).texts[0].endswith("for 18 s so far")
+        assert summary_of(cluster.timeline).texts[0] == "The cluster has been out of service for 18.8 s so far"
+        assert summary_of(cluster.timeline, is_live=True).texts[0].endswith("for 18 s so far")
 
 
 @virtual
-async def test_headline_of_a_window_states_its_times_and_ignores_outages_that_only_touch_it():
+async def test_summary_of_a_window_states_its_times_and_ignores_outages_that_only_touch_it():
     async with quick() as cluster:
         await cluster.clock.advance(13)
         cluster.kill(cluster.leader())
         await cluster.clock.advance(2)
-    assert headline_of(cluster.timeline, 12.1, 12.4).texts == ["No outage from 12.10 s to 12.40 s"]
-    assert headline_of(cluster.timeline, 11.5, 13).texts == ["No outage from 11.5 s to 13.0 s"]
-    assert headline_of(cluster.timeline, cluster.timeline.outages().end[0], 15).kind == "none"
+    assert summary_of(cluster.timeline, 12.1, 12.4).texts == ["No outage from 12.10 s to 12.40 s"]
+    assert summary_of(cluster.timeline, 11.5, 13).texts == ["No outage from 11.5 s to 13.0 s"]
+    assert summary_of(cluster.timeline, cluster.timeline.outages().end[0], 15).kind == "none"
 
 
 @pytest.mark.parametrize(("peers", "killed"), [(3, 3), (3, 2), (5, 3), (5, 1)])
@@ -222,7 +225,7 @@ async def test_headline_names_all_restarted_peers_if_a_power_cycle_took_down_the
         cluster.kill(*names)
         cluster.restart(*names)
         await cluster.clock.advance(2)
-    culprit, _ = headline_of(cluster.timeline).texts[0].split(" stopped")
+    culprit, _ = summary_of(cluster.timeline).texts[0].split(" stopped")
     assert set(re.findall(r"\b[a-e]\b", culprit)) == (set(names) if killed > 1 else set())
 
 
@@ -232,11 +235,11 @@ async def test_headline_reports_a_client_wait_in_a_custom_raft_but_not_the_first
         await cluster.clock.advance(1)
         cluster.client(every=0.1)
         await cluster.clock.advance(1)
-        assert headline_of(cluster.timeline).kind == "none"
+        assert summary_of(cluster.timeline).kind == "none"
         cluster.isolate(cluster.leader())
         await cluster.clock.advance(2)
     longest = cluster.timeline.outages(clients=True).duration.max()
-    in_full, shorter, *_ = headline_of(cluster.timeline).texts
+    in_full, shorter, *_ = summary_of(cluster.timeline).texts
     assert re.search(rf"; a client was (stuck|failing) for {longest:.1f} s$", in_full)
     assert shorter.endswith(f", one client for {longest:.1f} s")
 
@@ -249,7 +252,7 @@ async def test_headline_does_not_count_a_peer_that_was_removed_and_then_killed()
         await cluster[cluster.leader()].group.remove_voter(removed)
         cluster.kill(removed)
         await cluster.clock.advance(1)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
     assert headline.protocol == "Raft, 3 peers" and headline.ending.endswith("all are up")
 
 
@@ -264,7 +267,7 @@ async def test_headline_names_the_exception_that_stopped_a_peer():
         async with Cluster(3, node=Raises, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
             await cluster[leader].request("x")
-    assert f"Peer {leader} stopped by itself: on_client_request raised KeyError" in headline_of(cluster.timeline).cause
+    assert f"Peer {leader} stopped by itself: on_client_request raised KeyError" in summary_of(cluster.timeline).cause
 
 
 class Successor(Node):
@@ -292,9 +295,9 @@ async def test_headline_does_not_mention_a_majority_after_a_leader_crash_in_a_pr
         await cluster.clock.advance(1)
         cluster.kill("a")
         await cluster.clock.advance(0.5)
-        assert headline_of(cluster.timeline).texts == ["No leader has worked for 500 ms so far"]
+        assert summary_of(cluster.timeline).texts == ["No leader has worked for 500 ms so far"]
         await cluster.clock.advance(1)
-        assert headline_of(cluster.timeline).texts[0].startswith("No leader worked for")
+        assert summary_of(cluster.timeline).texts[0].startswith("No leader worked for")
 
 
 @virtual
@@ -307,14 +310,14 @@ async def test_live_headline_update_reads_only_the_last_second_after_outages_and
             cluster.kill(leader := cluster.leader() or "a")
             cluster.restart(leader)
             await cluster.clock.advance(3)
-        before, starts = headline_of(cluster.timeline), []
+        before, starts = summary_of(cluster.timeline), []
         readers = [(tally, name) for name in ("outages_since", "client_outages_since", "bars_between", "rivalries")]
         for module, name in *readers, (service, "outages_since"):
             real = getattr(module, name)
             monkeypatch.setattr(
                 module, name, lambda run, start, *more, real=real: starts.append(start) or real(run, start, *more)
             )
-        assert headline_of(cluster.timeline) == before and min(starts) >= cluster.clock.now - 1.001
+        assert summary_of(cluster.timeline) == before and min(starts) >= cluster.clock.now - 1.001
 
 
 @pytest.mark.parametrize("has_same_cause", [True, False])
@@ -335,7 +338,7 @@ async def test_headline_mentions_an_outage_exactly_once_if_a_client_wait_was_lon
         cluster.recover()
         await cluster.clock.advance(2)
 
-    headline = headline_of(cluster.timeline)
+    headline = summary_of(cluster.timeline)
     assert headline.kind == "stuck"
     assert ("stopped the cluster" in headline.texts[0]) == has_same_cause
     assert ("stopped the cluster" in headline.cause) != has_same_cause
@@ -357,11 +360,11 @@ async def test_headline_counts_the_clients_on_the_minority_side_of_a_partition(s
         cluster.partition(minority)
         await cluster.clock.advance(4)
         clients = f"{sum(home in minority for home in homes)} of {len(homes)} clients"
-        assert f"{clients} have been" in headline_of(cluster.timeline, is_live=True).texts[0]
+        assert f"{clients} have been" in summary_of(cluster.timeline, is_live=True).texts[0]
         cluster.heal()
         await cluster.clock.advance(3)
         longest = cluster.timeline.outages(clients=True).duration.max()
-        assert re.search(f"{clients} .*for up to {round(longest, 1):g} s$", headline_of(cluster.timeline).texts[0])
+        assert re.search(f"{clients} .*for up to {round(longest, 1):g} s$", summary_of(cluster.timeline).texts[0])
 
 
 @pytest.mark.further
@@ -378,7 +381,7 @@ async def test_headline_reports_the_wait_of_one_slow_client_among_fast_ones(seed
         cluster.recover()
         await cluster.clock.advance(6)
         longest = max(call.ret - call.call for call in cluster.history() if call.ret and call.ret > 6)
-        texts = headline_of(cluster.timeline).texts
+        texts = summary_of(cluster.timeline).texts
     assert all(f"requests waited up to {1000 * longest:.0f} ms" in text for text in texts)
     assert texts[0].endswith(f"during 150 ms latency at {slow}")
 
@@ -392,7 +395,7 @@ async def test_headline_attributes_the_wait_for_the_first_leader_to_the_election
         cluster.at(fault_at, "kill", "c")
         cluster.at(client_at, cluster.client)
         await cluster.clock.advance(5)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
     assert ("waited up to 2." in headline.texts[0]) == ("first election" in headline.cause) == (fault_at == client_at)
 
 
@@ -416,7 +419,7 @@ async def test_headline_reports_the_wait_of_a_request_that_a_later_request_overt
         await cluster["a"].request(False)
         for waited in 500, 750:
             await cluster.clock.advance(0.5)
-            assert f"requests waited up to {waited} ms" in headline_of(cluster.timeline).texts[0]
+            assert f"requests waited up to {waited} ms" in summary_of(cluster.timeline).texts[0]
 
 
 @pytest.mark.parametrize(("options", "kind"), [({"rate": 10}, "outage"), ({"every": 0.05}, "slowdown")])
@@ -430,7 +433,7 @@ async def test_cause_of_a_slowdown_moves_to_the_second_headline_line_if_there_is
         cluster.recover()
         cluster.kill(cluster.leader())
         await cluster.clock.advance(2)
-        headline = headline_of(cluster.timeline)
+        headline = summary_of(cluster.timeline)
     assert headline.kind == kind
     assert "80 ms latency" in headline.cause and "latency" not in headline.texts[0]
 
@@ -445,7 +448,7 @@ async def test_headline_does_not_report_a_clients_search_for_the_new_leader_as_a
         cluster.partition({"a", cluster.leader()})  # The client begins at a.
         for _ in range(20):
             await cluster.clock.advance(0.5)
-            headline = headline_of(cluster.timeline)
+            headline = summary_of(cluster.timeline)
             assert "Commits fell" not in f"{headline.texts[0]} {headline.cause}"
 
 
@@ -454,7 +457,7 @@ async def test_headline_states_the_latency_of_a_peer_whose_name_contains_a_colon
     async with quick(["db:1", "db:2", "db:3"]) as cluster:
         cluster.set_latency(0.05, peer="db:1")
         await cluster.clock.advance(2)
-        assert headline_of(cluster.timeline).ending.endswith("50 ms latency at db:1 remains")
+        assert summary_of(cluster.timeline).ending.endswith("50 ms latency at db:1 remains")
 
 
 class AlwaysPrimary(Node):

@@ -26,6 +26,12 @@ class PlotPage:
         self.outbox += self.shown["sent"]
         return self.shown
 
+    def headline(self, low, high):
+        """Returns the headline of a window, once the kernel has answered."""
+        self.do(words=[low, high])
+        settle([self])
+        return self.do(words=[low, high])["words"]["headline"]
+
     def read_one(self):
         if self.inbox:
             self.do(message=self.inbox.popleft())

@@ -44,7 +44,7 @@ def test_resetting_a_plot_returns_to_the_whole_run_and_the_present():
     asyncio.run(main())
 
 
-def test_plot_heading_reports_the_longest_outage_in_the_window():
+def test_plot_heading_adds_up_the_outages_in_the_window():
     async def main():
         cluster = await busy_cluster(5, size=3)
         for seconds in 3, 8, 3:
@@ -56,8 +56,8 @@ def test_plot_heading_reports_the_longest_outage_in_the_window():
 
         outages = cluster.timeline.outages()
         [page] = open_pages(TimelinePlot(cluster))
-        detail = page.do(words=[4, cluster.clock.now])["words"]["findings"][0]["detail"]
-        assert detail.startswith(f"The longest, from {outages.start[outages.duration.idxmax()]:.1f} s")
+        headline = page.headline(4, cluster.clock.now)
+        assert headline["texts"][0].endswith(f": 3 outages, {round(outages.duration.sum(), 1):g} s in all")
 
     asyncio.run(main())
 

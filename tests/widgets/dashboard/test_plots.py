@@ -13,7 +13,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, run
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.headline import summary_of
 from groupkit.timeline.content.role_rows import role_texts, rows_of
 from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
@@ -204,7 +204,7 @@ def test_label_of_a_client_wait_lists_the_peers_that_the_client_tried(seed):
                 assert wait.endswith(" s at peers a, b") and sequel.endswith("peer c")
                 assert ("leader" in sequel) == (cluster.leader() == "c")
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
-            cause = headline_of(Recording(cluster.recorder), is_live=True).cause
+            cause = summary_of(Recording(cluster.recorder), is_live=True).cause
             assert "tried several peers, and its first peer a was frozen" in cause
 
     run(main)
@@ -489,7 +489,7 @@ def test_headline_lists_the_causes_of_two_outages_in_chronological_order(seed):
                 await cluster.clock.advance(8)
                 cluster.recover()
 
-            headline = headline_of(Recording(cluster.recorder), is_live=True)
+            headline = summary_of(Recording(cluster.recorder), is_live=True)
             assert headline.texts[0].startswith(f"{first.capitalize()} and {second} stopped the cluster for ")
 
     run(main, seed=seed)
@@ -507,7 +507,7 @@ def test_headline_and_plot_explain_a_client_stuck_on_the_minority_side_of_a_part
 
             calls = cluster.timeline.commands()
             assert calls[calls["outcome"] != "committed"]["origin"].tolist() == ["a", "b"]
-            cause = headline_of(Recording(cluster.recorder), is_live=True).cause
+            cause = summary_of(Recording(cluster.recorder), is_live=True).cause
             assert "tried the peers a and b, on the smaller side of a split" in cause
             assert "on the smaller side" in " ".join(texts_of(page_of(cluster, start=10).commit_plot))
 

@@ -132,13 +132,13 @@ def test_timeline_plot_counts_the_outages_in_the_window_and_the_faults_and_elect
             low, high = sorted(draw.uniform(4, cluster.clock.now) for _ in range(2))
             words = page.do(words=[low, high])["words"]
 
-            inside = outages["end"].clip(low, high) - outages["start"].clip(low, high)
-            text = words["findings"][0]["text"]
-            if found := re.match(r"(\d+) outages?, ([\d.]+) (m?s)", text):
-                assert int(found[1]) == (inside > 0).sum()
-                assert float(found[2]) / (1000 if found[3] == "ms" else 1) == pytest.approx(inside.sum(), abs=0.051)
+            inside = outages["duration"][(outages["start"] < high) & (outages["end"] > low)]
+            headline = page.headline(low, high)
+            text = f"{headline['texts'][0]}. {headline['cause']}"
+            if found := re.search(r"(?:outages,|outage of|stopped the cluster for) ([\d.]+) s", text):
+                assert float(found[1]) == pytest.approx(inside.sum(), abs=0.051)
             else:
-                assert inside.sum() == 0, text
+                assert inside.empty, text
 
             later = {noun: int(count) for count, noun in re.findall(r"(\d+) (fault|election)", words["later"])}
             assert later.get("fault", 0) == sum(time > high for time in kills)
@@ -180,7 +180,7 @@ def test_timeline_plot_heading_says_whether_one_or_several_clients_were_stuck(co
         await cluster.clock.advance(4)
 
         (page,) = open_pages(TimelinePlot(cluster))
-        assert page.do(words=[6, 9])["words"]["findings"][0]["text"] == text
+        assert text in page.headline(6, 9)["texts"][0]
 
     asyncio.run(main())
 
@@ -205,10 +205,9 @@ def test_timeline_plot_heading_lists_lost_writes_first_but_only_if_they_are_in_t
         await cluster.clock.advance(10)
         (page,) = open_pages(TimelinePlot(cluster))
 
-        worst = page.do(words=[5, 16])["words"]["findings"][0]
-        assert (worst["text"], worst["isRed"]) == ("writes were lost", True)
-        assert [one["text"] for one in page.do(words=[4, 5.5])["words"]["findings"]] == ["no outage"]
-        assert [one["text"] for one in page.do(words=[0, 0.5])["words"]["findings"]] == ["no leader"]
+        assert page.headline(5, 16)["red"].endswith("acknowledged writes were lost")
+        assert re.fullmatch(r"\d writes committed", page.headline(4, 5.5)["texts"][0])
+        assert page.headline(0, 0.5)["texts"] == ["No leader yet at 0.5 s"]
 
     asyncio.run(main())
 

@@ -13,10 +13,12 @@ import pytest
 
 from groupkit import Cluster, Counter
 from groupkit.pictures.page import outline
+from groupkit.timeline.content.headline import headline_of
 from groupkit_widgets import Dashboard, TimelinePlot
 from groupkit_widgets.dashboard import past, updates
 from tests.fake_time import in_wall_time
 from tests.seeds import seeds
+from tests.timeline.content.summary_claims import COUNTS
 from tests.widgets.dashboard.linked_tab import Tab
 
 WHOLE_RUN = (0, inf)
@@ -56,7 +58,7 @@ def test_latest_view_shows_a_short_run_in_full_and_stays_on_the_failover_of_a_lo
             await cluster.clock.advance(seconds)
             end = ceil(outage["end"] + 8)
             assert chart(tab)["period"] == [end - 20, end]
-        assert chart(tab)["headline"] == f"{outage['why']}: outage of {outage['duration']:.1f} s"
+        assert chart(tab)["headline"] == headline_of(cluster.timeline.between(end - 20, end)).texts[0]
 
     in_wall_time(main)
 
@@ -72,13 +74,13 @@ def test_chart_of_the_latest_activity_keeps_a_failover_visible_after_a_later_wri
         shown = chart(Tab(plot=TimelinePlot(cluster)))
         low, high = shown["period"]
         assert low < 20 + delay < high < cluster.clock.now
-        assert (low < 20) == ("outage" in shown["headline"]) == keeps_failover
+        assert (low < 20) == ("outage" in shown["cause"]) == keeps_failover
 
     in_wall_time(main)
 
 
 @pytest.mark.further
-def test_chart_of_the_latest_activity_follows_an_outage_for_30_election_timeouts_and_later_shows_its_end():
+def test_chart_of_the_latest_activity_follows_an_outage_for_as_long_as_it_lasts_and_later_shows_its_end():
     async def main(_):
         cluster = await failover_at(20, until=100)
         tab = Tab(plot=TimelinePlot(cluster))
@@ -87,13 +89,14 @@ def test_chart_of_the_latest_activity_follows_an_outage_for_30_election_timeouts
         assert (chart(tab)["period"], chart(tab)["note"]) == ([96, 150], "")
 
         await cluster.clock.advance(30)
-        assert (chart(tab)["period"], chart(tab)["note"]) == ([96, 160], "The outage is still on, for 80.0 s so far")
+        assert (chart(tab)["period"], chart(tab)["note"]) == ([115, 180], "")
+        assert chart(tab)["headline"].lower() == f"{last_outage(cluster)['why']}: outage for 80 s so far"
 
         cluster.recover()
         await cluster.clock.advance(30)
         low, high = chart(tab)["period"]
         assert low < 100 and (high - last_outage(cluster)["end"]) / (high - low) > 0.1
-        assert chart(tab)["headline"].endswith(f"an outage of {last_outage(cluster)['duration']:.1f} s ended")
+        assert chart(tab)["headline"].endswith(f"an outage of {round(last_outage(cluster)['duration'], 1):g} s")
 
     in_wall_time(main)
 
@@ -113,10 +116,14 @@ def test_chart_headline_counts_only_the_outages_in_the_displayed_period(seed):
         for _ in range(25):
             time = draw.uniform(0, cluster.clock.now)
             tab.do("plot", pick=time, chart=[])
-            shown = tab.shown["plot"]["chart"]
+            shown = chart(tab)
             low, high = shown["period"]
-            counted = re.search(r"(\d+) outages?", shown["headline"])
-            count = int(counted[1]) if counted else int("no outage" not in shown["headline"])
+            counted = re.search(
+                r"(\d+|Two|Three|Four) (?:outages|leader crashes)", text := shown["headline"] + shown["cause"]
+            )
+            count = (
+                int(COUNTS.get(counted[1], counted[1])) if counted else len(re.findall("outage of|stopped the", text))
+            )
             assert low <= time <= high
             assert count == ((outages["start"] < high) & (outages["end"] > low)).sum(), shown["headline"]
 
@@ -281,5 +288,39 @@ def test_chart_reports_whether_lost_writes_are_inside_or_outside_its_period():
         assert chart(tab)["damage"] == "inside"
         tab.do("plot", view="now")
         assert chart(tab)["damage"] == "outside"
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_chart_keeps_moving_after_a_client_starts_until_there_is_a_change_to_hold():
+    async def main(_):
+        cluster = await failover_at(20, until=100)
+        tab = Tab(plot=TimelinePlot(cluster))
+        cluster.client(every=1, peer=cluster.leader())
+        await cluster.clock.advance(30)
+        assert chart(tab)["period"] == [96, 130]
+
+        cluster.recover()
+        await cluster.clock.advance(30)
+        assert 130 < chart(tab)["period"][1] < 160
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_headline_of_an_incident_needs_no_answer_from_the_kernel_but_that_of_a_zoom_does():
+    async def main(_):
+        cluster = await failover_at(20, until=200)
+        cluster.recover()
+        await cluster.clock.advance(20)
+        tab = Tab(dashboard=Dashboard(cluster))
+        tab.do("dashboard", pick=21, chart=[])
+        assert "killed: " in tab.shown["dashboard"]["chart"]["headline"]
+
+        for end, expected in (24, "killed: "), (203, "restarted: "):
+            tab.do("dashboard", close_up={"span": 6, "end": end}, chart=[])
+            assert tab.shown["dashboard"]["chart"]["headline"] is None
+            assert expected in chart(tab, "dashboard")["headline"]
 
     in_wall_time(main)

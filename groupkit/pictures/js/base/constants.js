@@ -16,9 +16,12 @@ export const FAULT_LANES = {
   "reorder": "Reordering"
 };
 export const FOLLOWED_TIMEOUTS = 30;
+export const LEAD_TIMEOUTS = 2;
 export const MAX_OUTAGES = 100;
 export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;
+export const MIN_PERIOD_TIMEOUTS = 10;
+export const NOW_TIMEOUTS = 15;
 export const PHASE_COLOURS = {
   "no_majority": "#eba7a0",
   "reconnecting": "#acd674",
@@ -28,7 +31,6 @@ export const PHASE_COLOURS = {
   "election": "#62cdbc",
   "unknown": "#d4d4d4"
 };
-export const QUIET_TIMEOUTS = 4;
 export const ROUNDS_TO_ZERO = 0.0005;
 export const STYLES_WITHOUT_LENGTH = [
   "down",

@@ -64,7 +64,7 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string} [noun] This field and the remaining ones are only for waits.
  * @property {string} [word]
  * @property {boolean} [is_failing]
- * @property {OpenPeriod | null} [standstill]
+ * @property {OpenPeriod[]} [standstill]
  * @property {string[]} [peers]
  * @property {boolean} [is_on_smaller_side]
  * @property {string} [next_peer]

@@ -1,23 +1,23 @@
 // Chooses the time range that a live chart shows for an *incident*: a series of changes without a long pause, such as a
-// failover. groupkit/timeline/content/incidents.py finds the incidents, and this module decides only what fits.
-//
-// The chart follows the present during an incident and for a short while after it. It then *holds* that range. Times
-// are in virtual seconds.
+// failover. groupkit/timeline/content/incident_views.py sets the bounds of that range, because it writes its headline.
+// Times are in virtual seconds.
 
-import { FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS } from "../base/constants.js";
+import { LEAD_TIMEOUTS, MIN_PERIOD_TIMEOUTS, NOW_TIMEOUTS } from "../base/constants.js";
 import { clamp } from "../base/drawing.js";
 
+/**
+ * See `Headline` in groupkit/timeline/content/headline/text.py.
+ * @typedef {{texts: string[], red: string, cause: string, safe: string}} Headline
+ */
 /**
  * See `Incident` in groupkit/timeline/content/incidents.py.
  * @typedef {object} Incident
  * @property {number} start
  * @property {number} end
  * @property {string} title
- * @property {number[]} causes
- * @property {boolean} begins_with_fault
+ * @property {{start: number, hold: number | null, max_length: number}} bounds
+ * @property {Headline | null} headline
  * @property {boolean} is_busy
- * @property {boolean} is_minor
- * @property {boolean} delays_requests
  * @property {boolean} is_cut_short
  */
 /**
@@ -28,15 +28,6 @@ import { clamp } from "../base/drawing.js";
  * The part of a run that a page has, from `first` to `now`. `election` is the election timeout.
  * @typedef {{incidents: Incident[], first: number, now: number, election: number}} Run
  */
-
-// Lengths of time, in election timeouts.
-export const RECENT_TIMEOUTS = 15; // The usual length of the view Now, and the maximum for a busy incident.
-const LEAD_TIMEOUTS = 2; // The margin before an incident.
-const MIN_TIMEOUTS = 10;
-// A period may be this long to show a fault together with its repair, or a failover together with a later write.
-const WITH_CAUSE_TIMEOUTS = 60;
-
-const MIN_TAIL_SHARE = 1 / 8; // In such a long period, this margin keeps the latest change away from the edge.
 
 /** @type {(period: Period, time: number) => boolean} */
 export const contains = ({ low, high }, time) => low <= time && time <= high;
@@ -51,42 +42,14 @@ export function roundedUp(time, maxChange) {
 }
 
 /**
- * Returns the period that shows an incident, together with the earlier changes that fit. What fits is measured from
- * where the chart will hold, rather than from the present, so that nothing drops out while the chart is following.
+ * Returns the period that shows an incident, like `Bounds.period` in Python.
  * @type {(incident: Incident, run: Run) => Period}
  */
-export function periodOf(incident, run) {
-  const { first, now, election } = run;
-  const earliest = Math.min(incident.start, ...earlierStarts(incident, run));
-  const tail = Math.max(QUIET_TIMEOUTS * election, MIN_TAIL_SHARE * (incident.start - earliest));
-  const high = Math.min(now, roundedUp(incident.end + tail, election));
-
-  // The start of a long incident has to scroll out of the chart.
-  const longest = (incident.is_busy ? RECENT_TIMEOUTS : FOLLOWED_TIMEOUTS + LEAD_TIMEOUTS) * election;
-  const wanted = earliest - LEAD_TIMEOUTS * election;
-  const start = earliest < incident.start ? wanted : Math.max(wanted, high - longest);
-  const low = Math.max(first, Math.min(start, high - MIN_TIMEOUTS * election));
-
-  const major = run.incidents.findLast((one) => !one.is_minor && low <= one.start && one.start <= incident.start);
-  return { low, high, incident: incident.is_minor ? (major ?? incident) : incident };
-}
-
-/**
- * Returns the start of everything before an incident that fits into its period.
- * @type {(incident: Incident, run: Run) => number[]}
- */
-function earlierStarts(incident, { incidents, election }) {
-  if (incident.is_busy) return [];
-
-  const stop = incident.end + QUIET_TIMEOUTS * election;
-  const earlier = incidents.filter(({ start }) => start < incident.start);
-  const neighbours = earlier.filter(({ is_busy: isBusy }) => !isBusy).map(({ start }) => start);
-  const lastMajor = earlier.findLast(({ is_minor: isMinor }) => !isMinor);
-  const causes = incident.is_minor && lastMajor && !lastMajor.is_busy ? [lastMajor.start] : incident.causes;
-  return [
-    ...neighbours.filter((start) => stop - start <= FOLLOWED_TIMEOUTS * election),
-    ...causes.filter((start) => stop - start <= WITH_CAUSE_TIMEOUTS * election),
-  ];
+export function periodOf(incident, { first, now, election }) {
+  const { start, hold, max_length: maxLength } = incident.bounds;
+  const high = Math.min(now, hold ?? now);
+  const low = Math.min(Math.max(start, high - maxLength), high - MIN_PERIOD_TIMEOUTS * election);
+  return { low: Math.max(first, low), high, incident };
 }
 
 /**
@@ -99,7 +62,7 @@ export function periodAround(time, run) {
   const ofIncident = incident && periodOf(incident, run);
   if (ofIncident && contains(ofIncident, time)) return ofIncident;
 
-  const length = RECENT_TIMEOUTS * election;
+  const length = NOW_TIMEOUTS * election;
   const high = clamp(roundedUp(time + length / 2, election), first + length, now);
   return { low: Math.max(first, high - length), high };
 }

@@ -39,15 +39,25 @@ export function waitsOnCurve(view) {
  * @type {(view: TallView, waits: Band[]) => Standstill[]}
  */
 export function visibleStandstills(view, waits) {
-  const { time, content } = view;
-  return waits.flatMap((wait) => {
-    if (!wait.standstill || !content.commits) return [];
-    const [since, until] = wait.standstill;
-    const [start, end] = [Math.max(since, time.low), Math.min(until ?? Infinity, view.end)];
-    if (time.apart(start, end) < LEAST_STANDSTILL) return [];
-    const [index] = ownIndexes(content.commits, [(start + end) / 2]);
-    return [{ wait, start, end, index }];
-  });
+  const { time } = view;
+  const { commits } = view.content;
+  if (!commits) return [];
+
+  return waits.flatMap((wait) =>
+    (wait.standstill ?? []).flatMap(([since, until]) => {
+      const [start, end] = [Math.max(since, time.low), Math.min(until ?? Infinity, view.end)];
+      if (time.apart(start, end) < LEAST_STANDSTILL) return [];
+      const [index] = ownIndexes(commits, [(start + end) / 2]);
+      return [{ wait, start, end, index }];
+    }),
+  );
+}
+
+/** @type {(standstills: Standstill[]) => Standstill[]} Returns the longest standstill of each wait. */
+export function longestOfEachWait(standstills) {
+  const shortestFirst = [...standstills].sort((one, other) => one.end - one.start - (other.end - other.start));
+  const longest = new Map(shortestFirst.map((standstill) => [standstill.wait, standstill]));
+  return standstills.filter((standstill) => longest.get(standstill.wait) === standstill);
 }
 
 /**

@@ -29,6 +29,7 @@ class DiscardMarks:
 
     def __init__(self, board: Board, seconds: float) -> None:
         self._board, self._seconds = board, seconds
+        self.rows: list[Row] = []  # All discards of uncommitted entries.
         # The state of the most recent mark:
         self._number: int | None = None
         self._time = -math.inf
@@ -40,6 +41,7 @@ class DiscardMarks:
         time, _, peer, discard = row
         if any(entry.was_committed for entry in discard.entries):
             return
+        self.rows.append(row)
         if time - self._time > self._seconds:
             self._number, self._time, self._peers, self._entries = None, time, set(), set()
         self._peers.add(peer)

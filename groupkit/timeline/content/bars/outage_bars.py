@@ -15,12 +15,14 @@ import math
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from itertools import chain, pairwise
+from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
 from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of, outages_since
 from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.content.bars.bar import DURATION, OUTAGE, POINTED_END_MARGIN, STUCK, Bar, StartAndEnd
 from groupkit.timeline.content.bars.run_bars import run_bars_of
+from groupkit.timeline.content.returned_feeds import without_returned_feeds
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
@@ -170,10 +172,8 @@ def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:
 
 
 def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[Outage]:
-    """Yields each client outage with ``parts`` set to the intervals in which the group was available.
-
-    ``outages`` must be in chronological order.
-    """
+    """Yields each client outage with ``parts`` set to the intervals in which the group was available."""
+    outages = sorted(filter(None, (without_returned_feeds(run, one) for one in outages)), key=attrgetter("start"))
     if not outages:
         return
     unserved = _unserved(run, since=outages[0].start, until=max(outage.end for outage in outages))
@@ -183,7 +183,7 @@ def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[Outage]:
         # them is pending, end the outage at the last failure (``idle_since``). Otherwise it could stay open for the
         # rest of the run.
         if outage.idle_since is not None and not outage.client:
-            outage = outage._replace(end=outage.idle_since, open=False)
+            outage = outage._replace(end=min(outage.end, outage.idle_since), open=False)
         yield outage._replace(parts=list(_outside(outage, unserved, bisect_left(ends, outage.start))))
 
 

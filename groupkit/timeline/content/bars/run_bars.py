@@ -46,7 +46,7 @@ class RunBars:
         self._leaders = LeaderBars(self.board, start, meta)
         self.periods = Periods(recorder, log)
         self.reverts = Reverts(self.board, election_time(meta))
-        self._discards = DiscardMarks(self.board, election_time(meta))
+        self.discards = DiscardMarks(self.board, election_time(meta))
         self._faults = FaultBars(start, self.board, meta.get("places", {}))
         self._marks = EventMarks(self.board, start, has_violation=self.periods.past.violation is not None)
 
@@ -70,7 +70,7 @@ class RunBars:
         if kind in self._state_kinds:
             self._change_state(row)
         elif kind == "discard":
-            self._discards.take(row)
+            self.discards.take(row)
         elif kind == "loss":
             _, _, _, loss = row
             self.reverts.take(loss)

@@ -14,6 +14,7 @@ reported with their full duration.
 - ``service.py``: outages, stuck clients, and windows without problems. ``slowdowns.py``: faults that coincided with a
   lower commit rate or slower requests.
 - ``tally.py``: scans the waits, faults and leaders, and caches the results for the past to keep live updates fast.
+- ``actions.py``: what was done in the window. ``results.py``: the elections, discards and catch-ups that followed.
 - ``ending.py``: the state of the cluster at the end of the window.
 
 To add a kind of finding, add its type to ``Finding`` and a field to ``Findings``, rank it in ``worst_of``, and write

@@ -7,13 +7,15 @@ The performance during the fault is compared with a baseline, normally the most 
   spent a significant part of the time waiting, and have waited longer per request. The drop must not be explained by
   outages or stuck clients.
 - The first case does not apply, but requests took several times as long as usual. Such a slowdown has a cost of 0.
+
+Only successful requests have a duration, so none is reported if there are few of them, or if many others failed.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from statistics import fmean, median
+from statistics import median
 from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.outages import attempts_of, fault_history_of
@@ -28,11 +30,16 @@ MIN_FAULT_TIMEOUTS: Final = 2
 MIN_USUAL_TIMEOUTS: Final = 0.5
 MAX_USUAL_TIMEOUTS: Final = 10
 
-MIN_USUAL_COMMITS: Final = 10  # The baseline needs at least this many commits or successful requests.
+MIN_USUAL_COMMITS: Final = 10  # A baseline for rates and medians needs this many commits or successful requests.
 SLOW_SHARE: Final = 2 / 3  # A rate below this fraction of the usual rate is slow.
 BUSY_SHARE: Final = 1 / 3  # Clients are busy if they spend at least this fraction of the time waiting.
 MEAN_FACTOR: Final = 1.5  # For any slowdown, the mean request time must have grown by this factor.
 MEDIAN_FACTOR: Final = 3  # If the commit rate has not dropped, the median request time must have grown by this factor.
+# A mean that has grown by this factor is a slowdown whatever the median is, unless an outage or a wait explains it.
+# Packet loss has this effect, because it delays only some requests.
+LARGE_MEAN_FACTOR: Final = 5
+MIN_TIMED_REQUESTS: Final = 3  # A mean needs this many successful requests.
+MAX_FAILED_SHARE: Final = 0.2  # If a larger share of the requests failed, the others are not representative.
 
 
 class Rate(NamedTuple):
@@ -65,8 +72,8 @@ class Slowdown(NamedTuple):
 
     usual: Rate
     slow: Rate
-    usual_call: float  # The median request time before the fault, in seconds.
-    slow_call: float  # The median request time during the fault.
+    usual_call: float  # The mean request time before the fault, in seconds.
+    slow_call: float  # The mean request time during the fault, or 0 if the two means cannot be compared.
     cost: float  # 0 if requests took longer, but the commit rate did not drop enough to count.
     lasts: bool
 
@@ -98,22 +105,29 @@ def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], 
     end = min(fault.end, window.inner_end)
     if end - fault.start < MIN_FAULT_TIMEOUTS * election_time(run.meta):
         return None
-    usual = _usual_rate(window, before=fault.start)
+    busy = _usual_rate(window, fault.start, MIN_USUAL_COMMITS)
+    usual = busy or _usual_rate(window, fault.start, MIN_TIMED_REQUESTS)
     if usual is None:
         return None
 
     slow = _rate(run, fault.start, end)
     cost = 0.0
-    if _fell_under_load(run, usual, slow):
+    if busy and _fell_under_load(run, usual, slow):
         cost = _cost_of_fall(run, usual, slow, explained_cost(fault))
 
-    usual_calls = attempts_of(run).call_times(usual.start, usual.end)
-    slow_calls = attempts_of(run).call_times(slow.start, slow.end)
-    if not cost and not _took_much_longer(usual_calls, slow_calls):
+    usual_mean, slow_mean = _mean_call(run, usual.start, usual.end), _mean_call(run, slow.start, slow.end)
+    # With a mix of fast reads and slow writes, the median can jump from one kind to the other, so check the mean too.
+    has_risen = 0 < MEAN_FACTOR * usual_mean < slow_mean
+    has_soared = has_risen and slow_mean >= LARGE_MEAN_FACTOR * usual_mean and not explained_cost(fault)
+    if not (cost or has_soared or (has_risen and busy and _median_has_risen(run, usual, slow))):
         return None
-    return Slowdown(
-        usual, slow, usual_call=median(usual_calls), slow_call=median(slow_calls), cost=cost, lasts=end >= run.end
-    )
+    return Slowdown(usual, slow, usual_mean, slow_call=slow_mean if has_risen else 0.0, cost=cost, lasts=end >= run.end)
+
+
+def speedup_at(window: Window, repair: float) -> tuple[float, float] | None:
+    """Returns the mean request times in a window before and after a repair, if requests became much faster."""
+    before, after = _mean_call(window.run, window.inner_start, repair), _mean_call(window.run, repair, window.end)
+    return (before, after) if 0 < MEDIAN_FACTOR * after < before else None
 
 
 def commits_between(run: Recording, start: float, end: float) -> int:
@@ -126,7 +140,7 @@ def _rate(run: Recording, start: float, end: float) -> Rate:
     return Rate(start, end, commits_between(run, start, end) / (end - start))
 
 
-def _usual_rate(window: Window, before: float) -> Rate | None:
+def _usual_rate(window: Window, before: float, min_commits: int) -> Rate | None:
     """Returns the baseline: the commit rate in the last fault-free interval before the time ``before``.
 
     If that interval had too little activity, falls back to the time just before ``before``, whether or not it had
@@ -134,13 +148,13 @@ def _usual_rate(window: Window, before: float) -> Rate | None:
     """
     calm = fault_history_of(window.run).calm_before(before)
     if calm:
-        rate = _rate_if_busy(window, *calm)
+        rate = _rate_if_busy(window, *calm, min_commits)
         if rate:
             return rate
-    return _rate_if_busy(window, window.inner_start, before)
+    return _rate_if_busy(window, window.inner_start, before, min_commits)
 
 
-def _rate_if_busy(window: Window, start: float, end: float) -> Rate | None:
+def _rate_if_busy(window: Window, start: float, end: float, min_commits: int) -> Rate | None:
     """Returns the commit rate over the last part of an interval, or None if there is too little activity to measure.
 
     Only time inside the window is considered.
@@ -159,7 +173,7 @@ def _rate_if_busy(window: Window, start: float, end: float) -> Rate | None:
         return None
 
     calls = bisect_left(successes, end) - first
-    if max(calls, commits_between(run, start, end)) < MIN_USUAL_COMMITS:
+    if max(calls, commits_between(run, start, end)) < min_commits:
         return None
     return _rate(run, start, end)
 
@@ -186,9 +200,14 @@ def _cost_of_fall(run: Recording, usual: Rate, slow: Rate, explained: float) -> 
     return seconds - usual_seconds
 
 
-def _took_much_longer(usual_calls: Sequence[float], slow_calls: Sequence[float]) -> bool:
-    if median(slow_calls) <= MEDIAN_FACTOR * median(usual_calls):
-        return False
-    # With a mix of fast reads and slow writes, the median can jump from one kind to the other, so check the mean too.
-    usual_mean = fmean(usual_calls)
-    return usual_mean > 0 and fmean(slow_calls) > MEAN_FACTOR * usual_mean
+def _mean_call(run: Recording, start: float, end: float) -> float:
+    """Returns the mean duration of the successful requests in an interval, or 0 if they are not representative."""
+    attempts = attempts_of(run)
+    (successes, mean), failures = attempts.responses.latency(start, end), attempts.failed(start, end)
+    is_representative = successes >= MIN_TIMED_REQUESTS and failures <= MAX_FAILED_SHARE * (successes + failures)
+    return mean if is_representative else 0.0
+
+
+def _median_has_risen(run: Recording, usual: Rate, slow: Rate) -> bool:
+    before, after = (median(attempts_of(run).call_times(rate.start, rate.end)) for rate in (usual, slow))
+    return after > MEDIAN_FACTOR * before

@@ -6,6 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+from groupkit.internal.wording import counted
 from groupkit.timeline.content.findings import Rate, Window
 from groupkit.timeline.content.times import length_text, moment_text
 
@@ -22,12 +23,12 @@ class Headline(NamedTuple):
     cause: str = ""  # Complete sentences for the second line.
     moment: float | None = None  # When the finding began, in virtual seconds.
     lasts: bool = False  # Whether the problem is still ongoing.
-    red: str = ""  # The words that are drawn in red. Each of the ``texts`` contains them.
+    red: str = ""  # The words that are drawn in red. A short text may lack them.
     rates: Sequence[Rate] = ()  # If the commit rate dropped: the usual rate and the reduced rate.
 
     # The parts of the last line. Each may be "".
     protocol: str = ""  # Such as "Raft, 5 peers".
-    safe: str = ""  # "No acknowledged write was lost", if that is known.
+    safe: str = ""  # "No acknowledged write was lost", if that is known and a reader might doubt it.
     ending: str = ""  # Such as "At the end, e leads and all are up".
 
     notes: str = ""  # The final sentences of ``cause``, which are not about the worst finding.
@@ -46,6 +47,14 @@ class Headline(NamedTuple):
 def sentences(*texts: str) -> str:
     """Joins the non-empty texts, ending each with a full stop."""
     return " ".join(f"{text.removesuffix('.')}." for text in texts if text)
+
+
+def errors_text(failed: int, unknown: int) -> str:
+    """Counts the requests that are known to have failed, and those that may have taken effect."""
+    if not failed:
+        return f"{counted(unknown, 'request', ',')} had an unknown outcome"
+    text = f"{counted(failed, 'request', ',')} failed"
+    return f"{text}, and {unknown:,} had an unknown outcome" if unknown else text
 
 
 def elapsed_text(seconds: float, *, lasts: bool, is_live: bool, is_longest: bool = False) -> str:

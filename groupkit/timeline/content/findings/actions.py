@@ -1,0 +1,202 @@
+"""Lists the *actions* in a window: the faults, repairs and administrative changes that a headline can name.
+
+A fault and its repair are one action. So are simultaneous faults of one kind, and the simultaneous repairs of faults
+that began before the window.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from operator import attrgetter, itemgetter
+from typing import Final, NamedTuple
+
+from groupkit.sim.recorder import Row
+from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.content.bars.bar import DISCARD, DOWN, FAULT, LEADS, MARK, WIPE, Bar
+from groupkit.timeline.content.bars.run_bars import bars_between, run_bars_of
+from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.content.user_calls import user_calls_of
+from groupkit.timeline.recording import Recording, restated_rows
+from groupkit.timeline.schema import TIME, rows_of_kind
+from groupkit.timeline.verbs import MOMENTARY, kind_of, word_of
+
+MAX_ACTIONS: Final = 3
+# A window with faults and repairs at more different times than this is not examined, so a long run costs nothing.
+MAX_FAULT_TIMES: Final = 3 * MAX_ACTIONS
+
+
+class ActionKind(Enum):
+    """What was done."""
+
+    FAULT = auto()  # A fault with a duration began.
+    REPAIR = auto()  # Faults from before the window ended.
+    WIPE = auto()  # Peers restarted with empty disks at ``end``. For one follower, this includes its crash.
+    MOMENTARY = auto()  # A fault without a duration, such as ``align_timers``.
+    VOTERS = auto()  # The set of voters changed.
+    MARK = auto()  # A peer joined or left, or the leadership was transferred.
+    CLIENT = auto()  # A client started or stopped. This does not count towards ``MAX_ACTIONS``.
+
+
+class Action(NamedTuple):
+    """Something that was done at ``start``. ``end`` is when it was undone, or inf if that is after the window."""
+
+    kind: ActionKind
+    start: float
+    end: float
+    bars: Sequence[Bar] = ()  # For ``FAULT``, ``REPAIR`` and ``MARK``.
+    peers: frozenset[str] = frozenset()  # The peers or links that it affected; for ``VOTERS``, the added voters.
+    leader: str = ""  # For ``FAULT``: the leader at that time.
+    is_self_stop: bool = False  # For ``FAULT``: a peer went down because of its own error.
+    verb: str = ""  # For ``MOMENTARY``; for ``CLIENT``, "started" or "stopped".
+    removed: frozenset[str] = frozenset()  # For ``VOTERS``.
+
+
+class Experiment(NamedTuple):
+    """A window with at most ``MAX_ACTIONS`` actions."""
+
+    actions: Sequence[Action]  # In chronological order.
+    faults: Sequence[Bar]  # All faults that overlap the window.
+    standing: Sequence[Action]  # The faults that were in effect throughout the window.
+
+
+def experiment_in(window: Window) -> Experiment | None:
+    """Returns the actions of a window, or None if there are too many to name."""
+    rows = _fault_rows(window)
+    if rows is None:
+        return None
+
+    bars = bars_between(window.run, window.start, window.inner_end, DOWN, FAULT, MARK, LEADS)
+    # A call that changes several links leaves empty bars for its intermediate states.
+    faults = [bar for bar in bars if bar.style == DOWN or (bar.style == FAULT and (bar.duration or bar.lasts))]
+    faults = _with_known_starts(window.run, faults)
+    earlier = [bar for bar in faults if bar.start < window.start]
+    begun = [bar for bar in faults if bar.start >= window.start]
+    leaders = [bar for bar in bars if bar.style == LEADS]
+
+    actions = [*_repairs(window, earlier, begun), *_faults(begun, leaders, rows)]
+    for instant in _of_rows(rows):
+        implied = [action for action in actions if instant.kind is ActionKind.WIPE and _is_implied_by(instant, action)]
+        actions = [action for action in actions if action not in implied]
+        actions.append(instant._replace(start=min(action.start for action in [instant, *implied])))
+    actions += _of_marks(window, [bar for bar in bars if bar.style == MARK])
+    if len(actions) > MAX_ACTIONS:
+        return None
+
+    standing = [bar._replace(start=window.start) for bar in earlier if bar.lasts]
+    return Experiment(
+        actions=sorted(actions, key=attrgetter("start")),
+        faults=faults,
+        standing=list(_faults(standing, leaders=(), rows=())),
+    )
+
+
+def last_client_action(run: Recording, start: float, end: float) -> Action | None:
+    """Returns the last start or stop of a client from ``start`` to ``end``, if any."""
+    for time, has_started in reversed(user_calls_of(run).client_events_since(start)):
+        if time < end:
+            return Action(ActionKind.CLIENT, time, time, verb="started" if has_started else "stopped")
+    return None
+
+
+def affected_by(fault: Bar) -> frozenset[str]:
+    """Returns the peers or links of a fault. For a partition, these are the smaller of two unequal sides, or none."""
+    if not fault.sides:
+        return frozenset(filter(None, fault.members))
+    *smaller, largest = sorted(fault.sides, key=len)
+    return frozenset(smaller[0]) if len(smaller) == 1 and len(smaller[0]) < len(largest) else frozenset()
+
+
+def _fault_rows(window: Window) -> list[Row] | None:
+    """Returns the "fault" rows of a window, or None if they have more than ``MAX_FAULT_TIMES`` different times."""
+    rows, key = seen_in(window.run.recorder).faults, itemgetter(TIME)
+    first = position = bisect_left(rows, window.start, key=key)
+    last = bisect_right(rows, window.inner_end, key=key)
+    for _ in range(MAX_FAULT_TIMES):
+        if position < last:
+            position = bisect_right(rows, rows[position][TIME], key=key)
+    return rows[first:last] if position >= last else None
+
+
+def _with_known_starts(run: Recording, faults: list[Bar]) -> list[Bar]:
+    """Corrects the faults that began exactly where an excerpt begins. Their bars claim that they may be older."""
+    if not restated_rows(run):
+        return faults
+    first_rows = run.recorder.rows[
+        restated_rows(run) : bisect_right(run.recorder.rows, run.start, key=itemgetter(TIME))
+    ]
+    peers = defaultdict(set)  # by the subject of the bar
+    for _, _, peer, verb, arguments in rows_of_kind(first_rows, "fault"):
+        peers[word_of(kind_of(verb, arguments))].add(peer)
+
+    def is_new(bar: Bar) -> bool:
+        return bar.began_earlier and bar.subject in peers and set(bar.members) & set(run.peers) <= peers[bar.subject]
+
+    return [bar._replace(start=run.start, began_earlier=False) if is_new(bar) else bar for bar in faults]
+
+
+def _faults(faults: Sequence[Bar], leaders: Sequence[Bar], rows: Sequence[Row]) -> Iterator[Action]:
+    groups = defaultdict(list)
+    for fault in faults:
+        groups[fault.start, fault.subject, fault.setting].append(fault)
+    self_stops = {time for time, _, _, verb, reason in rows if verb == "kill" and reason}
+
+    for (start, _, _), alike in groups.items():
+        yield Action(
+            ActionKind.FAULT,
+            start,
+            end=max(math.inf if fault.lasts else fault.end for fault in alike),
+            bars=alike,
+            peers=frozenset().union(*map(affected_by, alike)),
+            leader=next((bar.leader for bar in leaders if bar.start <= start <= bar.end), ""),
+            is_self_stop=start in self_stops,
+        )
+
+
+def _repairs(window: Window, earlier: Sequence[Bar], begun: Sequence[Bar]) -> Iterator[Action]:
+    """Yields the repairs of the ``earlier`` faults. A bar also ends if its fault is replaced, or its peer removed."""
+    periods, groups = periods_of(window.run.recorder), defaultdict(list)
+    for fault in earlier:
+        successors = [bar for bar in begun if bar.start == fault.end]
+        is_replaced = any(bar.members == fault.members and bar.subject in (fault.subject, DOWN) for bar in successors)
+        is_removed = periods.voters_at(fault.end) != periods.voters_at(fault.end - TIME_TOLERANCE)
+        if not (fault.lasts or is_replaced or is_removed):
+            groups[fault.end].append(fault)
+    for time, faults in groups.items():
+        yield Action(ActionKind.REPAIR, time, time, faults, frozenset().union(*map(affected_by, faults)))
+
+
+def _of_rows(rows: Sequence[Row]) -> Iterator[Action]:
+    groups = defaultdict(set)
+    for time, _, peer, verb, arguments in rows:
+        is_wipe = verb == "restart" and arguments
+        if is_wipe or (verb in MOMENTARY and verb != "lose_writes"):  # Lost disk writes are a part of a crash.
+            groups[time, verb].add(peer)
+    for (time, verb), peers in groups.items():
+        kind = ActionKind.WIPE if verb == "restart" else ActionKind.MOMENTARY
+        yield Action(kind, time, time, peers=frozenset(filter(None, peers)), verb=verb)
+
+
+def _is_implied_by(wipe: Action, action: Action) -> bool:
+    """Whether an action only kills or restarts the one follower that is wiped."""
+    is_one_follower = len(action.peers) == 1 and action.leader not in action.peers
+    return is_one_follower and action.peers == wipe.peers and action.end == wipe.start
+
+
+def _of_marks(window: Window, marks: Sequence[Bar]) -> Iterator[Action]:
+    periods, first_served = periods_of(window.run.recorder), run_bars_of(window.run.recorder).first_served
+    for mark in marks:
+        is_setup = first_served is None or mark.start <= first_served
+        if is_setup or mark.subject in (DISCARD, WIPE):
+            continue
+        if mark.subject != "changed":
+            yield Action(ActionKind.MARK, mark.start, mark.start, [mark])
+            continue
+        old, new = (frozenset(periods.voters_at(time)) for time in (mark.start - TIME_TOLERANCE, mark.start))
+        if old and old != new:
+            yield Action(ActionKind.VOTERS, mark.start, mark.start, peers=new - old, removed=old - new)

@@ -1,0 +1,153 @@
+"""Words what was done in an experiment, as in "leader d killed, then 30 % packet loss"."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final, assert_never
+
+from groupkit.internal.wording import counted, listed
+from groupkit.timeline.analysis.outage_causes import MAX_NAMES, named_peers
+from groupkit.timeline.content.bars.bar import DOWN, FROZEN, SPLIT, Bar
+from groupkit.timeline.content.bars.fault_bars import OF_LINKS
+from groupkit.timeline.content.findings.actions import Action, ActionKind
+from groupkit.timeline.content.headline.faults import MAX_LISTED_KINDS, kinds_text
+from groupkit.timeline.content.times import length_text
+from groupkit.timeline.recording import Recording
+
+ISOLATED: Final = "isolated"
+MOMENTARY_TEXTS: Final = {
+    "align_timers": "timers aligned",
+    "timeout_now": "election forced at {who}",
+    "drop_message": "message from {who} dropped",
+    "delay_message": "message from {who} delayed",
+    "duplicate_message": "message from {who} duplicated",
+}
+# Keyed by the subject of the fault's bar.
+REPAIR_TEXTS: Final = {
+    DOWN: "{who} restarted",
+    FROZEN: "{who} thawed",
+    ISOLATED: "{who} reconnected",
+    SPLIT: "network healed",
+}
+
+
+def actions_text(run: Recording, actions: Sequence[Action], *, is_short: bool = False) -> str:
+    """Joins actions in chronological order. The short form omits how long each fault lasted."""
+    if len(actions) > 1 and all(map(_kills_only_the_leader, actions)):
+        return f"leader killed {'twice' if len(actions) == 2 else 'three times'}"
+
+    text = _action_text(run, actions[0], is_short) if actions else ""
+    for before, action in pairwise(actions):
+        text += (" and " if action.start == before.start else ", then ") + _action_text(run, action, is_short)
+    return text
+
+
+def trigger_text(run: Recording, action: Action) -> str:
+    """Returns the shortest text for one action."""
+    is_split = action.kind is ActionKind.FAULT and action.bars[0].subject == SPLIT
+    return "network split" if is_split else _action_text(run, action, is_short=True)
+
+
+def standing_text(run: Recording, faults: Sequence[Action]) -> str:
+    """Returns a text such as "with peers a and b down", or "" if there are no faults."""
+    if len(faults) > MAX_LISTED_KINDS:
+        return f"with {len(faults)} faults in effect"
+    return f"with {listed([_fault_text(run, fault, DOWN) for fault in faults])}" if faults else ""
+
+
+def _kills_only_the_leader(action: Action) -> bool:
+    is_kill = action.kind is ActionKind.FAULT and action.bars[0].subject == DOWN and not action.is_self_stop
+    return is_kill and action.peers == {action.leader}
+
+
+def _action_text(run: Recording, action: Action, is_short: bool) -> str:
+    match action.kind:
+        case ActionKind.FAULT:
+            return _timed_fault_text(run, action, is_short)
+        case ActionKind.REPAIR:
+            return _repair_text(run, action)
+        case ActionKind.WIPE:
+            disks = "an empty disk" if len(action.peers) == 1 else "empty disks"
+            return f"{_who(run, action)} {'wiped' if is_short else f'restarted with {disks}'}"
+        case ActionKind.MOMENTARY:
+            return MOMENTARY_TEXTS.get(action.verb, action.verb.replace("_", " ")).format(who=_who(run, action))
+        case ActionKind.VOTERS:
+            changes = {"added to": action.peers, "removed from": action.removed}
+            return listed([f"{named_peers(peers)} {how}" for how, peers in changes.items() if peers]) + " the voters"
+        case ActionKind.MARK:
+            return action.bars[0].name
+        case ActionKind.CLIENT:
+            return f"client {action.verb}"
+        case _:
+            assert_never(action.kind)
+
+
+def _timed_fault_text(run: Recording, action: Action, is_short: bool) -> str:
+    fault = action.bars[0]
+    text = _fault_text(run, action, "crashed" if action.is_self_stop else "killed")
+    if is_short or fault.lasts or len(action.bars) > 1:  # Several bars end at different times.
+        return text
+    if not fault.has_length:
+        return f"{text} and restarted" if fault.subject == DOWN else text
+    return f"{_fault_text(run, action, DOWN)} for {length_text(fault.duration)}"
+
+
+def _fault_text(run: Recording, action: Action, word_for_down: str) -> str:
+    fault, who = action.bars[0], _who(run, action)
+    if fault.is_partly_healed:
+        return f"{who or 'network'} partly {fault.subject}"
+    if fault.subject == DOWN:
+        return f"{who} {word_for_down}"
+    if fault.subject in (FROZEN, ISOLATED):
+        return f"{who} {fault.subject}"
+    if fault.subject == SPLIT:
+        return f"{who} split off" if who else f"network split into {len(fault.sides)} parts"
+    if fault.subject in OF_LINKS:
+        return f"{_links_text(sorted(action.peers))} {fault.subject}"
+    if fault.setting:
+        return _setting_text(fault)
+    noun = kinds_text(action.bars).removeprefix("a ").removeprefix("an ")  # "a" could be read as the name of a peer.
+    return f"{noun} on {who}" if who else noun
+
+
+def _repair_text(run: Recording, action: Action) -> str:
+    subjects = {fault.subject for fault in action.bars}
+    if len(subjects) > 1:
+        return "faults repaired"
+    [subject] = subjects
+    if subject in REPAIR_TEXTS:
+        return REPAIR_TEXTS[subject].format(who=_who(run, action))
+    if subject in OF_LINKS:
+        return f"{_links_text(sorted(action.peers))} healed"
+    return f"end of {_fault_text(run, action, DOWN)}"
+
+
+def _setting_text(fault: Bar) -> str:
+    assert fault.setting is not None
+    if fault.setting.is_everywhere:
+        return fault.setting.text
+    if fault.setting.peer:
+        return f"{fault.setting.text} at {fault.setting.peer}"
+    return f"{fault.setting.text} on {_links_text(fault.members)}"
+
+
+def _links_text(links: Sequence[str]) -> str:
+    return f"link {links[0]}" if len(links) == 1 else counted(len(links), "link")
+
+
+def _who(run: Recording, action: Action) -> str:
+    """Returns a text such as "leader d and a", "peer b" or "all 5 peers", or "" if the action affects no peer."""
+    peers, others = action.peers, sorted(action.peers - {action.leader})
+    if not peers:
+        return ""
+    if len(peers) == 1:
+        return f"peer {others[0]}" if others else f"leader {action.leader}"
+    if peers == set(run.peers):
+        return "both peers" if len(peers) == 2 else f"all {len(peers)} peers"
+    for place, own in run.meta.get("places", {}).items():
+        if peers == set(own):
+            return f"all peers in {place}"
+    if action.leader in peers:
+        return f"leader {action.leader} and {f'peer {others[0]}' if len(others) == 1 else f'{len(others)} others'}"
+    return f"peers {listed(others)}" if len(others) <= MAX_NAMES else counted(len(others), "peer")

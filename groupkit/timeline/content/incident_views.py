@@ -1,0 +1,144 @@
+"""Chooses the period that a live chart shows for each incident (see ``incidents.py``), and writes its headline.
+
+A chart follows the present during an incident and for a short while after it, and then *holds* that period. It keeps
+moving for as long as an outage lasts, and after a client has started, because there is nothing to hold yet.
+
+The headlines are sent with the updates, so a page can show them while the kernel is busy, or after it has ended. They
+are cached per recorder, so an update normally writes only that of the latest incident. Times are in virtual seconds.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
+from weakref import WeakKeyDictionary
+
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.band import Band
+from groupkit.timeline.content.bars.bar import OUTAGE
+from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS
+from groupkit.timeline.content.findings.tally import RECENT_TIMEOUTS
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.headline.experiment import SIMULTANEOUS
+from groupkit.timeline.content.incidents import Incident, incidents_of
+from groupkit.timeline.recording import Recording
+
+# Lengths of time, in election timeouts.
+NOW_TIMEOUTS: Final = 15  # The usual length of the view *Now*, and the maximum for a busy incident.
+LEAD_TIMEOUTS: Final = 2  # The margin before an incident.
+MIN_PERIOD_TIMEOUTS: Final = 10
+# A period may be this long to show a fault together with its repair, or a failover together with a later write.
+WITH_CAUSE_TIMEOUTS: Final = 60
+
+MIN_TAIL_SHARE: Final = 1 / 8  # In such a long period, this margin keeps the latest change away from the edge.
+# One update writes at most this many headlines, the newest first, so that a widget of a long run opens promptly.
+MAX_NEW_HEADLINES: Final = 10
+
+
+class Bounds(NamedTuple):
+    """The limits of an incident's period. ``periodOf`` in ``js/run/periods.js`` applies them between two updates."""
+
+    start: float
+    hold: float | None  # The end of the period, or None if the chart keeps moving.
+    max_length: float  # Beyond this length, the start scrolls out of the chart.
+
+    def period(self, now: float, timeout: float) -> tuple[float, float]:
+        """Returns the start and the end of the period at the time ``now``."""
+        end = now if self.hold is None else min(now, self.hold)
+        return min(max(self.start, end - self.max_length), end - MIN_PERIOD_TIMEOUTS * timeout), end
+
+
+class _View(NamedTuple):
+    incident: Incident
+    json: dict[str, Any]
+    written_at: tuple[float, int]  # The end of the run and its number of rows, when the headline was written.
+    is_held: bool  # Whether its period was over by then, and could no longer be revised.
+    ongoing: frozenset[float]  # The start of each outage and wait in its period that had not ended by then.
+
+
+_VIEWS: Final[WeakKeyDictionary[Recorder, dict[float, _View]]] = WeakKeyDictionary()
+
+
+def incidents_as_json(run: Recording, bands: Sequence[Band]) -> list[dict[str, Any]]:
+    """Returns the newest incidents with their bounds and headlines. Callers must not modify the items."""
+    incidents, cached = incidents_of(run, bands), _VIEWS.get(run.recorder, {})
+    open_bands = [band for band in bands if band.open]
+    ongoing, now = {band.start for band in open_bands}, (run.end, run.recorder.count)
+
+    views, allowance = {}, MAX_NEW_HEADLINES
+    for position in reversed(range(len(incidents))):
+        incident = incidents[position]
+        view = cached.get(incident.start)
+        if view and (view.incident is incident or view.incident == incident):
+            # Only the latest headline counts the seconds of an ongoing problem. A page asks for the others.
+            is_current = not view.ongoing or (incident is not incidents[-1] and view.ongoing <= ongoing)
+            if (view.is_held and is_current) or view.written_at == now:
+                views[incident.start] = view
+                continue
+        views[incident.start] = _view(run, incidents, position, open_bands, with_headline=allowance > 0)
+        allowance -= 1
+
+    _VIEWS[run.recorder] = views
+    return [view.json for view in reversed(views.values())]
+
+
+def period_headline(run: Recording, start: float, end: float | None, since: float = -math.inf) -> dict[str, Any]:
+    """Returns the parts of a period's headline that a live chart shows, as JSON data."""
+    headline = headline_of(run, start, end, is_live=True, since=since - SIMULTANEOUS)  # A page has rounded times.
+    return {"texts": headline.texts, "red": headline.red, "cause": headline.cause, "safe": headline.safe}
+
+
+def _view(
+    run: Recording, incidents: Sequence[Incident], position: int, open_bands: Sequence[Band], *, with_headline: bool
+) -> _View:
+    incident, timeout = incidents[position], election_time(run.meta)
+    bounds = _bounds(incident, incidents[:position], timeout)
+    is_out = any(band.style == OUTAGE for band in open_bands)
+    if incident is incidents[-1] and (is_out or incident.only_starts_clients):
+        bounds = bounds._replace(hold=None)
+
+    start, end = bounds.period(run.end, timeout)
+    headline = period_headline(run, start, end, incident.start) if with_headline and end >= run.start else None
+    return _View(
+        incident,
+        json={**incident.json, "bounds": bounds._asdict(), "headline": headline},
+        written_at=(run.end, run.recorder.count),
+        is_held=with_headline and end < run.end - RECENT_TIMEOUTS * timeout,
+        ongoing=frozenset(band.start for band in open_bands if band.start <= end),
+    )
+
+
+def _bounds(incident: Incident, earlier: Sequence[Incident], timeout: float) -> Bounds:
+    first = min([incident.start, *_earlier_starts(incident, earlier, timeout)])
+    tail = max(QUIET_TIMEOUTS * timeout, MIN_TAIL_SHARE * (incident.start - first))
+    # The end is rounded up, so that the reader can look up the chart's numbers in a DataFrame.
+    step = 10 ** math.floor(math.log10(timeout))
+    hold = round(math.ceil((incident.end + tail) / step - 1e-6) * step, 9)
+
+    start = round(first - LEAD_TIMEOUTS * timeout, 6)
+    # A last ``step`` allows for the rounding, which would otherwise cut off a part of the margin before the incident.
+    max_length = NOW_TIMEOUTS * timeout if incident.is_busy else (FOLLOWED_TIMEOUTS + LEAD_TIMEOUTS) * timeout + step
+    return Bounds(start, hold, max(max_length, hold - start) if first < incident.start else max_length)
+
+
+def _earlier_starts(incident: Incident, earlier: Sequence[Incident], timeout: float) -> list[float]:
+    """Returns the start of everything before an incident that fits into its period.
+
+    What fits is measured from where the chart will hold, so that nothing drops out while the chart is following.
+    """
+    if incident.is_busy:
+        return []
+
+    # If a repair is directly followed by a new problem, showing the old fault too would make the new one tiny.
+    causes = () if incident.has_outage or incident.delays_requests else incident.causes
+    last_major = next((one for one in reversed(earlier) if not one.is_minor), None)
+    if incident.is_minor and last_major and not last_major.is_busy:
+        causes = (last_major.start,)
+
+    stop = incident.end + QUIET_TIMEOUTS * timeout
+    return [
+        *(one.start for one in earlier if stop - one.start <= FOLLOWED_TIMEOUTS * timeout and not one.is_busy),
+        *(start for start in causes if stop - start <= WITH_CAUSE_TIMEOUTS * timeout),
+    ]

@@ -1,0 +1,199 @@
+"""Tests which action and which results the headline of an experiment names. ``test_headline.py`` checks its numbers."""
+
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit.timeline.content import incident_views
+from groupkit.timeline.content.bands import bands_of
+from groupkit.timeline.content.headline import SAFE, headline_of, summary_of
+from tests.helpers import virtual
+from tests.seeds import seeds
+from tests.timeline.headline_ledger import ignore
+
+pytestmark = pytest.mark.further
+ADD = Counter.Increment(1)
+STEPS = SimpleNamespace(
+    write=lambda cluster: ignore(cluster[cluster.leader()].group.execute(ADD)),
+    feed=lambda cluster: ignore(cluster["d"].group.feed(ADD)),
+    read=lambda cluster: ignore(cluster["a"].group.query(Counter.Value())),
+    client=lambda cluster: cluster.client(every=0.5),
+    kill_leader=lambda cluster: cluster.kill(cluster.leader()),
+    wipe=lambda cluster, peer: cluster.restart(peer, wipe=True),
+    split=lambda cluster, *sides: cluster.partition(*map(set, sides)),
+    administer=lambda cluster, method, peer: ignore(getattr(cluster["d"].group, method)(peer)),
+)
+
+
+async def played(script, seed=11):
+    """Runs steps such as "kill d; 5; restart d" from 10 s on, where a number is a pause. With seed 11, d leads."""
+    cluster = Cluster(5, machine=Counter, seed=seed)
+    for step in f"10; {script}".split("; "):
+        verb, *words = step.split()
+        arguments = [float(word) if word[0].isdigit() else word for word in words]
+        if verb.isdigit():
+            await cluster.clock.advance(int(verb))
+        else:
+            (getattr(STEPS, verb, None) or getattr(Cluster, verb))(cluster, *arguments)
+    return cluster
+
+
+def assert_reads(headline, expected):
+    """In ``expected``, "#" stands for a number, "?" for a peer, and "*" for any text."""
+    pattern = re.escape(expected).replace(r"\#", r"[\d.]+").replace(r"\?", "[a-e]").replace(r"\*", ".*")
+    text = " / ".join(filter(None, [headline.texts[0], headline.cause]))
+    assert re.fullmatch(pattern, text), text
+
+
+WHOLE_RUNS = {
+    "1": "d elected in term 1",
+    "write; 1; write; 1": "2 writes committed / Peer d was elected in term 1.",
+    "read; 1": "1 read answered / *",
+    "kill d; 5": "Leader d killed: ? elected after an outage of # s",
+    "kill d; restart d; 5": "Leader d killed and restarted: ? elected after an outage of # s",
+    "kill d; align_timers; 8": "Leader d killed and timers aligned: ? elected after a split vote and an outage of # s",
+    "kill d; 5; kill_leader; 5": "Leader killed twice: 2 outages, # s in all / *Peer b was elected in term 4.",
+    "kill a b; 3; kill d; 9": "Peers a and b killed, then leader d killed: outage for 9 s so far",
+    "kill d; 5; kill a b; 9": "*: outage for 9 s so far / Before it, there was an outage of # s.",
+    "kill a b c d e; 4; recover; 6": "All 5 peers down for 4 s: ? elected after an outage of # s",
+    "kill e; write; 2": "Peer e killed: 1 write committed and no outage",
+    "kill e; write; 1; restart e; 3": "Peer e down for 1 s: e caught up on 1 entry / 1 write was committed.",
+    "write; 1; kill e; 1; wipe e; 3": "Peer e restarted with an empty disk: e caught up on 1 entry / *",
+    "cut d e; write; 5": "Link d–e cut: e fell behind by 1 entry / 1 write was committed.",
+    "split de; 5": "Leader d and peer e split off: ? elected after an outage of # s",
+    "split ab cd e; 5": "Network split into 3 parts: outage for 5 s so far",
+    "isolate d; feed; 9; heal; 3": "Leader d isolated * / Peer d discarded 1 uncommitted entry. 1 request failed.",
+    "isolate d; write; 9": "Leader d isolated: a client has been stuck for 9 s so far / Peer ? was elected after *",
+    "client; 5; set_loss 0.3; 48": "30 % packet loss: mean wait rose from # ms to # ms / *",
+    "client; 5; set_loss 0.6; 40": "60 % packet loss: outage for * / An election failed because votes were lost.*",
+    "client; 5; slow_disk d 0.3; 9": "Slow disk on leader d: mean wait rose from # ms to # ms / *",
+    "set_latency 0.2; write; 2": "200 ms latency: requests waited up to 400 ms / 1 write was committed.",
+    "administer transfer_leadership e; 2": "Planned transfer to e: e elected in term 2",
+    "administer remove_voter d; 3": "d removed from the voters, then planned transfer to ?: ? elected in term 2",
+    "write; 1; add_peer f; 3; administer add_voter f; 2": "f joins: f caught up * / Later: f added to the *",
+    "client; 5; kill d; 6; recover; 9; set_latency 0.05; 9": "Leader d down * / Later, 50 ms latency: mean wait rose *",
+    "kill e; write; 3; recover; 5; kill d; 5": "Leader d killed: * / Earlier, peer e restarted: e caught up *",
+    "fail_disk d; write; 5": "*leader d crashed: * / Peer d stopped by itself: *",
+}
+# The window begins at 20 s.
+WINDOWS = {
+    "10; kill d; 5": "Leader d killed: ? elected after an outage of # s",
+    "kill a; 12; kill d; 5": "Leader d killed with peer a down: ? elected after an outage of # s",
+    "isolate d; write; 5; heal; 7; write; 2": "1 write committed",
+    "kill a b; 1; kill d; 30": "The leader d was killed while a and b were down: outage for 30 s so far",
+    "kill a b; write; 12; recover; 3": "Peers a and b restarted: a and b caught up on 1 entry",
+    "kill a b c; 12; recover; 6": "Peers a, b and c restarted: * / The outage began when a, b and c were killed.",
+    "12; client; 3": "Client started: # writes committed",
+    "kill a; freeze b; 12; recover; 3": "Faults repaired: no outage",
+    "set_loss 0.01; 12; set_loss 0.02; 3": "2 % packet loss: no outage",
+    "client; set_latency 0.2; 20; recover; 9": "End of 200 ms latency: mean wait fell from # ms to # ms / *",
+}
+
+
+@pytest.mark.parametrize("script", WHOLE_RUNS)
+@virtual
+async def test_headline_of_a_short_run_names_the_action_and_its_result(script):
+    assert_reads(headline_of((await played(script)).timeline), WHOLE_RUNS[script])
+
+
+@pytest.mark.parametrize("script", WINDOWS)
+@virtual
+async def test_window_and_excerpt_have_the_same_headline_about_only_their_period(script):
+    timeline = (await played(script)).timeline
+    assert_reads(headline_of(timeline, 20), WINDOWS[script])
+    assert_reads(headline_of(timeline.between(20, None)), WINDOWS[script])
+
+
+@pytest.mark.parametrize("count", [3, 4])
+@virtual
+async def test_run_with_more_than_three_actions_gets_the_summary(count):
+    timeline = (await played("; ".join(["kill_leader; 4; recover; 2"] * count))).timeline
+    assert (headline_of(timeline) == summary_of(timeline)) == (count > 3)
+
+
+@pytest.mark.parametrize(("fault", "safe"), [("1", ""), ("set_latency 0.05", ""), ("kill a", SAFE), ("freeze d", SAFE)])
+@virtual
+async def test_headline_says_that_no_write_was_lost_only_if_a_fault_raises_the_question(fault, safe):
+    assert headline_of((await played(f"write; 1; {fault}; 5")).timeline).safe == safe
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+@virtual
+async def test_latency_is_not_reported_if_most_requests_failed(seed):
+    timeline = (await played("client; 20; set_loss 0.6; 60", seed)).timeline
+    outcomes = timeline.commands().query("submitted > 30").outcome
+    if (outcomes == "committed").mean() < 0.5:
+        assert "mean wait" not in f"{headline_of(timeline)} {summary_of(timeline)}"
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+@virtual
+async def test_fivefold_mean_wait_is_a_slowdown(seed):
+    timeline = (await played("client; 20; set_loss 0.25; 60", seed)).timeline
+    before, after = (timeline.commands().query(f"submitted {sign} 30").latency.mean() for sign in "<>")
+    if after > 5 * before and timeline.outages().empty:
+        assert "mean wait rose" in headline_of(timeline).texts[0]
+
+
+@virtual
+async def test_feed_that_has_returned_is_not_marked_as_a_wait_but_a_later_write_is():
+    cluster = await played("isolate d; feed; 8")
+    assert len(cluster.timeline.outages(clients=True)) == 1
+    assert not [band for band in bands_of(cluster.timeline) if band.noun]
+
+    cluster = await played("isolate d; feed; 1; write; 8")
+    assert [(band.start, band.open) for band in bands_of(cluster.timeline) if band.noun] == [(11, True)]
+
+
+@virtual
+async def test_commit_of_another_client_keeps_the_earlier_hatching_of_a_wait():
+    timeline = (await played("isolate d; write; 30; write; 70")).timeline
+    [wait] = [band for band in bands_of(timeline) if band.noun]
+    edges = [time for standstill in wait.standstills for time in standstill]
+    assert edges == pytest.approx([timeline.outages().end[0], 40, 40, float("inf")], abs=0.1)
+
+
+@virtual
+async def test_summary_dates_a_wait_that_is_not_part_of_the_longest_outage():
+    cluster = await played("split ab cd e; 9; heal; 21; isolate a; 1; heal; 4")
+    cluster.isolate(leader := cluster.leader())
+    ignore(cluster[leader].group.execute(ADD))
+    await cluster.clock.advance(11)
+    assert f"From 45 s, the client is stuck because its peer {leader}" in summary_of(cluster.timeline).cause
+
+
+def sent_headlines(cluster):
+    incidents = incident_views.incidents_as_json(cluster.timeline, bands_of(cluster.timeline))
+    return [incident["headline"] and incident["headline"]["texts"][0] for incident in incidents]
+
+
+@virtual
+async def test_headline_of_an_incident_is_about_it_even_if_its_period_shows_a_worse_one():
+    cluster = await played("kill d; 15; write; 15; restart d; 15")
+    crash, write, restart = sent_headlines(cluster)
+    assert crash.startswith("Leader d killed: ") and write == "1 write committed and no further outage"
+    assert restart == "Leader d down for 30 s: d caught up on 1 entry"
+
+
+@virtual
+async def test_headline_of_an_earlier_incident_is_rewritten_when_its_outage_ends():
+    cluster = await played("kill a b d; 80; kill c; 20")
+    assert all("100 s so far" in text for text in sent_headlines(cluster))
+    cluster.recover()
+    await cluster.clock.advance(20)
+    length = cluster.timeline.outages().duration[0]
+    assert all(f"outage of {length:.0f} s" in text for text in sent_headlines(cluster))
+
+
+@virtual
+async def test_updates_write_a_few_headlines_each_and_none_once_all_periods_are_held(monkeypatch):
+    cluster = await played("; ".join(["write; 15"] * 12))
+    assert [bool(text) for text in sent_headlines(cluster)] == [False] * 2 + [True] * 10
+    await cluster.clock.advance(1)
+    complete = sent_headlines(cluster)
+
+    monkeypatch.delattr(incident_views, "headline_of")
+    await cluster.clock.advance(1)
+    assert all(complete) and sent_headlines(cluster) == complete
