@@ -78,12 +78,10 @@ class Predict(VBox):
 
     Examples
     --------
-    Ask the question in one cell::
+    >>> from groupkit_widgets import Predict
+    >>> guess = Predict("How many of 4 peers are a majority?", [2, 3, 4], why={2: "Two halves could disagree."})
 
-        guess = Predict("How many of 4 peers are a majority?", [2, 3, 4], why={2: "Two halves could disagree."})
-        guess
-
-    Reveal the result in the next::
+    End that cell with ``guess`` to display the question, and reveal the result in the next cell::
 
         guess.reveal(4 // 2 + 1)
     """
