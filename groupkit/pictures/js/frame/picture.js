@@ -6,6 +6,10 @@ import { isFullScreen, toggleFullScreen } from "../base/full_screen.js";
 import { HealthLine } from "../parts/health_line.js";
 import { Legend } from "./legend.js";
 
+// Animation frames keep the browser busy even if nothing is drawn, so a picture of a waiting clock uses a timer instead.
+const IDLE_AFTER = 1000; // milliseconds without a change
+const IDLE_INTERVAL = 80;
+
 export const FRAME = 48; // milliseconds between two drawings at least: 20 a second
 const REFRESH = 2000; // milliseconds between two drawings at most: a browser may drop what a canvas held
 
@@ -65,7 +69,7 @@ export class Picture {
     this.legend = new Legend(store, this.requestDraw);
     this.health = new HealthLine(store);
     this.drawnVersion = -1; // of the store
-    this.drawnAt = 0;
+    this.drawnAt = this.activeAt = 0;
     this.visible = false;
     root.classList.add(...NO_MATH);
     root.tabIndex = -1; // a click beside the buttons takes the focus, too
@@ -92,13 +96,17 @@ export class Picture {
     if (visible === this.visible) return;
     this.visible = visible;
     this.dirty = true;
+    clearTimeout(this.idleTimer);
     cancelAnimationFrame(this.request); // hidden and visible again within one frame: do not draw twice from then on
     if (visible) this.request = requestAnimationFrame((time) => this.frame(time));
   }
 
   frame(time) {
     if (!this.visible) return;
-    this.request = requestAnimationFrame((next) => this.frame(next));
+    const { store } = this;
+    if (!store.autopause?.waiting || store.rate || this.dirty || this.drawnVersion !== store.version) this.activeAt = time;
+    if (time - this.activeAt > IDLE_AFTER) this.idleTimer = setTimeout(() => this.frame(performance.now()), IDLE_INTERVAL);
+    else this.request = requestAnimationFrame((next) => this.frame(next));
     if (this.root.isConnected) this.update(time); // it may be off the page for a moment, before `visible` says so
   }
 
