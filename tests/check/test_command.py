@@ -206,3 +206,9 @@ def test_refusal_names_the_line_of_an_unsupported_event_even_if_it_never_returns
 def test_unused_key_column_is_reported_once(check: Check, first: str, second: str, expected: int) -> None:
     status, text = check(f"key,{HEADER}x,a,{first},0,1,ok\ny,a,{second},2,3,3\n")
     assert status == expected and text.count("the column key is not read") == 1
+
+
+def test_refusal_names_the_line_of_a_call_that_its_process_abandoned(check: Check) -> None:
+    abandoned, _, *later = events((0, "frob", 1, 1, 0, 1), (0, "write", 1, 1, 2, 3)).splitlines()
+    status, text = check("\n".join([abandoned, *later]))
+    assert status == 2 and "line 1, event 1: no built-in model" in text

@@ -204,3 +204,9 @@ async def test_note_says_if_a_datacentre_is_slower_than_the_link_to_another(capl
     frame = pd.DataFrame([[None, seconds], [seconds, None]], NAMES[:2], NAMES[:2])
     await Cluster([*east, "c"], places={"east": list(east), "west": ["c"]}, latency=frame).close()
     assert ("The links within east have the default latency of 0.01 to 0.015 s" in caplog.text) == has_note
+
+
+@virtual
+async def test_table_of_peers_may_have_unused_rows_even_if_the_cluster_has_places():
+    async with Cluster(NAMES, places={"cloud": NAMES}, latency=table_of_regions(Random(1))) as cluster:
+        assert cluster.link("east", "asia").latency == (0.11, 0.11)

@@ -218,6 +218,12 @@ def test_card_names_a_crash_loop_and_merges_its_steps(seed, crashes):
         assert f"{crashes - 1} similar intervals followed" in "".join(wait.text)
 
 
+def test_crash_loop_omits_a_peer_that_restarted_once_and_timers_that_cost_no_extra_time():
+    loop = [fault for time in (7, 8, 9) for fault in [(time, "restart", "b"), (time + 0.1, "kill", "b")]]
+    opening = opening_of(scheduled([KILL, (5, "kill", "b"), *loop, (20, "restart", "a")], until=28))
+    assert opening.endswith(". b was in a crash loop, with 3 restarts.")
+
+
 def test_opening_puts_a_slow_disk_before_light_packet_loss_that_cost_one_vote():
     async def script(cluster):
         cluster.client(every=0.25)

@@ -1,7 +1,8 @@
 """The grey note below a cell whose wait is not finishing.
 
 ``diagnostics/stuck_waits.py`` decides when a wait gets a note, and passes on the current reason after each of its
-checks. This module words the note, and replaces it with a single line once the wait is over.
+checks. This module words the note, and replaces it with a single line once the wait is over. If the ``groupkit``
+logger has a handler, that receives a "still waiting" record instead.
 
 A busy cell prevents the user from running code, so the note's advice is to use a dashboard or to interrupt the cell.
 """
