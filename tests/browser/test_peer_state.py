@@ -33,7 +33,12 @@ def test_open_peer_menu_follows_a_log_repair_and_omits_follower_indexes_in_the_p
         timeout=WAIT_SECONDS * 1000
     )
 
+    before = nb.locator(".gk").get_attribute("data-now")
+    nb.click("Step")
+    expect(nb.locator(".gk")).not_to_have_attribute("data-now", before, timeout=WAIT_SECONDS * 1000)
+    assert nb.locator(".gk-followers").is_visible()
     nb.page.keyboard.press("Escape")
+    assert nb.locator(".gk-menu").count() == 0
     nb.locator("[role=slider]").first.press("ArrowLeft")
     nb.locator(".gk-controls[data-shows=past]").wait_for()
     leader.click(button="right")

@@ -6,14 +6,19 @@ import { followersBehind, leftEdgeOf } from "../../groupkit/pictures/js/logs/log
 import { peerStateOf } from "../../groupkit/pictures/js/parts/peer_state.js";
 import { Store } from "../../groupkit/pictures/js/run/store.js";
 
-const store = new Store({ on() {}, send() {} });
+let votesRequest = null;
+const store = new Store({ on() {}, send: (request) => request.do === "votes" && (votesRequest = request) });
 
 createInterface({ input: process.stdin }).on("line", (line) => {
-  const { frame, time = null, expected = Infinity, columns, indexes = [] } = JSON.parse(line);
+  const { frame, votes, time = null, expected = Infinity, columns, indexes = [] } = JSON.parse(line);
   if (frame) store.receive({ ...frame, n: (store.sequence ?? 0) + 1 });
   if (columns) return console.log(JSON.stringify(indexes.map((index) => leftEdgeOf(columns, index))));
 
   store.shown.rewind(time);
+  peerStateOf(store, store.meta.peers[0]); // In the past, this requests the votes.
+  if (votesRequest) store.receive({ ...votesRequest, ...votes });
+  votesRequest = null;
+
   const states = Object.fromEntries(store.meta.peers.map((name) => [name, peerStateOf(store, name)]));
   const marks = Object.fromEntries(followersBehind(store.cluster().leader(), expected));
   console.log(JSON.stringify({ states, marks }));

@@ -10,6 +10,7 @@ import { faultItems } from "../../groupkit/pictures/js/run/faults.js";
 import { mergeRepeated } from "../../groupkit/pictures/js/feed/feed.js";
 import { mergeWrites } from "../../groupkit/pictures/js/run/feed_lines.js";
 import { healthOf } from "../../groupkit/pictures/js/parts/health_line.js";
+import { termsSharingColour } from "../../groupkit/pictures/js/logs/log_terms.js";
 import { columnsOf, piecesOf } from "../../groupkit/pictures/js/logs/log_columns.js";
 import { firstDifference } from "../../groupkit/pictures/js/run/log_facts.js";
 import { commandWrittenTwice, shortenUnlike } from "../../groupkit/pictures/js/logs/log_commands.js";
@@ -54,7 +55,7 @@ const logsOf = ({ peers }, [struck, widths, focus]) => {
   const columns = columnsOf(logs, difference, struck, widths, focus);
   const pieces = Object.fromEntries(logs.map((log) => [log.name, columns.flatMap((one) => piecesOf(log, one))]));
   const [rows, busyRows] = [Infinity, 1].map((recent) => rowsOf(logs, difference, recent));
-  return { difference, columns, pieces, rows, busyRows };
+  return { difference, columns, pieces, rows, busyRows, labelledTerms: [...termsSharingColour(logs, [])] };
 };
 
 const valuesIn = (store, cluster) => {

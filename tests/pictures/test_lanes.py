@@ -67,6 +67,14 @@ def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap
             assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
 
 
+def test_chart_lanes_have_one_order_whichever_fault_came_first():
+    faults = [lambda c: c.freeze(c.leader()), lambda c: c.kill(c.leader())]
+    for first, second in faults, faults[::-1]:
+        names = lanes_of(chart_of(story(10, first, 20, second, end=30), height=400))
+        expected = ["Leader", "Outage", "Down", "Frozen"]
+        assert [name for name in names if name in expected] == expected
+
+
 def test_chart_draws_different_kinds_of_fault_in_one_row_only_if_its_height_is_small():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))

@@ -127,14 +127,32 @@ def test_columns_of_diverged_logs_stay_in_place_as_new_entries_arrive():
         story = split(entries).put("b", last + 1, *[(2, "write")] * (entries % 3))  # c has not got these yet
         last += entries % 3
         [shown] = page_of(story, ([], 400, None))
-        newest = [(index, index) for index in range(last - 6, last + 1)]
-        assert ranges(shown) == [(1, 107), (108, 113), (114, last - 7), *newest]
+        newest = [(index, index) for index in range(last - 2, last + 1)]
+        conflicting = [(index, index) for index in range(108, 114)]
+        assert ranges(shown) == [(1, 107), *conflicting, (114, last - 3), *newest]
 
 
 def test_logs_panel_starts_a_new_column_after_the_commit_index_and_at_a_new_term():
     story = split(100).put("b", 208, *[(3, "write")] * 100).put("c", 208, *[(3, "write")] * 100).committed(250, "bc")
-    [shown] = page_of(story, ([], 440, None))
-    assert ranges(shown)[:5] == [(1, 107), (108, 113), (114, 207), (208, 250), (251, 304)]
+    [shown] = page_of(story, ([], 530, None))
+    assert ranges(shown)[7:10] == [(114, 207), (208, 250), (251, 304)]
+
+
+@pytest.mark.parametrize("count", range(1, 7))
+def test_discarded_entries_get_their_own_columns_before_the_newest_entries(count):
+    story = Story("ab").put("a", 1, *[(1, "write")] * 90).put("b", 1, *[(1, "write")] * 90).at(1)
+    [shown] = page_of(story, ([{"first": 40, "last": 39 + count}], 2 * FOLDED + count * CELL, None))
+    assert ranges(shown) == [(1, 39), *[(index, index) for index in range(40, 40 + count)], (40 + count, 90)]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_terms_are_labelled_if_another_term_in_any_log_has_the_same_one_of_the_five_colours(seed):
+    terms, story = Random(seed).sample(range(1, 13), 4), Story("ab")
+    for name, own in ("a", terms[:2]), ("b", terms[2:]):
+        story.put(name, 1, *[(term, "write") for term in sorted(own)])
+    [shown] = page_of(story.at(1), ([], 400, None))
+    alike = [(one, other) for one, other in combinations(terms, 2) if one % 5 == other % 5]
+    assert set(shown["labelledTerms"]) == {term for pair in alike for term in pair}
 
 
 @pytest.mark.parametrize("count", [3, 500])

@@ -32,24 +32,33 @@ class Tab:
 
     def settle(self, hidden=()):
         """Lets each widget that is not ``hidden`` send an update, and delivers all messages."""
+        self.send_updates(hidden)
+        self.deliver()
+
+    def send_updates(self, hidden=()):
         for name, widget in self.widgets.items():
             widget._pages.get_or_add(name).is_visible = name not in hidden
             widget._tick()
             widget._cancel_tick()
-        self.deliver()
 
     def deliver(self):
         for _ in range(100):
             if self.to_page:
-                name, message = self.to_page.popleft()
-                self.do(name, message=message)
+                self.deliver_to_page()
             elif self.to_kernel:
-                name, request = self.to_kernel.popleft()
-                self.widgets[name]._receive(request)
-                self.widgets[name]._cancel_tick()
+                self.deliver_to_kernel()
             else:
                 return
         pytest.fail("the page and the kernel never stop talking")
+
+    def deliver_to_page(self):
+        name, message = self.to_page.popleft()
+        self.do(name, message=message)
+
+    def deliver_to_kernel(self):
+        name, request = self.to_kernel.popleft()
+        self.widgets[name]._receive(request)
+        self.widgets[name]._cancel_tick()
 
     def times(self):
         return [self.shown[name]["time"] for name in self.widgets]

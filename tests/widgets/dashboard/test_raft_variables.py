@@ -9,8 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from groupkit import Cluster, Counter, Node, Situation, textbook
+from groupkit import Cluster, Counter, Node, Rules, Situation, textbook
 from groupkit_widgets.dashboard import answers
+from groupkit_widgets.dashboard.machines import hosts_of
+from groupkit_widgets.dashboard.queries import QUERIES, Query
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import ask_node
@@ -29,7 +31,9 @@ class Page:
     def look(self, **question):
         """Sends what is new, and returns the ``states`` in the peers' menus and the ``marks`` in the logs."""
         frame = self.writer.delta(self.cluster)
-        return ask_node({"frame": frame, **question}, SCRIPT)
+        is_built_in = "rules" in self.cluster.recorder.meta
+        votes = QUERIES["votes"](Query({}, self.cluster, None)) if is_built_in else None
+        return ask_node({"frame": frame, "votes": votes, **question}, SCRIPT)
 
 
 def texts(**variables):
@@ -68,7 +72,9 @@ async def test_peer_menus_agree_with_the_nodes_of_the_textbook_raft_under_random
         for peer in cluster:
             node, state = peer.node, states[peer.id]
             if not peer.alive:
-                assert state is None
+                assert state["variables"] == texts(
+                    currentTerm=node.term, votedFor=node.vote, lastLogIndex=len(node.log)
+                )
                 continue
             assert state["variables"] == texts(
                 currentTerm=node.term, votedFor=node.vote, commitIndex=node.committed, lastApplied=node.applied
@@ -128,11 +134,57 @@ async def test_peer_menu_shows_only_recorded_raft_variables_when_the_dashboard_i
     await cluster.clock.advance(5)
 
     shown = page.look(time=time)
-    expected = texts(currentTerm=node.term, commitIndex=node.committed, lastApplied=node.committed)
+    expected = texts(currentTerm=node.term, votedFor=leader, commitIndex=node.committed, lastApplied=node.committed)
     if "node" in options:
         expected = texts(currentTerm=node.term, votedFor=leader, commitIndex=node.committed)
     assert shown["states"][leader]["variables"] == expected
     assert shown["states"][leader]["followers"] == [] and shown["marks"] == {}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("disk", ["healthy", "wiped", "unsynced", "without votes"])
+@pytest.mark.parametrize("seed", seeds(2))
+@virtual
+async def test_menus_show_the_vote_in_memory_or_on_the_disk_of_a_dead_peer_both_live_and_rewound(seed, disk):
+    cluster = Cluster(5, machine=Counter, seed=seed, rules=Rules(votes_persisted=disk != "without votes"))
+    page, generator, history = Page(cluster), random.Random(seed), {}
+    for _ in range(30):
+        peer = cluster[generator.choice([cluster.leader() or "a", *"abcde"])]
+        for dead in [one for one in cluster if not one.alive and generator.random() < 0.6]:
+            cluster.restart(dead, wipe=disk == "wiped")
+            if disk == "unsynced":
+                cluster.unsynced_disk(dead, 10)
+        if peer.alive:
+            cluster.kill(peer)
+        await cluster.clock.advance(generator.choice([0.5, 3]))
+
+        states, expected = page.look()["states"], {}
+        for name, host in hosts_of(cluster).items():
+            term, vote, base, entries, _ = host.settings.disk.read()
+            on_disk = texts(currentTerm=term, votedFor=vote, lastLogIndex=base + len(entries))
+            expected[name] = dict(texts(votedFor=host.node.vote) if cluster[name].alive else on_disk)
+            assert cluster[name].alive or states[name]["variables"] == on_disk
+        history[cluster.clock.now] = expected
+        await cluster.clock.advance(0.001)
+
+    for time, expected in history.items():
+        for name, state in page.look(time=time)["states"].items():
+            shown = dict(state["variables"])
+            if disk == "unsynced" and "votedFor" not in shown:  # The recording does not say which writes were lost.
+                del expected[name]["votedFor"]
+            assert expected[name].items() <= shown.items(), (time, name)
+
+
+@virtual
+async def test_menu_of_a_dead_textbook_peer_omits_what_is_not_durable():
+    class Forgetful(textbook.Raft):
+        durable = ("term",)
+
+    cluster = Cluster(3, node=Forgetful)
+    leader = await cluster.when().leader_elected()
+    term = cluster[leader].node.term
+    cluster.kill(leader)
+    assert Page(cluster).look()["states"][leader]["variables"] == texts(currentTerm=term)
 
 
 class AppliesNothing(textbook.Raft):

@@ -2,13 +2,13 @@
 //
 // A column that covers a range of indexes is *folded*. Long logs start as a single folded column, which is split
 // repeatedly for as long as the columns still fit. The most important splits come first: where the logs differ, and
-// where each log ends. Other changes, such as the commit index, follow. Any remaining space goes to the newest entries,
-// which get one column each.
+// where each log ends. Conflicting and discarded entries then get one column each. Other changes, such as the commit
+// index, follow. Any remaining space goes to the newest entries.
 //
 // If there is no space for a split, one cell contains several `Piece`s, which are runs of entries that look the same.
 
 import { hasValue } from "../base/drawing.js";
-import { termAt } from "../run/log_facts.js";
+import { firstDifference, termAt } from "../run/log_facts.js";
 
 /** @import {Log} from "../run/log_facts.js" */
 /** @typedef {{first: number, last: number}} Range A range of log indexes, including both ends. */
@@ -22,6 +22,8 @@ import { termAt } from "../run/log_facts.js";
 // The number of newest entries that are given priority for columns of their own. With a busy client, the logs
 // constantly differ in how many of these entries they have.
 const LEAST_UNFOLDED = 3;
+// Of a longer series of conflicting or discarded entries, only the first LEAST_UNFOLDED come before the newest entries.
+const MAX_SHORT_SERIES = 6;
 const NARROWEST_CELL = 27; // in pixels
 
 /** @type {(numbers: Iterable<number>) => number[]} */
@@ -68,15 +70,29 @@ export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0)
   for (const log of logs) split(log.last + 1);
   for (const range of struck) [range.first, range.last + 1].forEach(split);
   split(snapshot + 1);
+  const contested = difference === null ? struck : [conflictOf(logs, difference), ...struck];
+  for (const { first, last: end } of contested)
+    unfold(first, end - first < MAX_SHORT_SERIES ? end + 1 : first + LEAST_UNFOLDED, 1);
   unfold(newest, Math.max(snapshot + 1, newest + 1 - LEAST_UNFOLDED), -1);
   for (const log of logs) split((log.committed ?? 0) + 1);
   for (const { terms } of logs) {
     // Where all logs agree, a new term only changes the colour within a cell, and does not start a column.
     for (const [first] of terms) if (first > (difference ?? last)) split(first);
   }
+  if (focus === null) for (const range of contested) unfold(range.first, range.last + 1, 1);
   unfold(newest, snapshot + 1, -1);
   if (newest < most) unfold(newest + 1, last, 1);
   return place(starts, last, widths);
+}
+
+/**
+ * Returns the indexes from `difference` to the end of the last log that contradicts the longest one.
+ * @type {(logs: Log[], difference: number) => Range}
+ */
+function conflictOf(logs, difference) {
+  const [longest, ...others] = logs.toSorted((one, other) => other.last - one.last);
+  const rival = others.find((log) => firstDifference([longest, log]) !== null);
+  return { first: difference, last: rival?.last ?? difference };
 }
 
 /**

@@ -57,13 +57,13 @@ export function drawProgress(context, theme, progress, y, { tall, columns, last,
 
 /** @type {(context: CanvasRenderingContext2D, theme: Theme, from: number, to: number, y: number) => void} */
 export function drawMatchLine(context, theme, from, to, y) {
-  const ends = [from + 1.5, to - 1.5].map((x) => [x, y + 1]);
-  strokeLines(context, theme.ink, 3, ends);
+  const ends = [from + 1.5, to - 1.5].map((x) => [x, y + 2]);
+  strokeLines(context, theme.ink, 2, ends);
 }
 
-/** @type {(context: CanvasRenderingContext2D, theme: Theme, box: number[]) => void} */
+/** @type {(context: CanvasRenderingContext2D, theme: Theme, box: number[]) => void} It leaves the cell's dashes visible. */
 export function drawNextBox(context, theme, [x, y, width, height]) {
   context.strokeStyle = theme.ink;
-  context.lineWidth = 2;
-  context.strokeRect(x + 1, y + 1, width - 2, height - 2);
+  context.lineWidth = 1;
+  context.strokeRect(x - 0.5, y - 1.5, width + 1, height + 3);
 }
