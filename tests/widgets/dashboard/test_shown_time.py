@@ -139,3 +139,19 @@ def test_click_in_the_strip_shows_its_period_in_both_widgets_and_sets_no_trait(c
         assert plot.window == (window or (0, inf))
 
     in_wall_time(main)
+
+
+@pytest.mark.further
+def test_plot_marks_the_time_to_which_the_dashboard_is_rewound_after_a_click_in_the_strip():
+    async def main(_):
+        cluster, _ = await two_failovers()
+        plot = TimelinePlot(cluster)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        tab.do("plot", pick=11)
+        tab.do("dashboard", rewind=14)
+        tab.settle()
+        assert tab.times() == [14, 14] and plot.time == inf
+        tab.do("plot", pick=81)
+        assert tab.times() == [None, None]
+
+    in_wall_time(main)
