@@ -38,12 +38,12 @@ const stores = [];
 const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
-const chartOf = (store, [start, end, width, height, detailed, shownTime]) => {
+const chartOf = (store, [start, end, width, height, detailed, shownTime, isLive]) => {
   const content = contentOf(store, store.time);
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const time = new Scale(start, end, 0, width);
   const seen = (store.seenLanes[0] ??= []);
-  const chart = compactChart({ content, bands, time, measure, detailed: Boolean(detailed) }, height, seen);
+  const chart = compactChart({ content, bands, time, measure, detailed: Boolean(detailed), isLive }, height, seen);
   const { rates } = store.history.headline;
   const plot = content.commits ? new Plot(chart.view, content.commits, chart).shapes(rates, true, shownTime) : [];
   return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };

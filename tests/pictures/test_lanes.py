@@ -75,6 +75,13 @@ def test_chart_lanes_have_one_order_whichever_fault_came_first():
         assert [name for name in names if name in expected] == expected
 
 
+def test_held_chart_draws_its_total_large_only_if_the_ring_shows_the_same_number():
+    data = whole_run(story(end=30))
+    for ring_time, is_large in (5, False), (15, True), (30, False):
+        page = Page({**data, "chart": [10, 20, 330, 180, False, ring_time, True]})
+        assert any(shape.get("size", 0) > 11 for shape in page.plot) == is_large
+
+
 def test_chart_draws_different_kinds_of_fault_in_one_row_only_if_its_height_is_small():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
