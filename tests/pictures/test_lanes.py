@@ -76,7 +76,7 @@ def test_chart_lanes_have_one_order_whichever_fault_came_first():
 
 
 def test_held_chart_draws_its_total_large_only_if_the_ring_shows_the_same_number():
-    data = whole_run(story(end=30))
+    data = whole_run(story(1, lambda c: c.client(every=1), end=30))
     for ring_time, is_large in (5, False), (15, True), (30, False):
         page = Page({**data, "chart": [10, 20, 330, 180, False, ring_time, True]})
         assert any(shape.get("size", 0) > 11 for shape in page.plot) == is_large
