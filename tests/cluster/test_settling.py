@@ -210,3 +210,34 @@ async def test_settling_follows_the_shown_values_and_slow_timers_of_a_node():
     cluster = Cluster(1, node=Countdown)
     assert await seconds_to_settle(cluster) == pytest.approx(18, abs=0.3)
     assert cluster["a"].node.left == 0
+
+
+@virtual
+async def test_slow_links_prolong_the_quiet_period_by_the_four_messages_of_an_election():
+    cluster = await settled_cluster(latency=0.25)
+    assert await seconds_to_settle(cluster) == pytest.approx(2.5 + 4 * 0.25)
+
+
+@virtual
+async def test_settling_waits_for_a_peer_that_catches_up_while_a_client_writes():
+    cluster = await settled_cluster(latency=0.1)
+    leader = cluster[cluster.leader()].group
+    follower = next(peer for peer in cluster if peer.id != cluster.leader())
+    cluster.kill(follower)
+    await leader.execute_many([ADD] * 5000)
+    cluster.client(every=0.5)
+    cluster.restart(follower)
+    settled = cluster.clock.settle()
+    await follower.group.when().committed().reaches(5000)
+    caught_up_at = cluster.clock.now
+    await settled
+    assert cluster.clock.now >= caught_up_at + 3
+
+
+@virtual
+async def test_peer_that_is_down_does_not_prolong_settling_and_the_clock_shows_autopause():
+    cluster = await settled_cluster(autopause=True)
+    cluster.drift("b", 0.2)
+    cluster.kill("b")
+    assert await seconds_to_settle(cluster) < 10
+    assert repr(cluster.clock).endswith(", autopause>") and "autopause" not in repr(Network().clock)
