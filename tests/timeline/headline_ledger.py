@@ -44,6 +44,7 @@ class Ledger:
         self.latency = self.links["a", "b"].latency
         self.looks, self.stood, self.clients, self.live = [], {}, [], []
         self.harms = []  # (kind, start, end) of each problem that ``two_harms`` has caused
+        self.is_brief = False  # To save time, poll the links only after an action, and collect no ``live`` headlines.
         self.logs = {}
         self.discards = []  # (time, peer, entry) for each entry that a running peer removed from its log
         self.done = []  # (time, what, peer) of each action that a ``Look`` does not show
@@ -51,11 +52,12 @@ class Ledger:
         self.indexes = dict.fromkeys(self.names, 0)
         self.look()
 
-    def look(self):
+    def look(self, *, at_links=True):
         cluster = self.cluster
         peers = {str(peer.id): peer.node if self.is_node else peer.group.status() for peer in cluster if peer.alive}
         frozen = {name for name in peers if cluster[name].frozen}
-        cut = {pair for pair, link in self.links.items() if link.is_cut}
+        cut = {pair for pair, link in self.links.items() if link.is_cut} if at_links else self.looks[-1].cut
+        settings = self.settings() if at_links else self.looks[-1].settings
         for name in self.names:  # A peer that has started an election ignores its leader until it hears from it.
             peer = peers.get(name)
             stands = peer and not peer.leader and (peer.role == "candidate" or self.stood.get(name) == peer.term)
@@ -67,7 +69,7 @@ class Ledger:
             if 2 * len(loyal) > len(self.names):
                 serving.add(leader)
         committed = max([one.committed for one in (*peers.values(), *self.looks[-1:])], default=0)
-        sets = leaders, serving, set(self.names) - peers.keys(), frozen, cut, self.settings()
+        sets = leaders, serving, set(self.names) - peers.keys(), frozen, cut, settings
         logs = {name: self.log(name) for name in peers}
         for name, old in self.looks[-1].logs.items() if self.looks else ():
             if logs.get(name, old) is not old:
@@ -107,8 +109,8 @@ class Ledger:
         while self.cluster.clock.now < end:
             is_idle = len(self.looks[-1].down | self.looks[-1].frozen) == len(self.names) and not self.clients
             await (self.cluster.clock.advance(seconds) if is_idle else self.cluster.clock.step())  # Idle: no events.
-            self.look()
-            if len(self.looks) % 50 == 0:  # as a live widget does
+            self.look(at_links=not self.is_brief)
+            if len(self.looks) % 50 == 0 and not self.is_brief:  # as a live widget does
                 self.live.append((self.looks[-1], headline_of(self.cluster.timeline)))
 
     def close(self):
@@ -192,7 +194,7 @@ async def play(cluster, kind, seed):
 
 async def experiment(ledger, random):
     """Performs one or two actions of any kind, with a client or with single requests, and may repair their faults."""
-    cluster = ledger.cluster
+    cluster, ledger.is_brief = ledger.cluster, True
     await ledger.wait(1.5)
     if random.random() < 0.6:
         ledger.clients.append((cluster.client(every=PAUSE).name, cluster.clock.now))
