@@ -34,15 +34,14 @@ def wait_shown(nb, low, high):
 
 
 def wait_close_up(nb, time):
-    nb.wait_text(".gk-close-up", "^8 min ago Past: ")
-    nb.wait_text(".gk-close-up p", r"^1 outage, .* s. From 100.0 s: the leader . was killed")
+    nb.wait_text(".gk-close-up", "^8 min ago Leader . killed: . elected after")
     low, high = numbers(nb, "window")
     assert low < time and time + 2 < high < time + 10
 
 
 def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismissed_or_the_cluster_changes(notebook):
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
-    nb.wait_text(".gk-heading strong", "^No outage so far")
+    nb.wait_text(".gk-heading strong", "^. elected in term 1")
     nb.run_cell(1)
     for reload in (False, True):
         if reload:
@@ -84,7 +83,8 @@ def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismiss
     wait_shown(nb, 300, 303)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader")
     chart.press("+")
-    nb.wait_text(".gk-close-up", "Past: 152")
+    nb.wait_text(".gk-close-up", "^2 min ago .*elected")
+    assert int(numbers(nb, "window")[0]) == 152
     chart.press("End")
     wait_window(nb, 0, 600)
     wait_attribute(nb, ".gk", "data-state", "paused")

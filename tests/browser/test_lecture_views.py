@@ -68,7 +68,7 @@ class Lecture:
     def both_show_failover(self, pattern):
         start, end = self.outage()
         for widget in self.both:
-            low, high = self.shows(widget, rf"^{pattern}.*outage of {end - start:.1f} s$")
+            low, high = self.shows(widget, rf"^{pattern}.*(after|outage of) {round(end - start, 1):g} s$")
             axis_pixels = widget.locator("div.gk-chart").bounding_box()["width"] - 77
             assert low < start < end < high and axis_pixels * (end - start) / (high - low) > MIN_OUTAGE_PIXELS
 
@@ -96,15 +96,15 @@ def kill_by_mouse_and_see_it_again(lecture):
     lecture.talk(60)
     lecture.nb.locator(f"[data-peer={lecture.run('', 'str(cluster.leader())')}]").click(button="right")
     choose(lecture.nb, "Kill")
-    lecture.shows(lecture.plot, "was killed: an outage began")
+    lecture.shows(lecture.plot, "killed: outage for under 1 s so far")
     lecture.talk(130)
-    lecture.both_show_failover("2 min ago The leader . was killed")
+    lecture.both_show_failover("2 min ago Leader . killed")
 
     lecture.click_chart(lecture.plot, lecture.outage()[0] + 1)
     lecture.dashboard.locator("[data-do=watch-card]").click()
     expect(lecture.dashboard.locator(".gk-badge")).to_have_text("Replay", timeout=PATIENCE)
     lecture.dashboard.get_by_text("Back to now").click()
-    lecture.both_show_failover("2 min ago The leader . was killed")
+    lecture.both_show_failover("2 min ago Leader . killed")
 
 
 def isolate_from_a_cell_and_compare_with_the_first(lecture):
@@ -114,26 +114,26 @@ def isolate_from_a_cell_and_compare_with_the_first(lecture):
 
     start, end = lecture.outage(0)
     lecture.click_strip(lecture.plot, start)
-    low, high = lecture.shows(lecture.plot, "4 min ago The leader . was killed")
+    low, high = lecture.shows(lecture.plot, "4 min ago Leader . killed")
     assert low < start < end < high and lecture.run("", "plot.timeline.start") == 0
 
     lecture.nb.page.keyboard.press("End")  # The keys work without a click in the chart itself.
     lecture.shows(lecture.plot, "1 min ago .*isolated")
     lecture.plot.locator("[data-view=latest]").click()
     lecture.nb.page.keyboard.press("[")
-    lecture.shows(lecture.plot, "restarted")
+    lecture.shows(lecture.plot, "caught up")
     lecture.click_strip(lecture.plot, start)
-    lecture.shows(lecture.plot, "4 min ago The leader . was killed")
+    lecture.shows(lecture.plot, "4 min ago Leader . killed")
 
 
 def kill_in_slow_motion_and_select_the_numbers(lecture):
     lecture.dashboard.locator("[data-do=slow-motion]").click()
     lecture.run("killed_at = cluster.clock.now; cluster.kill(cluster.leader()); cluster.clock.resume()")
-    lecture.shows(lecture.plot, "^The leader . was killed: (an )?outage")
+    lecture.shows(lecture.plot, "^Leader . killed: (an )?outage")
     lecture.dashboard.locator("[data-do=slow-motion]").click()
     lecture.run("cluster.clock.pause()")
     lecture.talk("killed_at + 70 - cluster.clock.now")  # The rest of the run must not depend on the computer's speed.
-    lecture.both_show_failover("1 min ago The leader . was killed")
+    lecture.both_show_failover("1 min ago Leader . killed")
 
     period = lecture.shows(lecture.plot, "killed")
     lecture.plot.get_by_text("Select this period").click()
@@ -146,18 +146,17 @@ def lose_the_majority_and_ask_what_is_happening_now(lecture):
     lecture.talk(125)
     lecture.plot.locator("[data-do=later]").click()
     for widget in lecture.both:
-        lecture.shows(widget, "^2 min ago .*an outage began")
-    lecture.both_note("The outage is still on")
+        lecture.shows(widget, "killed.*: outage for 125 s so far")
 
     lecture.dashboard.locator("[data-view=now]").click()
     now = lecture.run("", "cluster.clock.now")
-    assert lecture.shows(lecture.dashboard, "^The last 30 s: 1 outage") == pytest.approx((now - 30, now), abs=0.001)
+    assert lecture.shows(lecture.dashboard, "outage for 125 s so far") == pytest.approx((now - 30, now), abs=0.001)
     lecture.dashboard.locator("[data-view=latest]").click()
 
     lecture.recover()
     _, end = lecture.outage()
     for widget in lecture.both:
-        low, high = lecture.shows(widget, r"^1 min ago .*an outage of 12\d s ended")
+        low, high = lecture.shows(widget, r"^1 min ago .*(after|outage of) 12\d s")
         assert 0.2 < (end - low) / (high - low) < 0.8
 
 
@@ -169,7 +168,7 @@ def partition_and_try_another_future(lecture):
     start, _ = lecture.outage()
     lecture.click_chart(lecture.dashboard, start - 3)
     lecture.dashboard.get_by_text("Try another future").click()
-    _, high = lecture.shows(lecture.dashboard, "^The fork began")
+    _, high = lecture.shows(lecture.dashboard, "^Writes being committed")
     assert high == pytest.approx(start - 3, abs=0.2)
     expect(lecture.plot.locator(".gk-chart-note")).to_contain_text("original run", timeout=PATIENCE)
     lecture.dashboard.get_by_text("Back to the original").click()
@@ -177,13 +176,18 @@ def partition_and_try_another_future(lecture):
 
 
 def lose_packets_and_add_a_client(lecture):
-    for code, headline in [("cluster.set_loss(0.3)", "30 % packet loss"), ("cluster.client(every=0.5)", "A client")]:
-        start = lecture.run(code, "cluster.clock.now")
-        lecture.talk(80)
-        for widget in lecture.both:
-            low, high = lecture.shows(widget, f"^1 min ago {headline}")
-            assert low < start < high <= low + 65
-        lecture.both_note("Still on: 30 % packet loss")
+    start = lecture.run("cluster.set_loss(0.3)", "cluster.clock.now")
+    lecture.talk(80)
+    for widget in lecture.both:
+        low, high = lecture.shows(widget, "^1 min ago 30 % packet loss: ")
+        assert low < start < high <= low + 65
+    lecture.both_note("Still on: 30 % packet loss")
+
+    now = lecture.run("cluster.client(every=0.5); await cluster.clock.advance(6)", "cluster.clock.now")
+    for widget in lecture.both:
+        _, high = lecture.shows(widget, "^(Client started|With 30 % packet loss)")
+        assert high == pytest.approx(now, abs=0.001)
+    lecture.both_note("Still on: 30 % packet loss")
 
 
 def test_each_experiment_of_a_lecture_is_readable_without_touching_the_view(notebook):

@@ -180,7 +180,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
     plot.root.scroll_into_view_if_needed()
     plot.shows(start, end)
-    expect(plot.summary).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
+    expect(plot.summary).to_contain_text(re.compile(r" s Leader .*: .*(after|outage of) [\d.]+ s"))
     expect(plot.heading).to_contain_text("the network was split")
     expect(plot.root.locator(".gk-leader")).to_be_hidden()
     assert plot.root.bounding_box()["width"] < 520
@@ -235,7 +235,7 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     plot.mouse.click(*plot.point(15))  # beside the outage
     assert ask(nb, "plot.window, plot.time") == "((0.0, inf), inf)"
     plot.mouse.click(*plot.point(7))  # on the outage
-    expect(plot.summary).to_contain_text("1 outage", timeout=PATIENCE)
+    expect(plot.summary).to_contain_text("elected after", timeout=PATIENCE)
     nb.wait_text(".gk-heading p", r"At [\d.]+ s: No leader")
     assert float(ask(nb, "plot.time")) == pytest.approx(7, abs=0.1)
     assert ask(nb, "plot.window") == repr(plot.axis()) and plot.axis()[0] < 6 < 8 < plot.axis()[1] < 12
