@@ -66,6 +66,15 @@ def test_value_of_a_secret_key_is_masked_in_each_notation(form, key):
     assert str(PIN) not in masked(form.format(repr(key), PIN))
 
 
+def test_wrong_result_of_a_secret_key_is_masked_even_if_no_client_has_written_that_string():
+    class Leaks(Local):
+        def read(self, key):
+            return "hunter2"
+
+    found = explore(Leaks, 1, requests={"a": ("get", "password")}, invariants=LINEARIZABLE, progress=False)
+    assert "(get 'password') returned ***" in str(found) and "hunter2" not in str(found)
+
+
 def test_fields_after_a_whole_request_are_not_mistaken_for_the_values_of_a_tuple_key():
     assert masked("copy(op=('get', 'password'), number=3)") == "copy(op=('get', 'password'), number=3)"
 

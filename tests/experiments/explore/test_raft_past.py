@@ -163,7 +163,8 @@ def test_named_groups_have_separate_pasts():
     assert explore(peers=peers, invariants=RAFT_SAFETY, requests=requests, timers=3, crashes=1, progress=False)
 
 
-def test_log_of_a_node_that_does_not_run_raft_is_not_remembered():
+@pytest.mark.parametrize("raft", "ac")
+def test_log_of_a_node_that_does_not_run_raft_is_not_remembered(raft):
     class Diary(Node):
         def __init__(self):
             self.log, self.committed = [], 0
@@ -172,7 +173,7 @@ def test_log_of_a_node_that_does_not_run_raft_is_not_remembered():
             self.log, self.committed = [value], 1
 
     requests = [("b", "x"), ("b", "y")]
-    assert explore(peers={"a": Raft, "b": Diary}, invariants=RAFT_SAFETY, requests=requests, timers=0, progress=False)
+    assert explore(peers={raft: Raft, "b": Diary}, invariants=RAFT_SAFETY, requests=requests, timers=0, progress=False)
 
 
 def test_search_of_the_built_in_raft_names_the_properties_that_it_does_not_check():

@@ -126,6 +126,27 @@ def test_lost_and_late_events_are_marked_and_a_pending_duplicate_is_not_listed()
     ]
 
 
+class Sums(Node):
+    shows = durable = ("total",)
+
+    def __init__(self):
+        self.total = 0
+
+    def on_start(self):
+        self.total *= 10
+
+    def on_client_request(self, request, value):
+        self.total += value
+
+
+def test_request_that_waits_for_the_disk_and_a_restart_are_listed_above_their_changes():
+    actions = [(0.05, "slow_disk", "a", 0.1), (0.1, "request", "a", 1), (0.15, "request", "a", 2)]
+    actions += [(0.4, "slow_disk", "a", None), (0.5, "kill", "a"), (0.6, "restart", "a")]
+    text = "\n".join(event_lines(Sums, lambda nodes: nodes["a"].total < 30, actions, peers=1))
+    assert "0.200 client -> a (sent at 0.150) request 2\na total = 3\n" in text
+    assert text.endswith("0.600 a restarted\na total = 30")
+
+
 class Ticks(Node):
     has_rung = False
 
