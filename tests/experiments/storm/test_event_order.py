@@ -141,7 +141,7 @@ class Sums(Node):
 
 def test_request_that_waits_for_the_disk_and_a_restart_are_listed_above_their_changes():
     actions = [(0.05, "slow_disk", "a", 0.1), (0.1, "request", "a", 1), (0.15, "request", "a", 2)]
-    actions += [(0.4, "slow_disk", "a", None), (0.5, "kill", "a"), (0.6, "restart", "a")]
+    actions += [(0.5, "kill", "a"), (0.6, "restart", "a")]
     text = "\n".join(event_lines(Sums, lambda nodes: nodes["a"].total < 30, actions, peers=1))
     assert "0.200 client -> a (sent at 0.150) request 2\na total = 3\n" in text
     assert text.endswith("0.600 a restarted\na total = 30")
