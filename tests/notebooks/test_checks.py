@@ -50,7 +50,8 @@ class Task:
         self.given = {line.strip() for line in cells[place].source.splitlines()}
         self.solution = solution_of(cells[place], cells[place:])
         self._check = next(cell.source for cell in cells[place:] if is_a("check", cell))
-        self.names = definitions(lesson) | {"display": lambda widget: None}
+        self.names = definitions(lesson)
+        self.names["display"] = lambda widget: None  # The functions of the set-up cell use this namespace too.
         needed = TABLES.get(lesson, {}).get("NEEDED_CELLS", {}).get(number, ())
         self._before = [cell.source for cell in cells if any(words in cell.source for words in needed)]
 

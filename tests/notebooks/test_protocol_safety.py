@@ -83,8 +83,8 @@ def test_lesson_06_server_is_linearizable_under_retries_only_if_it_stores_its_re
 
 
 def pair(name, goes_alone):
-    """Returns a pair of lesson 7, or a wrong variant of ``Careful``. Only servers in ``goes_alone`` continue alone."""
-    careful = lesson(7)["Careful"]
+    """Returns a pair of lesson 7, or a wrong variant of ``MyPair``. Only servers in ``goes_alone`` continue alone."""
+    careful = lesson(7)["MyPair"]
 
     class WithoutVersions(careful):
         def on_copy(self, sender, version, state):
@@ -119,13 +119,13 @@ def without_heartbeats(node):
 
 
 PAIRS = [
-    ("Careful", "b", True),  # a failover loses no confirmed write
+    ("MyPair", "b", True),  # a failover loses no confirmed write
     ("Quick", "b", False),
     ("WithoutVersions", "b", False),
     ("WithoutAnswers", "b", False),
-    ("Careful", "a", True),  # It is safe if only one server may continue alone.
+    ("MyPair", "a", True),  # It is safe if only one server may continue alone.
     ("Patient", "b", True),
-    ("Careful", "ab", False),  # split brain
+    ("MyPair", "ab", False),  # split brain
 ]
 
 
@@ -150,7 +150,7 @@ def test_lesson_07_fault_storms_find_violations_in_exactly_the_unsafe_primary_ba
 
 
 @pytest.mark.parametrize("dead", "ab")
-@pytest.mark.parametrize("name, goes_on", [("Careful", True), ("Patient", False)])
+@pytest.mark.parametrize("name, goes_on", [("MyPair", True), ("Patient", False)])
 @virtual
 async def test_lesson_07_primary_backup_continues_after_one_crash_only_if_a_server_may_act_alone(name, goes_on, dead):
     adds = client("ab", [ADD], last=3, pause=1)
@@ -165,7 +165,7 @@ async def test_lesson_07_primary_backup_continues_after_one_crash_only_if_a_serv
 
 @virtual
 async def test_lesson_07_primary_backup_with_failover_loses_a_confirmed_write_after_a_second_crash():
-    cluster = Cluster(2, node=lesson(7)["Careful"])
+    cluster = Cluster(2, node=lesson(7)["MyPair"])
     cluster.kill("b")
     await cluster.clock.advance(2)
     cluster.restart("b")
@@ -217,21 +217,21 @@ def with_bare_keys(node):
 
 
 QUORUMS = {
-    "WriteBack": lambda: lesson(9)["WriteBack"],
+    "MyQuorum": lambda: lesson(9)["MyQuorum"],
     "Quorum": lambda: lesson(9)["Quorum"],
-    "bare keys": lambda: with_bare_keys(lesson(9)["WriteBack"]),
+    "bare keys": lambda: with_bare_keys(lesson(9)["MyQuorum"]),
 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("bare keys", False)])
+@pytest.mark.parametrize("name, is_right", [("MyQuorum", True), ("bare keys", False)])
 def test_lesson_09_quorum_servers_must_distinguish_two_clients_that_use_the_same_request_key(name, is_right):
     ann, bob = client("a", [("write", 7)], last=1, pause=1), client("a", [READ], last=1, pause=1)
     assert search(group(QUORUMS[name](), "abc", ann=ann, bob=bob), timers=0).verdict == verdict(is_right)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("Quorum", False)])
+@pytest.mark.parametrize("name, is_right", [("MyQuorum", True), ("Quorum", False)])
 def test_lesson_09_consecutive_quorum_reads_are_linearizable_only_with_write_back(name, is_right):
     class Server(QUORUMS[name]()):
         def on_client_request(self, request, call):
@@ -254,22 +254,22 @@ def writer_and_reader(retries):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["WriteBack", "bare keys"])
+@pytest.mark.parametrize("name", ["MyQuorum", "bare keys"])
 def test_lesson_09_write_back_quorum_passes_storms_unless_it_confuses_request_keys(name):
     """``Quorum`` is omitted. Its bug needs two reads during one write, which only the search finds."""
     peers = group(each_call_once(QUORUMS[name]()), "abc", **writer_and_reader(retries=False))
-    assert survives_storms(peers) == (name == "WriteBack")
+    assert survives_storms(peers) == (name == "MyQuorum")
 
 
 @pytest.mark.slow
 def test_lesson_09_write_back_quorum_is_not_linearizable_if_clients_retry_writes():
-    assert not survives_storms(group(lesson(9)["WriteBack"], "abc", **writer_and_reader(retries=True)))
+    assert not survives_storms(group(lesson(9)["MyQuorum"], "abc", **writer_and_reader(retries=True)))
 
 
 @pytest.mark.parametrize("dead", "abc")
 @virtual
 async def test_lesson_09_quorum_reads_and_writes_succeed_with_any_one_server_down(dead):
-    cluster = Cluster(3, node=lesson(9)["WriteBack"])
+    cluster = Cluster(3, node=lesson(9)["MyQuorum"])
     cluster.kill(dead)
     writer, reader = [peer for peer in cluster if peer.alive]
     assert await writer.request(("write", 7)) == "ok"
@@ -278,7 +278,7 @@ async def test_lesson_09_quorum_reads_and_writes_succeed_with_any_one_server_dow
 
 @virtual
 async def test_lesson_09_quorum_of_one_returns_a_stale_value_during_a_partition():
-    cluster = Cluster(3, node=type("Anyone", (lesson(9)["WriteBack"],), {"R": 1, "W": 1}))
+    cluster = Cluster(3, node=type("Anyone", (lesson(9)["MyQuorum"],), {"R": 1, "W": 1}))
     cluster.partition({"a", "b"}, {"c"})
     assert await cluster["a"].request(("write", 7)) == "ok"
     assert await cluster["c"].request(READ) == 0
@@ -287,14 +287,14 @@ async def test_lesson_09_quorum_of_one_returns_a_stale_value_during_a_partition(
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 3])
 def test_lesson_09_concurrent_increments_are_not_linearizable_even_with_a_quorum_of_all_servers(size):
-    node = type("Sized", (lesson(9)["WriteBack"],), {"R": size, "W": size})
+    node = type("Sized", (lesson(9)["MyQuorum"],), {"R": size, "W": size})
     assert search(dict.fromkeys("abc", node), requests=[("a", ADD), ("b", ADD)]).verdict == "broken"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("has_slots", [True, False])
 def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_server(has_slots):
-    class Slots(lesson(9)["WriteBack"]):
+    class Slots(lesson(9)["MyQuorum"]):
         def __init__(self):
             self.copy, self.key = dict.fromkeys("abc", 0), None
 

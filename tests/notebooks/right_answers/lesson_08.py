@@ -1,7 +1,8 @@
 """Answers that the checks of lesson 8 must accept. ``test_checks.py`` describes the tables."""
 
+WRITES = '0, 4, ("write", 1)),\n    Op("bob", 3, 5'
 STYLES = [
-    (0, '"A": True, "B": False', '"A": 1, "B": 0'),
-    (1, '0, 5, ("write", 1)), Op("bob", 4', '0, 3, ("write", 1)), Op("bob", 2'),
-    (1, "0, 5", "0, None"),
+    (0, WRITES, '0, 2, ("write", 1)), Op("bob", 1, 5'),
+    (0, WRITES, '0, 2, ("write", 1)), Op("bob", 3, 7'),
+    (0, "0, 4", "0, None"),
 ]

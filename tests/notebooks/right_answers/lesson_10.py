@@ -4,5 +4,8 @@ STYLES = [
     (0, "    if theirs", "    return (theirs[-1], len(theirs)) >= (mine[-1], len(mine))\n    if theirs"),
     (0, "theirs[-1] > mine[-1]", "max(theirs) > max(mine)"),
     (0, "theirs[-1] > mine[-1]", "int(theirs.pop() > mine.pop())"),
+    (2, '"a b d"', '"D, A, B"'),
+    (2, '"a b d"', '["a", "b", "d"]'),
 ]
+NEEDED_CELLS = {2: ["question = Situation.random"]}
 SURVIVORS = {0: {"theirs[-1] > mine[-1] -> theirs[-1] >= mine[-1]": "the terms differ there"}}

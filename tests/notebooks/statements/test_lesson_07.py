@@ -1,40 +1,45 @@
 """Tests what lesson 7 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Node
 from tests.helpers import virtual
-from tests.notebooks.statements.common import ADD, answer, quick_or_slow
+from tests.notebooks.statements.common import ADD, answer
 from tests.notebooks.student import Student, lesson, says
 
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_link_gives_two_primaries(reading):
-    says(7, "Both get the same number", "repair the link: both servers remain primaries")
-    student = Student(7, reading)
-    del student.names["Careful"], student.names["pair"]
-    await student.run("check_pair(MyPair)")
-    assert "with MyPair\na: ('write', 7) -> no answer\nb: ('read',) -> 0" in await student.run("lose_the_copy(pair)")
+async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_link_gives_two_primaries():
+    says(7, "Each server assumes that the other has crashed, and continues as a primary", "Do the roles change?")
+    student = Student(7)
+    assert student["your_pair"]().__name__ == "Careful"
+    await student["check_pair"](student["MyPair"])
+    assert student["your_pair"]() is student["MyPair"]
+    assert "no promise is broken" in await student.run("guess_careful.reveal")
+    plt.close("all")
     for clicks in (False, True):
-        await student.run("Dashboard(live)")
-        live = student["live"]
-        assert [peer.node.role for peer in live] == ["primary", "backup"]
+        assert await student.run('print("seat"') == "seat 1\n"
+        cluster = student["cluster"]
+        assert [peer.node.role for peer in cluster] == ["primary", "backup"]
         if clicks:
-            live.cut("a", "b")
+            cluster.cut("a", "b")
             await student.read()
-        for number in (1, 2):
-            assert (await student.run("live.recover()")).count(f"-> {number}\n") == 2
-            live.heal()
-            await live.clock.advance(60)
-            assert [peer.node.role for peer in live] == ["primary", "primary"]
-    assert "no answer" in await student.run("class Patient")
+        for seat in (2, 3):
+            assert "split brain" in await student.run("guess_tickets.reveal")
+            assert student["at_a"] == student["at_b"] == seat
+            cluster.recover()
+            await cluster.clock.advance(60)
+            assert [peer.node.role for peer in cluster] == ["primary", "primary"]
+    await student.run("class Patient")
+    assert "never arrives" in await student.run("guess_patient.reveal")
+    assert [peer.alive for peer in student.shown] == [True, False] and not student.shown["a"].node.alone
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("name, primaries", [("Quick", 2), ("Careful", 2), ("Patient", 1)])
+@pytest.mark.parametrize("name, primaries", [("Quick", 2), ("MyPair", 2), ("Patient", 1)])
 @virtual
 async def test_lesson_07_cut_link_gives_two_primaries_except_in_the_variant_that_waits_for_its_backup(name, primaries):
     says(7, "writes | two primaries |", "| continues | two primaries |", "| `Patient` | stops | stops |")
@@ -69,7 +74,7 @@ async def test_lesson_07_primary_backup_with_a_witness_needs_two_of_three_server
             self.chosen = self.chosen or sender
             self.send(self.chosen, "permitted")
 
-    class Asking(lesson(7)["Careful"]):
+    class Asking(lesson(7)["MyPair"]):
         def go_alone(self):
             self.send("witness", "may_i")
 

@@ -19,7 +19,7 @@ async def test_lesson_08_history_plot_of_a_stale_read_draws_operations_wide_enou
     for _ in range(2):
         await student.run("machine=Register")
         for _ in range(2):
-            assert re.match("weak: old\nstrong: .* not answered", await student.run('("weak", "strong")'))
+            assert "stale read" in await student.run("guess_reads.reveal")
             assert linearizable(student["cluster"].history(weak=False), RegisterModel())
             picture = unescape(linearizable(student["cluster"].history(), RegisterModel())._repr_html_())
             widths, labels = zip(*re.findall(r'<rect [^>]*? width="(.*?)".*?<text .*?>(.*?)</text>', picture))

@@ -1,13 +1,11 @@
 """Tests what lesson 9 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-import re
-
 import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster
 from tests.helpers import others, virtual
-from tests.notebooks.statements.common import READ, answer, quick_or_slow, variant
+from tests.notebooks.statements.common import answer, variant
 from tests.notebooks.student import Student, lesson, says
 
 
@@ -25,25 +23,24 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c(reading):
-    says(9, "The read gets no response", "The copy on `c` changes only with the read", "Both get 1")
-    student = Student(9, reading)
-    del student.names["WriteBack"], student.names["mine"]
-    await student.run("check_read(MyQuorum)")
-    assert re.search("with MyQuorum\n.* 7\n.* 7\nLinearizable", await student.run("two_reads(mine)"))
+async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
+    says(9, "nobody sends the write again", "What does your `finish_read` do to its copy?")
+    student = Student(9)
+    assert student["your_quorum"]().__name__ == "WriteBack"
+    await student["check_read"](student["MyQuorum"])
+    assert student["your_quorum"]() is student["MyQuorum"]
+    assert await student.run("two_reads(your_quorum())") == "The reads return 7, then 7\n"
     plt.close("all")
     for _ in range(2):
-        await student.run("Dashboard(live)")
-        live = student["live"]
-        for version in (1, 2):
-            assert await student.run("live.recover()") == "a: ('write', 7) -> ok\nc: ('read',) -> no answer\n"
-            live.recover()
-            await student.read()
-            assert live["c"].node.copy < (version, 7)
-            assert await live["c"].request(READ, timeout=2) == 7 and live["c"].node.copy == (version, 7)
-        assert "answers: 1 1" in await student.run("await first")
+        assert await student.run("(your_quorum())\ncluster.partition") == "write: ok\n"
+        assert "CAP theorem" in await student.run("guess_partition.reveal")
+        await student.run("guess_copy.reveal")
+        assert [peer.node.copy for peer in student.shown] == [(1, 7), (1, 7), (0, 0)]
+        assert await student.run("read at c:") == "read at c: 7\n"
+        assert student.shown["c"].node.copy == (1, 7)
+        assert "consensus" in await student.run("guess_tickets.reveal")
+        assert [peer.node.copy for peer in student.shown] == [(1, 1)] * 3
 
 
 @pytest.mark.further
@@ -52,7 +49,7 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
 async def test_lesson_09_quorum_writes_tolerate_exactly_the_stated_number_of_crashes(servers, r, w, crashes):
     says(9, "a single crash stops all writes", "three servers can survive one crash, and five can survive two")
     says(9, "four servers can still survive only one")
-    cluster = Cluster(servers, node=variant(lesson(9)["WriteBack"], R=r, W=w))
+    cluster = Cluster(servers, node=variant(lesson(9)["MyQuorum"], R=r, W=w))
     for name in others(cluster, "a")[: crashes + 1]:
         assert await answer(cluster["a"], ("write", 7)) == "ok"
         cluster.kill(name)

@@ -1,5 +1,7 @@
 """Tests what lesson 10 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+from itertools import product
+
 import pytest
 
 from groupkit import Situation
@@ -7,58 +9,82 @@ from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
 
+def logs_of(cluster):
+    return [lesson(10)["log_of"](peer) for peer in cluster if peer.alive]
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_10_entry_on_a_majority_survives_only_with_a_later_entry_and_the_voting_rule():
+    says(10, "`e` wins, and repairs the other logs", "Again, `e` is the first candidate", "lambda mine, theirs: True")
+    student = Student(10)
+    assert student["your_vote"]() is student["would_vote"]
+    await student.run("given = ")
+    assert [*student["given"].elections()["votes"]] == ["a b c d e", "b c d", "b c d", "d", "b c d e"]
+    await student.run("guess_majority.reveal")
+    assert student.shown.leader() == "e" and logs_of(student.shown) == ["1 3"] * 4
+
+    says(10, "only those three peers can win")
+    await student.run("later = ")
+    assert [*student["later"].elections()["can win"]] == [True, True, True, False, False]
+    for vote, log in [("your_vote()", "1 2 4"), ("lambda mine, theirs: True", "1 3")]:
+        await student.run("rule = your_vote()", f"rule = {vote}")
+        assert student.shown.timeline.messages().query("kind == 'request_vote'")["src"].iloc[0] == "e"
+        assert student.shown.clock.paused and logs_of(student.shown) == [log] * 4
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_new_command():
+    says(10, "with the vote of `b`", "The entries are safe here", "`c` keeps its two extra entries", "from 0 to 4")
+    student = Student(10)
+    await student.run("uneven = ")
+    assert student["uneven"].elections()["votes"]["a"] == "a b"
+    assert [*student["uneven"].entries()["fate"][:3]] == ["safe"] * 3
+    await student.run("guess_commit.reveal")
+    assert logs_of(student.shown) == ["1 2 2", "1 2 2", "1 2 2 3 3"]
+    assert student.shown["a"].node.match == dict.fromkeys("abc", 3) and student.shown["a"].node.committed == 0
+    await student.run("guess_extra.reveal")
+    assert logs_of(student.shown) == ["1 2 2 4"] * 3
+    assert [peer.node.committed for peer in student.shown] == [4, 4, 4]
+
+
 @pytest.mark.slow
 @pytest.mark.in_ci
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
-async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_new_command(seed):
-    says(10, "There is no leader at first", "sends each follower the entries that it is missing")
-    says(10, "The leader commits nothing", "`d` keeps two more entries than the leader `a`")
-    says(10, "the simplified Raft of lesson 11, which does not append one")
-    student = Student(10, reading=3)  # This is one real minute at the lesson's pace.
+async def test_lesson_10_practice_check_accepts_only_the_answer_that_follows_from_the_logs_in_the_panel(seed):
+    says(10, "counting the copies of an entry is not enough", "Compare the logs of the peers that can win")
+    student = Student(10)
     await student.run("seed=7", f"seed={seed}")
     entries = student["question"].entries()
     assert any(len(peers.split()) >= 3 for peers in entries[entries["fate"] != "safe"]["stored by"])
-    for steps_to_a_leader in (True, False):
-        await student.run("Cluster(question")
-        cluster = student["cluster"]
-        assert cluster.leader() is None
-        if steps_to_a_leader:
-            await cluster.clock.advance(3)
-            assert student["question"].elections()["can win"][cluster.leader()]
-            log = cluster[cluster.leader()].node.log
-            assert all(peer.node.log[: len(log)] == log for peer in cluster)  # A longer log keeps its extra entries.
-            assert all(peer.node.committed == 0 for peer in cluster)
-            assert all(term < cluster[cluster.leader()].node.term for term, _ in log)  # It has appended no blank entry.
-            if seed == 7:
-                assert cluster.leader() == "a" and len(cluster["d"].node.log) == len(log) + 2
-        for _ in range(2):
-            await student.run('request("x")')
-            log = cluster[student["leader"]].node.log
-            assert cluster.clock.paused and all(peer.node.committed < len(log) for peer in cluster)
-            await student.run("pace = 0.02", "pace = float('inf')")
-            assert all(peer.node.log == log and peer.node.committed == len(log) for peer in cluster)
+
+    shown = {peer.id: [term for term, _ in peer.node.log] for peer in student.shown}
+    rank = {name: (log[-1:], len(log)) for name, log in shown.items()}
+    winners = [name for name in shown if rank[name] >= sorted(rank.values())[2]]
+    last_safe = sum(len(set(terms)) == 1 for terms in zip(*(shown[name] for name in winners)))
+    for names, index in product([winners, winners[1:]], [last_safe - 1, last_safe, last_safe + 1]):
+        verdict = student["judge_practice"](student["question"], names, index)
+        assert verdict.startswith("Right") == (names == winners and index == last_safe), verdict
 
 
 @pytest.mark.further
 @virtual
 async def test_lesson_10_log_repair_cell_advances_one_reply_per_run_and_prints_the_stated_next_and_match_index():
-    says(10, "Run it three times", "`matchIndex` is 4 for both followers", "It is still 0")
+    says(10, "Run it three times")
     student = Student(10)
-    await student.run("pace = 0.003", "pace = float('inf')")
-    repair = student["repair"]
+    await student.run("elected = ")
+    repair = student.shown
     assert (repair["a"].node.next["b"], repair["a"].node.match["b"]) == (5, 0)
 
     solution = [(4, 0), (3, 0), (5, 4)]
     says(10, *[f"after_reply_{number} = {pair}" for number, pair in enumerate(solution, start=1)])
     for next_index, match_index in [*solution, solution[-1]]:
         assert repair.clock.paused, "a slow reader misses nothing"
-        printed = await student.run("repair.clock.sleep")
+        printed = await student.run("nextIndex of b")
         assert printed == f"nextIndex of b: {next_index}\nmatchIndex of b: {match_index}\n"
-
-    leader = repair["a"].node
-    assert leader.match["c"] == 4 and leader.committed == 0
-    assert all(peer.node.log == leader.log for peer in repair)
+    assert logs_of(repair) == ["1 1 3 3"] * 3
 
 
 @pytest.mark.further
@@ -68,16 +94,6 @@ def test_lesson_10_vote_solution_agrees_with_the_quiz_on_who_votes_for_whom_give
     logs = {line[0]: [*map(int, line.split()[1:])] for line in str(question).splitlines()}
     for candidate, voters in question.elections().iloc[:, 0].items():
         assert [peer for peer in logs if lesson(10)["would_vote"](logs[peer], logs[candidate])] == voters.split()
-
-
-@pytest.mark.further
-def test_lesson_10_follower_rejects_the_first_append_and_accepts_one_that_starts_earlier():
-    says(10, "(`prev_index=2, prev_term=3`), but the entry that `b` has there is from term 2")
-    says(10, "So `e` tries again, starting one entry earlier")
-    story = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(index=2, term=2)
-    steps = [str(step) for step in story.steps if str(step).startswith(("e -> b: append", "b -> e: append"))]
-    expected = ["prev_index=2, prev_term=3", "ok=False", "prev_index=1, prev_term=1, entries=[(3,", "ok=True, index=2"]
-    assert all(words in step for words, step in zip(expected, steps, strict=True))
 
 
 @pytest.mark.further

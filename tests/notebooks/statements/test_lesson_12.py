@@ -1,5 +1,7 @@
 """Tests what lesson 12 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from groupkit import Cluster, storm
@@ -15,15 +17,29 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 async def test_lesson_12_retry_is_logged_twice_and_an_incomplete_snapshot_makes_the_copies_differ():
     reader, lesson = SlowReader(12), definitions(12)
     reader.reads("The logs contain the order twice", "a blank entry, with no command, that the new leader appended")
-    entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
-    assert entries["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
+    reader.reads("The logs are the same as before")
+    lesson["plot"] = Mock()
+    for machine, seat in [("Office", 2), ("MyOnce", 1)]:
+        assert await lesson["order_with_a_crash"](lesson[machine]) == seat
+        (timeline,) = lesson["plot"].logs.call_args.args
+        assert timeline.entries()["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
 
-    reader.reads("the one that received the snapshot has sold 26", "The peers agree on the log")
+    reader.reads("the follower does not recognise the retry", "The peers agree on the log")
     cluster, late = await lesson["fall_behind"](lesson["Thrifty"])
     await cluster[late].group.execute(("ann", 1))
     await cluster.clock.advance(1)
     assert [peer.id for peer in cluster if peer.node.machine.sold == 26] == [late]
     assert len({peer.group.status().log_position for peer in cluster}) == 1
+
+
+@pytest.mark.parametrize("name, check", [("Office", "check_office"), ("Once", "check_once")])
+@virtual
+async def test_lesson_12_runs_the_students_office_only_after_it_has_passed(name, check):
+    lesson = definitions(12)
+    theirs, solution = lesson[f"My{name}"], lesson[name]
+    assert lesson["if_passed"](theirs, otherwise=solution) is solution
+    await lesson[check](theirs)
+    assert lesson["if_passed"](theirs, otherwise=solution) is theirs
 
 
 @virtual
