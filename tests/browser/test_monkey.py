@@ -53,6 +53,8 @@ ALWAYS = {
 IN_THE_PRESENT = {
     "Play": "resume",
     "Pause": "pause",
+    "Auto-pause": "autopause (True|False)",
+    r"Run .* s": "run",
     "Step": "step",
     "Next change": "next_change",
     "Slow motion": "slow_motion (True|False)",
@@ -85,7 +87,7 @@ IN_THE_PRESENT = {
     r"[A-Z].* clock.*": "verb drift .*",
     "Expire election timer": "verb timeout_now .",
 }
-ACTING_KEYS = {" ": "pause|resume", ".": "step", "n": "next_change"}
+ACTING_KEYS = {" ": "pause|resume|run", ".": "step", "n": "next_change"}
 ARROWS = ["ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown"]
 KEYS = [*ACTING_KEYS, *ARROWS, "PageUp", "PageDown", "Home", "End", "+", "-", "m", "Enter"]
 

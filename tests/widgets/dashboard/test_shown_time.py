@@ -155,3 +155,16 @@ def test_plot_marks_the_time_to_which_the_dashboard_is_rewound_after_a_click_in_
         assert tab.times() == [None, None]
 
     in_wall_time(main)
+
+
+def test_reloaded_page_shows_the_present_of_a_fork():
+    async def main(_):
+        cluster, leaders = await two_failovers()
+        dashboard = Dashboard(cluster)
+        tab = Tab(dashboard=dashboard)
+        tab.do("dashboard", rewind=9, click="Try another future")
+        tab.settle()
+        shown = Tab(dashboard=dashboard).shown["dashboard"]
+        assert (shown["state"], shown["ring_leader"]) == ("present", leaders[9])
+
+    in_wall_time(main)
