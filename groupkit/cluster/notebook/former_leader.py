@@ -24,7 +24,10 @@ REASONS = {  # by the code in an "unseated" row
     "no_quorum": "it had not heard from a majority for an election timeout (the `check_quorum` rule)",
     "removed": "it was removed from the voters",
 }
-ADVICE = "To write before {peer} steps down, put both calls in one cell: the fault, and then the write."
+ADVICE = (
+    "To write before {peer} steps down, put both calls in one cell, or end the fault's cell with "
+    '`cluster.clock.pause(until="await")`.'
+)
 
 
 class _Failure(NamedTuple):
