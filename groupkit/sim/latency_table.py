@@ -33,11 +33,11 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         frame = frame.loc[[name in known for name in rows], [name in known for name in columns]]
         rows, columns = ([name for name in names if name in known] for names in (rows, columns))
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
-        spelling = "" if known.isdisjoint(rows) else _lacking_text(missing)
-        raise ValueError(
+        raise _name_error(
             f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place "
             "must appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it "
-            f"is not comma-separated{spelling}"
+            "is not comma-separated",
+            missing=[] if known.isdisjoint(rows) else missing,
         )
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
@@ -46,9 +46,9 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
             if a != b and is_filled and not is_blank:
                 cells[a, b] = _in_seconds(value, a, b)
     cells = _without_half_of_zeros(cells, rows)
-    if unknown := sorted({name for pair in cells for name in pair if isinstance(name, str)} - known):
-        [nearest] = get_close_matches(missing[0], unknown, n=1, cutoff=0)
-        raise ValueError(unknown_name_text(nearest, peers, places) + _lacking_text(missing))
+    if unknown := [name for pair in cells for name in pair if isinstance(name, str) and name not in known]:
+        nearest, *_ = get_close_matches(missing[0], set(unknown), n=1) or unknown
+        raise _name_error(unknown_name_text(nearest, peers, places), missing)
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
     return cells
 
@@ -68,8 +68,12 @@ def _missing_names(
     return sorted(name for name in expected if name not in rows or name not in columns)
 
 
-def _lacking_text(missing: Sequence[str]) -> str:
-    return f". The table needs a row and a column for {missing[0]!r}: check the spelling" if missing else ""
+def _name_error(text: str, missing: Sequence[str]) -> ValueError:
+    """Returns an error with the message ``text``, and a note that names the first of the ``missing`` names."""
+    error = ValueError(text)
+    if missing:
+        error.add_note(f"The table needs a row and a column for {missing[0]!r}: check the spelling.")
+    return error
 
 
 def _without_empty_rows(frame: Any) -> Any:

@@ -192,7 +192,7 @@ async def test_unused_regions_of_a_latency_table_are_ignored():
 @virtual
 async def test_misspelt_place_is_noticed_among_unused_regions(axes):
     frame = table_of_regions(Random(1)).rename(**{axis: {"west": "wesst"} for axis in axes})
-    with pytest.raises(ValueError, match=r"'wesst'.* needs a row and a column for 'west': check the spelling"):
+    with pytest.raises(ValueError, match=r"'wesst'.*\nThe table needs a row and a column for 'west': check the"):
         Cluster(3, places=dict(zip(NAMES, [["a"], ["b"], ["c"]])), latency=frame)
 
 
@@ -210,3 +210,12 @@ async def test_note_says_if_a_datacentre_is_slower_than_the_link_to_another(capl
 async def test_table_of_peers_may_have_unused_rows_even_if_the_cluster_has_places():
     async with Cluster(NAMES, places={"cloud": NAMES}, latency=table_of_regions(Random(1))) as cluster:
         assert cluster.link("east", "asia").latency == (0.11, 0.11)
+
+
+@pytest.mark.parametrize("names", ["abx", "xyz"])
+def test_unknown_name_in_a_table_has_the_same_message_as_in_a_dict(names):
+    with pytest.raises(ValueError, match="latency refers to 'x'") as of_dict:
+        Cluster(3, latency={("a", "x"): 0.02})
+    with pytest.raises(ValueError, match="check the spelling") as of_table:
+        Cluster(3, latency=pd.DataFrame(0.02, list(names), list(names)))
+    assert str(of_table.value) == str(of_dict.value)
