@@ -33,6 +33,7 @@ SAMPLES_PER_PERIOD: Final = 12
 MAX_PERIODS: Final = 10  # The limit, in quiet periods.
 ELECTION_PERIODS: Final = 3  # The limit allows this many quiet periods after a bootstrap delay or a bond's timeout.
 ELECTION_FLIGHTS: Final = 4  # A pre-vote and a vote each need a request and a response.
+MAX_BOND_TIMEOUT: Final = 100  # In election timeouts. A bond's timeout that is longer is meant never to expire.
 Host = RaftHost | NodeHost
 
 
@@ -166,9 +167,10 @@ def _time_to_delayed_election(world: World) -> float:
 
 
 def _bond_timeout(host: RaftHost) -> float:
-    """Returns the longest time that a peer takes to close a bond that has fallen silent."""
+    """Returns the longest time that a peer takes to close a bond that has fallen silent, or 0 if that is too long."""
     config = host.settings.config
-    return (config.max_missed_heartbeats + 1) * config.heartbeat_interval
+    seconds = (config.max_missed_heartbeats + 1) * config.heartbeat_interval
+    return seconds if seconds <= MAX_BOND_TIMEOUT * config.election_timeout else 0.0
 
 
 def _hosts_with_silent_bond(world: World) -> list[RaftHost]:

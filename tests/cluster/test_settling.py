@@ -241,3 +241,12 @@ async def test_peer_that_is_down_does_not_prolong_settling_and_the_clock_shows_a
     cluster.kill("b")
     assert await seconds_to_settle(cluster) < 10
     assert repr(cluster.clock).endswith(", autopause>") and "autopause" not in repr(Network().clock)
+
+
+@virtual
+async def test_settling_does_not_wait_for_bonds_that_are_meant_never_to_time_out():
+    cluster = await settled_cluster(config=ConsensusConfig(max_missed_heartbeats=1000))
+    cluster.isolate("a")
+    assert await seconds_to_settle(cluster) < 10
+    cluster.set_loss(0.01)
+    assert await seconds_to_settle(cluster) == pytest.approx(30)
