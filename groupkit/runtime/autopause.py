@@ -33,7 +33,6 @@ from groupkit.internal.notes import hint
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.around_turns import run_as_turn
 from groupkit.runtime.event_loop.defaults import in_script
-from groupkit.runtime.event_loop.nesting import nested_wait
 from groupkit.runtime.notebook import cells, kernels
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.play_out import PlayOut
@@ -133,7 +132,8 @@ class AutoPause:
         self._conditions = [condition for condition in self._conditions if condition()]
         if self._conditions:
             return True
-        if cells.running_cell() is None and nested_wait() is None:
+        # ``running_cell`` misses a silent cell, and the rest of a cell that has run another one, as ``%rerun`` does.
+        if cells.running_cell() is None and cells.main_of_cell(pump.loop) is None:
             return False
         if _is_awaited_by_cell(pump):
             self._play_out_after_cell()  # The cell may be awaiting a task that an earlier cell started.

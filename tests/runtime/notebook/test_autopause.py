@@ -124,6 +124,10 @@ def test_time_passes_while_a_cell_awaits_something_that_a_task_provides(notebook
     assert notebook.seconds_of("await event.wait()") == pytest.approx(37)
 
 
+def test_time_passes_while_a_cell_awaits_after_it_has_run_another_cell(notebook):
+    assert notebook.seconds_of("get_ipython().run_cell('pass'); await cluster.clock.sleep(20)") >= 20
+
+
 def test_callback_plays_out_and_its_endless_task_does_not_keep_the_clock_running(notebook):
     old = notebook.value("cluster.leader()")
     notebook.click("cluster.kill(cluster.leader())")
