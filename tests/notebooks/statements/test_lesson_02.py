@@ -6,156 +6,135 @@ import pytest
 
 from groupkit import Counter
 from tests.helpers import virtual
+from tests.notebooks.reading import captured_output
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
-from tests.notebooks.statements.common import TWICE, counters, each_pause, followers, leaders, step_to_commit
+from tests.notebooks.statements.common import counters, leaders
 
 pytestmark = [pytest.mark.slow]
 ONE = Counter.Increment(1)
 
 
-async def start_lesson(pause):
-    """Runs the cell that starts the lesson's cluster. Returns the reader and the cluster."""
-    reader = SlowReader(2, pause)
-    await reader.run("def repair")
+async def start_section(fragment):
+    """Runs the set-up, and the cell that starts a section's cluster. Returns the reader and the cluster."""
+    reader = SlowReader(2)
+    await reader.run("# Set-up")
+    await reader.run(fragment)
     return reader, reader["cluster"]
 
 
-async def commits_with(cluster, kept):
-    """Cuts all links except those in ``kept``. Returns whether a command can still be committed."""
+async def commits_with(reader, kept):
+    """Cuts all links except those in ``kept``. Returns whether a command can still be committed.
+
+    The lesson's report, which does not write, must agree with the result.
+    """
+    cluster = reader["cluster"]
     for one, other in combinations("abcde", 2):
         if one + other not in kept:
             cluster.cut(one, other)
-    await cluster.clock.advance(20)
+    await reader.run("await report(")
     before = max(counters(cluster))
     for name in leaders(cluster):
         await cluster[name].group.execute(ONE, timeout=5)
-    return max(counters(cluster)) > before
+    commits = max(counters(cluster)) > before
+    assert ("still works" in reader.printed) == commits
+    assert ("✓" in reader.printed) == (not commits and len(kept) >= 2)
+    assert f"→ {10 - len(kept)} of 10" in reader.printed
+    return commits
 
 
-@each_pause
+@pytest.mark.in_ci
 @virtual
-async def test_lesson_02_write_commits_on_a_majority_even_if_submitted_while_there_is_no_leader(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("Three or more have it", "The followers' entries change later")
-    for _ in TWICE:
-        await reader.run("pace = 0.1")
-        await reader["repair"]()
-        reader.press_write()
-        have, know = await step_to_commit(cluster)
-        assert have >= 3 and know == 1
-    reader.reads("keeps it, and sends it to the next leader")
-    for _ in TWICE:
-        cluster.kill(await reader["repair"]())
-        reader.press_write()
-        await cluster.clock.advance(10)
-        assert reader.last_command()["outcome"] == "committed"
-        await reader.run("follower = next(")
-        assert reader.printed.startswith("committed as entry")
-
-
-@each_pause
-@virtual
-async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("They refuse, because they still get heartbeats", "There is no election, and the leader stays")
-    await reader["repair"]()
-    start = cluster.clock.now
-    for _ in TWICE:
-        assert await reader.run("cluster.cut(") is True
-    votes = cluster.timeline.votes().query(f"time > {start} and voter != candidate")
+async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut():
+    reader, cluster = await start_section('("feed")\ncluster.cut(')
+    reader.reads("The others refuse the pre-vote", "There is no election", "keeping the term of `a` unchanged")
+    await reader.run("guess_cut.reveal")
+    votes = cluster.timeline.votes().query("time > 3 and voter != candidate")
     assert len(votes) and votes["pre"].all() and not votes["granted"].any()
+    assert {peer.group.term() for peer in cluster} == {1}
 
 
-@each_pause
+def progress(reader):
+    with captured_output() as printed:
+        reader["check_discarded"](reader["cluster"])
+    return printed.getvalue()
+
+
+@pytest.mark.in_ci
+@pytest.mark.parametrize("neighbour", "ad")
 @virtual
-async def test_lesson_02_write_on_the_minority_side_of_a_partition_is_lost_and_discarded(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("It is never committed", "**discards** the entry", "gets a `CommandLost` error")
-    for _ in TWICE:
-        old = await reader["repair"]()
-        changed = cluster.when().leader_changed()
-        cluster.partition({old, followers(cluster)[0]})
-        reader.press_write(old)
-        new = await changed
-        await reader.wait()
-        cluster.recover()
-        await cluster.clock.advance(5)
-        assert cluster[old].group.leader() == new and reader.last_command()["outcome"] == "lost"
-
-        await reader.run("cluster.partition(")
-        discarded = await reader.run("await write")
-        assert reader.printed.startswith("CommandLost") and "n=100" in discarded["command"].iloc[-1]
+async def test_lesson_02_write_on_the_minority_side_is_discarded_and_the_check_names_each_next_step(neighbour):
+    reader, cluster = await start_section("slow_motion=True")
+    reader.reads("It was never committed", "gets a `CommandLost` error", "as `e` did in your partition")
+    assert "draw a line" in progress(reader)
+    cluster.partition({"e", neighbour})
+    assert "now write a command" in progress(reader)
+    reader.press_write("e")
+    await cluster.clock.settle()
+    assert "press Recover" in progress(reader) and leaders(cluster) == [cluster.leader()] != ["e"]
+    cluster.recover()
+    await cluster.clock.settle()
+    assert progress(reader) == "✓ Your entry was discarded. Safety violations: 0\n"
+    assert reader.last_command()["outcome"] == "lost"
 
 
-@each_pause
+@pytest.mark.parametrize("side, hint", [("ea", "e no longer leads"), ("ead", "reached a majority")])
 @virtual
-async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_terms_and_a_stale_read(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("There are two leaders, but in different terms", "and becomes a follower")
-    for _ in TWICE:
-        cluster.freeze(await reader["repair"]())
-        await cluster.when().leader_changed()
-        await reader.wait()
-        assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
-        await reader.run("cluster.freeze(")
-        assert "was leader and is follower" in reader.printed
-        assert reader["strong"].result == reader["weak"].result + 10
+async def test_lesson_02_check_explains_a_write_that_is_too_late_or_on_the_majority_side(side, hint):
+    reader, cluster = await start_section("slow_motion=True")
+    cluster.partition(set(side))
+    await cluster.clock.settle()
+    reader.press_write("e")
+    await cluster.clock.settle()
+    assert hint in progress(reader)
 
 
-@each_pause
+@pytest.mark.in_ci
 @virtual
-async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("Nobody wins, because each peer has only its own vote")
-    for by_mouse in [True, False] * 2:
-        await reader.run("in_flight()")
-        term = cluster[cluster.leader()].group.term()
-        if by_mouse:
-            cluster.kill(cluster.leader())
-            cluster.align_timers()
-            cluster.clock.resume()
-            await cluster.when().leader_changed()
-        else:
-            await reader.run("align_timers()")
-        elections = cluster.timeline.elections().query(f"term > {term} and not pre")
-        assert elections.query(f"term == {term + 1}")["votes_for"].tolist() == [1] * 4
-        assert elections.query("outcome == 'won'")["term"].tolist() == [term + 2]
+async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_terms_and_a_stale_read():
+    reader, cluster = await start_section("cluster.freeze(")
+    reader.reads("the two leaders are in different terms", "It becomes a follower")
+    assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
+    await reader.run("guess_reads.reveal")
+    assert (reader["weak"].result, reader["strong"].result, cluster["e"].group.role()) == (0, 10, "follower")
 
 
-@each_pause
+@pytest.mark.in_ci
 @virtual
-async def test_lesson_02_faults_cause_outages_and_timeouts_but_no_safety_violation(pause):
-    reader, cluster = await start_lesson(pause)
-    reader.reads("**Look at** an outage", "The write times out, but there is no violation")
-    for _ in TWICE:
-        await reader.run("an empty timeline")
-        cluster = reader["cluster"]
-        start = cluster.clock.now
-        await reader.run("random_faults(")
-        assert cluster.timeline.outages().nlargest(1, "duration")["start"].item() > start
-    reader.reads("Two logs still have the entry, and the next leader commits it")
-    for _ in TWICE:
-        await reader.run("cluster.violations")
-        before = max(counters(cluster))
-        assert reader.printed == f"counter: {before}\nThe client gives up: OutcomeUnknownTimeout\nviolations: 0\n"
-        assert cluster.timeline.entries()["copies"].iloc[-1] == 2
-        for _ in TWICE:
-            await reader.run("restart(stopped")
-            assert reader.printed == f"counter: {before + 1000}\n"
+async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves():
+    reader, cluster = await start_section("align_timers()")
+    reader.reads("Each candidate has only its own vote")
+    await reader.run("guess_winner.reveal")
+    assert [peer.group.role() for peer in cluster if peer.alive] == ["candidate"] * 4
+    await cluster.clock.settle()
+    elections = cluster.timeline.elections().query("term > 1 and not pre")
+    assert elections.query("term == 2")["votes_for"].tolist() == [1] * 4
+    assert elections.query("outcome == 'won'")["term"].tolist() == [3]
+
+
+@pytest.mark.in_ci
+@virtual
+async def test_lesson_02_timed_out_write_is_committed_and_random_faults_cause_no_violation():
+    reader, cluster = await start_section("Increment(1000)")
+    reader.reads("Two logs still have the entry. `a` cannot win their votes", "Can you cause a violation?")
+    assert cluster.timeline.entries()["copies"].tolist() == [2]
+    await reader.run("guess_counter.reveal")
+    assert cluster.leader() in "de" and counters(cluster) == [1000] * 3
+    cluster.random_faults(seed=1)
+    cluster.client(every=1)
+    await cluster.clock.settle()
+    assert not cluster.violations
 
 
 @virtual
 async def test_lesson_02_timed_out_write_is_discarded_if_a_peer_without_it_wins_the_election():
-    reader, cluster = await start_lesson(0)
+    reader, cluster = await start_section("Increment(1000)")
     reader.reads("If all three come back at once, they may also elect a leader that discards it")
-    await reader.run("cluster.violations")
     cluster.recover()
-    await cluster.clock.advance(0.3)
-    cluster.timeout_now(reader["stopped"][0])
+    cluster.timeout_now("a")
     await cluster.when().converged()
     await cluster[cluster.leader()].group.execute(ONE)
     await cluster.clock.advance(2)
-    assert cluster.leader() in reader["stopped"] and counters(cluster) == [1] * 5
+    assert cluster.leader() == "a" and counters(cluster) == [1] * 5
 
 
 @pytest.mark.parametrize("stride", [12, 1])
@@ -164,39 +143,43 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
     reader = SlowReader(2)
     reader.reads("Eight, if all logs are equal", "a–b and c–d", "Then the other four elect a new leader")
 
-    async def new_cluster():
-        await reader.run("def repair")
-        assert await reader["repair"]() == "e"
-        return reader["cluster"]
+    await reader.run("# Set-up")
+
+    async def start_over():
+        reader.names["cluster"] = await reader["start_over"]("timeline")
+        assert reader["cluster"].leader() == "e"
+        return reader
 
     links = [one + other for one, other in combinations("abcde", 2)]
     for three in [*combinations(links, 3)][::stride]:
-        assert await commits_with(await new_cluster(), three), three
-    assert await commits_with(await new_cluster(), [link for link in links if "e" not in link])
-    assert not await commits_with(await new_cluster(), ["ab", "cd"])
+        assert await commits_with(await start_over(), three), three
+    assert await commits_with(await start_over(), [link for link in links if "e" not in link])
+    assert not await commits_with(await start_over(), ["ab", "cd"])
+    assert not await commits_with(await start_over(), ["ab"])
 
     reader.reads("Cut a–d and a–e, and write. Then keep only a–b, a–c and d–e")
-    cluster = await new_cluster()
+    cluster = (await start_over())["cluster"]
     cluster.cut("a", "d")
     cluster.cut("a", "e")
     await cluster["e"].group.execute(ONE)
-    assert not await commits_with(cluster, ["ab", "ac", "de"])
+    assert not await commits_with(reader, ["ab", "ac", "de"])
+
+    cluster.kill("a")
+    await reader.run("await report(")
+    assert reader.printed.startswith("Only cuts count")
 
 
 @virtual
-async def test_lesson_02_check_quorum_without_pre_vote_has_fewer_but_longer_outages_than_with_both_disabled():
-    reader = SlowReader(2)
-    await reader.run("async def repair")
-    await reader.run("runs = {}")
-    both, check_quorum, neither = reader["runs"].values()
-    reader.reads("Only the cluster with both rules keeps its leader and has no outage")
-    assert both.outages().empty and len(both.leadership()) == 1
+async def test_lesson_02_check_quorum_without_pre_vote_protects_the_leader_only_until_the_repair():
+    reader, cluster = await start_section('without=["pre_vote"]')
+    reader.reads("`a` has started one term after another", "The repair causes the outage")
+    await cluster.clock.advance(7.9)
+    assert cluster["a"].group.term() > 3 and cluster["e"].group.term() == 1 and cluster.timeline.outages().empty
+    await cluster.clock.advance(0.8)
+    assert not cluster["e"].group.is_leader()
 
-    reader.reads("that outage lasts about a second", "has to wait for an election timer to expire")
-    (outage,) = check_quorum.outages().itertuples()
-    expiries = check_quorum.timers().query("ran_out")["due"]
-    assert round(outage.duration) == 1 and expiries[expiries > outage.start].min() > outage.end - 0.1
-
-    reader.reads("changes 11 times, yet the outages add up to only 0.14 seconds", "also elects its successor")
-    assert len(neither.leadership()) == 12 and round(neither.outages()["duration"].sum(), 2) == 0.14
-    assert set(neither.elections()["outcome"]) == {"won"} and neither.commands().empty
+    reader.reads("`a` and `e` take turns")
+    cluster = await reader["start_over"]("timeline", without=["pre_vote", "check_quorum"])
+    cluster.cut("e", "a")
+    await cluster.clock.advance(8)
+    assert "".join(cluster.timeline.leadership()["leader"]).startswith("eaea")

@@ -16,14 +16,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 async def bad_day():
     reader = SlowReader(4)
-    await reader.run("quick = ")
+    await reader.run("# Set-up")
     await reader.run("def bad_day")
     await reader.run("bad_cluster = ")
     return reader, reader["timeline"]
 
 
 @virtual
-async def test_lesson_04_outage_after_a_crash_or_partition_lasts_about_one_election_timeout():
+async def test_lesson_04_outage_after_a_crash_lasts_about_one_election_timeout():
     reader, run = await bad_day()
     reader.reads("The two together took only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
     assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
@@ -34,47 +34,42 @@ async def test_lesson_04_outage_after_a_crash_or_partition_lasts_about_one_elect
     (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
 
-    reader.reads("One of them must be the leader, `b`", "The outage lasts about one election timeout")
-    for other in "acde":
-        outages = (await reader["bad_day"](cut_off={"b", other})).timeline.outages()
-        (split,) = outages.query("reason == 'partition'")["duration"]
-        assert 0.6 < split < 1.3
-
 
 @virtual
 async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers_can_win():
     reader, run = await bad_day()
-    reader.reads("about 50 writes", "it has been a follower since its restart")
+    reader.reads("about 50 writes", "the new leader, `b`, keeps its majority")
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
-    reader.reads("Only `c` and `d` could win", "does not cause committed writes to be lost")
-    winners = set()
-    for seed in range(4):
-        async with fork(run, 25, seed=seed) as other:
+    reader.reads("does not cause committed writes to be lost")
+    reader.reads("can get at most two of the three votes")
+    for peer in "ae":
+        async with fork(run, 25) as other:
             other.kill("b")
             other.heal()
+            other.timeout_now(peer)
             await other.clock.advance(4)
-            winners.add(other.leader())
-            assert not other.violations
-    assert winners <= {"c", "d"}
+            assert other.leader() in "cd" and not other.violations
+        assert (other.timeline.elections().query("start >= 25 and peer in ['a', 'e']")["votes_for"] <= 2).all()
 
 
 @virtual
 async def test_lesson_04_downtime_is_mostly_split_votes_if_the_election_jitter_is_too_small():
     reader, solved = SlowReader(4), definitions(4)
     usual, small = await solved["ten_crashes"](0.4), await solved["ten_crashes"](0.02)
-    share = solved["downtime_share"]
+
+    def share(phases, phase):
+        return phases[phases["phase"] == phase]["duration"].sum() / phases["duration"].sum()
+
     assert usual["outage"].nunique() == small["outage"].nunique() == 10
 
-    reader.reads("more than 90% of the downtime is spent waiting for the first timer, and no election fails")
+    reader.reads("The downtime is about four times as long")
+    assert round(small["duration"].sum() / usual["duration"].sum()) == 4
     assert share(usual, "timeout") > 0.9 and share(usual, "failed_election") == 0
 
-    reader.reads("failed elections take about three quarters of the downtime", 'Their `reason` is `"split_vote"`')
+    reader.reads("Failed elections now take about three quarters of the downtime", "the votes split")
     assert 0.7 < share(small, "failed_election") < 0.8
     assert set(small.query("phase == 'failed_election'")["reason"]) == {"split_vote"}
-
-    reader.reads("about a third of the rows with the small jitter, but less than 2% of the downtime")
-    assert 0.3 < (small["phase"] == "election").mean() < 0.37 and share(small, "election") < 0.02
 
 
 @virtual
@@ -86,10 +81,6 @@ async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
     stuck = run.outages(clients=True)
     crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
     assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
-
-    reader.reads("only three stuck clients, those of `a`, `d` and `e`", "`b` and `c` only had to wait out the outage")
-    (outage,) = run.outages().itertuples()
-    assert set(stuck[stuck["end"] > outage.end + 0.2]["peer"]) == {"a", "d", "e"}
 
 
 @virtual
@@ -128,7 +119,7 @@ async def test_lesson_04_outage_explanation_replays_the_leaders_crash_and_the_ne
 async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_outage():
     reader, _ = await bad_day()
     reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
-    await reader.run("def second_day")
+    await reader.run("await second_day()")
     run = reader["second"]
     assert run.outages().empty and run.outages(clients=True).empty and run.status().alive.all().all()
     messages = run.messages()

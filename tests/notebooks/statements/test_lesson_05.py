@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 @virtual
 async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_writes():
     reader = SlowReader(5)
+    await reader.run("# Set-up")
     await reader.run("def story")
     run = reader["run"]
     reader.reads("The last messages arrived at about 5.92 seconds, and `c` drew the shortest timeout")
@@ -25,7 +26,7 @@ async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_
     solved["run"] = run
     for seeds in (range(30), range(100, 130)):
         trials = sweep(solved["trial"], {"cut": [False, True]}, seeds)
-        wins = trials.query("leader == 'c'")
+        wins = trials[trials["c wins"]]
         assert 5 <= len(wins) <= 10 and not wins["cut"].any()
 
     reader.reads("Its timer does expire first, but `c` has missed the latest writes")
@@ -41,6 +42,7 @@ async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_
 @virtual
 async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     reader = SlowReader(5)
+    await reader.run("# Set-up")
     await reader.run("def story")
     run = reader["run"]
     assert reader["cluster"].clock.paused  # so a slow reader sees the same run
@@ -48,15 +50,14 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     assert run.leadership()["leader"].tolist() == ["d", "c"] and run.outages()["duration"].round().tolist() == [2]
 
     reader.reads("identical for the first 6 seconds", "The other three peers elect a leader")
-    await reader.run("calm = ")
+    await reader.run("guess_partition.reveal")
     assert reader["other"].timeline.until(5.999).committed().equals(run.until(5.999).committed())
     assert reader["other"].leader() in "ace"
 
-    reader.reads("Now the client is on the majority's side")
-    other = fork(run, without=reader["crash"])
-    other.partition({"d", "a"})
-    await other.clock.advance(5)
-    assert other.timeline.commands()["committed"].max() > 10.5
+    reader.reads("It would be 32", "Only the 12 writes from before the partition are committed, instead of 24")
+    calm = fork(run, without=reader["crash"])
+    await calm.clock.advance(5)
+    assert [reader["writes"](one) for one in (calm.timeline, reader["other"].timeline, run)] == [32, 12, 24]
 
     reader.reads("No. The leader and three followers are still a majority", "without `b` its writes fail")
     for follower in "abce":
@@ -69,11 +70,18 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     reader.reads("Without other seeds, these are a hundred copies of one future")
     again = fork(run, without=reader["crash"])
     await again.clock.advance(5)
-    assert again.timeline.digest() == reader["calm"].timeline.digest()
+    assert again.timeline.digest() == calm.timeline.digest()
 
-    reader.reads("That is why `c` wins every future")
-    assert run.elections().query("start > 6")["duration"].sum() < 0.06
+    reader.reads("Their timers are not reset again, and that of `a` happens to expire first")
+    rigged = await reader["rigged"](["da", "dc", "de"], seed=0)
+    first = rigged.timeline.timers().query("due > 5 and ran_out").sort_values("due").iloc[0]
+    assert first["peer"] == "a" and first["time"] < 5
+
+    reader.reads("With 28 of them")
+    await reader.run("def next_leader")
+    await reader.run("guess_write.reveal")
+    assert reader["changed"].sum() == 28
 
     reader.reads("that write was on all five peers almost three seconds before the crash")
-    extra = (await reader["story"](3, extra=True)).timeline
+    extra = (await reader["story"](7, extra=True)).timeline
     assert extra.until(3.1).entries()["copies"].tolist() == [5, 5]  # with the client's first write

@@ -1,5 +1,6 @@
 """Tests what lesson 6 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Node, explore
@@ -15,10 +16,11 @@ from tests.notebooks.student import Student, lesson, says
 @virtual
 async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_deduplicates_retries(server):
     says(6, "the sum of the two clients' `done` counts, plus at most one unconfirmed request per client")
-    student = Student(6, reading=60)
+    student = Student(6)
     for _ in range(2):
         await student.run('"server": Once', f'"server": {server}')
         live, surplus = student["live"], set()
+        await live.clock.advance(30)
         for step in range(40):
             if step % 10 == 0:
                 live.kill("server")
@@ -28,6 +30,23 @@ async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_d
             surplus.add(live["server"].node.value - live["ann"].node.done - live["bob"].node.done)
         assert live["bob"].node.done > 10
         assert surplus <= {0, 1, 2} if server == "Once" else min(surplus) > 2
+
+
+@pytest.mark.slow
+@pytest.mark.in_ci
+@virtual
+async def test_lesson_06_goal_is_a_silence_above_the_longest_gap_and_fails_with_another_seed():
+    says(6, "Find the shortest `silence` that raises no false alarm", "No: try it with `seed=2`")
+    student = Student(6)
+    _, timeline = await student["watch_detector"](1, seed=1)
+    gaps = timeline.messages().query("dst == 'a' and fate == 'delivered'")["arrived"].diff()
+    for silence in (4.75, 1.75, 2.25):
+        student["slider"].value = silence + 1e-12
+        printed = await student.run("slider.value, seed=1")
+        assert f"→ {silence} s, false alarms: {(gaps > silence).sum()}\n" in printed
+        assert ("✓" in printed) == (silence == 2.25)
+    assert "suspects a healthy server" in await student.run("slider.value, seed=1", "slider.value, seed=2")
+    plt.close("all")
 
 
 @pytest.mark.further
