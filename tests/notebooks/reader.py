@@ -41,19 +41,6 @@ def cause(verb, *args):
     click("verb", verb=verb, args=args)
 
 
-def unseat_leader_in_next_cell():
-    """Freezes the leader when the next cell starts. It is thawed later, because the cell may be waiting on it."""
-    events = variable("get_ipython")().events
-
-    def freeze(_):
-        events.unregister("pre_run_cell", freeze)
-        name = leader()
-        cluster().freeze(name)
-        cluster().at(20, "thaw", name)
-
-    events.register("pre_run_cell", freeze)
-
-
 def stop_at_fault(on):
     """If ``on`` is true, simulates the stop button right after a cell next injects a fault at a finite pace."""
 

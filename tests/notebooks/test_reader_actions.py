@@ -86,9 +86,6 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
             if not ended:
                 notebook.execute("await cluster.clock.advance(5)")  # The fault takes effect while the reader hesitates.
                 notebook.run(cell, "after the stop button")
-            if "waits-for-a-change" in cell.metadata.get("tags", ()):  # This cell waits until the leader changes.
-                notebook.execute("await cluster.when().leader_elected()")
-                notebook.reader("unseat_leader_in_next_cell()")
             notebook.run(cell, "at its second run")
             above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # A task may start with a dashboard.
     if notebook.errors:

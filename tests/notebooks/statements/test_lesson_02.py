@@ -102,9 +102,9 @@ async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_term
 @virtual
 async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves():
     reader, cluster = await start_section("align_timers()")
-    reader.reads("Each candidate has only its own vote")
+    reader.reads("Each candidate got only its own vote")
     await reader.run("guess_winner.reveal")
-    assert [peer.group.role() for peer in cluster if peer.alive] == ["candidate"] * 4
+    assert [peer.group.term() for peer in cluster if peer.alive] == [2] * 4 and not leaders(cluster)
     await cluster.clock.settle()
     elections = cluster.timeline.elections().query("term > 1 and not pre")
     assert elections.query("term == 2")["votes_for"].tolist() == [1] * 4

@@ -73,7 +73,7 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     assert again.timeline.digest() == calm.timeline.digest()
 
     reader.reads("Their timers are not reset again, and that of `a` happens to expire first")
-    rigged = await reader["rigged"](["da", "dc", "de"], seed=0)
+    rigged = await reader["rigged"](run, ["da", "dc", "de"], seed=0)
     first = rigged.timeline.timers().query("due > 5 and ran_out").sort_values("due").iloc[0]
     assert first["peer"] == "a" and first["time"] < 5
 
