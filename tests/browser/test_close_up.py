@@ -49,7 +49,7 @@ def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismiss
         wait_attribute(nb, ".gk", "data-now", "600.000000")
         nb.click("Whole run")
         wait_window(nb, 0, 600)
-    nb.wait_text(".gk-heading strong", r"^Two .* s in all$")
+    nb.wait_text(".gk-heading strong", r"2 outages, .* s in all$")
     assert value(nb, CHART, "aria-description").count("outage") == 2
     chart, mouse = nb.locator(CHART), nb.page.mouse
     chart.scroll_into_view_if_needed()

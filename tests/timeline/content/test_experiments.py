@@ -66,6 +66,7 @@ WHOLE_RUNS = {
     "split ab cd e; 5": "Network split into 3 parts: outage for 5 s so far",
     "isolate d; feed; 9; heal; 3": "Leader d isolated * / Peer d discarded 1 uncommitted entry. 1 request failed.",
     "isolate d; write; 9": "Leader d isolated: a client has been stuck for 9 s so far / Peer ? was elected after *",
+    "isolate d; write; 5; heal; 2": "Leader d isolated for 5 s: ? elected after * A client was stuck for # s.",
     "client; 5; set_loss 0.3; 48": "30 % packet loss: mean wait rose from # ms to # ms / *",
     "client; 5; set_loss 0.6; 40": "60 % packet loss: outage for * / An election failed because votes were lost.*",
     "client; 5; slow_disk d 0.3; 9": "Slow disk on leader d: mean wait rose from # ms to # ms / *",

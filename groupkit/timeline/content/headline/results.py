@@ -36,6 +36,7 @@ ELECTION_FAILURES: Final = {
 SUCCESSES: Final[dict[RequestKind, str]] = {"write": "committed", "request": "answered", "read": "answered"}
 SLOWING_SUBJECTS: Final = frozenset(word_of(kind) for kind, described in KINDS.items() if described.effect)
 NOTABLE_WAIT_TIMEOUTS: Final = 0.25  # Without such a fault, a shorter request is not worth reporting.
+FAILOVER_WAIT_FACTOR: Final = 3  # A finished wait comes before its outage only if it was this many times as long.
 
 
 class Result(NamedTuple):
@@ -70,6 +71,8 @@ class Results:
         first = wait if isinstance(worst, Stuck) else slowdown if isinstance(worst, Slowdown) else outage
         if isinstance(worst, Stuck) and slowdown and worst.held_up.longest.reason == "unknown":
             first = slowdown  # A wait without a cause of its own is merely the slowest of the slow requests.
+        elif isinstance(worst, Stuck) and self._is_part_of_failover(worst.held_up.longest):
+            first = outage
         election = list(self._election())
         actions = self._experiment.actions
         follows_action = bool(election and actions) and election[0].start >= actions[0].start
@@ -90,6 +93,10 @@ class Results:
             *(election if not actions else ()),
         ]
         return [*first[:1], *(result for result in rest if result not in first[:1])]
+
+    def _is_part_of_failover(self, wait: Outage) -> bool:
+        overlapping = [outage for outage in self._outages if outage.start < wait.end and wait.start < outage.end]
+        return not wait.open and duration_of(wait) < FAILOVER_WAIT_FACTOR * sum(map(duration_of, overlapping))
 
     # -- outages and elections
 
