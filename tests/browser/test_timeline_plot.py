@@ -216,7 +216,7 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     nb.wait_text(".gk-heading p", r"At [\d.]+ s: No leader")
     assert float(ask(nb, "plot.time")) == pytest.approx(7, abs=0.05) and plot.axis() == window
     nb.click("Back to now")
-    nb.wait_text(".gk-heading p", "From 6.00 s: ")
+    nb.wait_text(".gk-heading p", r"writes? w(as|ere) committed|No acknowledged write")
     assert ask(nb, "plot.window, plot.time") == f"({window}, inf)"
 
     ask(nb, "setattr(plot, 'window', (4, 12))")
