@@ -34,7 +34,7 @@ def wait_shown(nb, low, high):
 
 
 def wait_close_up(nb, time):
-    nb.wait_text(".gk-close-up", "^8 min ago Leader . killed: . elected after")
+    nb.wait_text(".gk-close-up", "^8 min ago Leader . killed: .+ elected after")
     low, high = numbers(nb, "window")
     assert low < time and time + 2 < high < time + 10
 

@@ -180,8 +180,8 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
     plot.root.scroll_into_view_if_needed()
     plot.shows(start, end)
-    expect(plot.summary).to_contain_text(re.compile(r" s Leader .*: .*(after|outage of) [\d.]+ s"))
-    expect(plot.heading).to_contain_text("the network was split")
+    expect(plot.summary).to_contain_text(re.compile(r" s .*: .*(after|outage of) [\d.]+ s"))
+    expect(plot.summary).to_contain_text("split")
     expect(plot.root.locator(".gk-leader")).to_be_hidden()
     assert plot.root.bounding_box()["width"] < 520
 

@@ -61,7 +61,7 @@ def test_cause_of_an_outage_stays_visible_when_the_logs_tab_is_selected(notebook
     nb = led_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
     nb.run_cell(1)
     nb.click_on("[data-panel=timeline]")
-    nb.wait_text(".gk-heading strong", "^Leader . killed: . elected after")
+    nb.wait_text(".gk-heading strong", "^Leader . killed: .+ elected after")
     assert not nb.locator(".gk-cause").is_visible()
     nb.click_on("[data-panel=logs]")
     nb.wait_text(".gk-cause", "^Outage of .*: the leader . was killed$")

@@ -163,7 +163,8 @@ class ExperimentReader(Reader):
     def read_result(self, text):
         text = re.sub(r"^(peers? |there (was|were) |the )", "", text)
         for pattern, check in (
-            (r"(\w) (?:was )?elected(?: in term (\d+))?", self.was_elected),
+            (r"in term (\d+), peer (\w) was elected", lambda term, name: self.was_elected(name, term)),
+            (r"(\w) elected(?: in term (\d+))?", self.was_elected),
             (r"(\w) (?:was )?elected after (.*)", self.ended_outage),
             (r"(?:a )?split vote(?:(?:,| and) (.*))?", self.had_split_vote),
             (r"an election failed(?: because (.*))?", lambda why: self.election_failed(REASONS[why])),

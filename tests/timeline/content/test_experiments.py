@@ -42,19 +42,19 @@ async def played(script, seed=11):
 
 def assert_reads(headline, expected):
     """In ``expected``, "#" stands for a number, "?" for a peer, and "*" for any text."""
-    pattern = re.escape(expected).replace(r"\#", r"[\d.]+").replace(r"\?", "[a-e]").replace(r"\*", ".*")
+    pattern = re.escape(expected).replace(r"\#", r"[\d.]+").replace(r"\?", "(?:peer )?[a-e]").replace(r"\*", ".*")
     text = " / ".join(filter(None, [headline.texts[0], headline.cause]))
     assert re.fullmatch(pattern, text), text
 
 
 WHOLE_RUNS = {
     "1": "d elected in term 1",
-    "write; 1; write; 1": "2 writes committed / Peer d was elected in term 1.",
+    "write; 1; write; 1": "2 writes committed / In term 1, peer d was elected.",
     "read; 1": "1 read answered / *",
     "kill d; 5": "Leader d killed: ? elected after an outage of # s",
     "kill d; restart d; 5": "Leader d killed and restarted: ? elected after an outage of # s",
     "kill d; align_timers; 8": "Leader d killed and timers aligned: ? elected after a split vote and an outage of # s",
-    "kill d; 5; kill_leader; 5": "Leader killed twice: 2 outages, # s in all / *Peer b was elected in term 4.",
+    "kill d; 5; kill_leader; 5": "Leader killed twice: 2 outages, # s in all / *In term 4, peer b was elected.",
     "kill a b; 3; kill d; 9": "Peers a and b killed, then leader d killed: outage for 9 s so far",
     "kill d; 5; kill a b; 9": "*: outage for 9 s so far / Before it, there was an outage of # s.",
     "kill a b c d e; 4; recover; 6": "All 5 peers down for 4 s: ? elected after an outage of # s",

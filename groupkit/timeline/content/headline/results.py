@@ -135,7 +135,8 @@ class Results:
         if self._winner_of(outage):
             winner = outage.next_leader
             shorter = f"{winner} elected after {'a split vote' if has_split_vote else length}"
-            phrases = [f"{winner} elected after {events}", shorter, phrases[-1]]
+            name = "peer a" if winner == "a" else winner  # On its own, this name would read as an article.
+            phrases = [f"{name} elected after {events}", shorter, phrases[-1]]
             return Result(outage.start, outage.end, phrases, f"Peer {winner} was elected after {events}", outage)
 
         actions = self._experiment.actions
@@ -165,7 +166,9 @@ class Results:
         if len(outages) == 1 and self._winner_of(outages[0]) and elected.start <= outages[0].end:
             return
         phrases = [f"{elected.leader} elected in term {elected.term}", f"{elected.leader} elected"]
-        yield Result(elected.start, elected.start, phrases, f"Peer {elected.leader} was elected in term {elected.term}")
+        yield Result(
+            elected.start, elected.start, phrases, f"In term {elected.term}, peer {elected.leader} was elected"
+        )
 
     # -- requests
 
