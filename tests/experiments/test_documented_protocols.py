@@ -91,7 +91,7 @@ def test_paxos_lesson_acceptor_passes_four_exercise_checks_and_must_persist_prom
 @pytest.mark.slow
 def test_two_phase_commit_of_lesson_16_reaches_a_single_decision_in_storms_and_searches():
     lesson = Lesson("16_two_phase_commit")
-    for boss in (lesson.names["Coordinator"], lesson.solved("Coordinator", *lesson.solutions)):
+    for boss in (lesson.names["Coordinator"], lesson.solved("Coordinator", lesson.solutions[-1])):
         peers = {"boss": boss, **dict.fromkeys("ab", lesson.names["Worker"])}
         task = {"peers": peers, "invariants": [OneOutcome("decision", ["commit", "abort"])]}
         storms(5, **task, requests=lambda random: random.choice([[], ["a"]]))

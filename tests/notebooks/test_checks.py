@@ -130,24 +130,3 @@ def test_lesson_check_names_the_students_class_in_an_attribute_error(lesson, nam
     task = Task(lesson, 0)
     feedback = task.feedback(task.solution.replace("self.send", "self.sned"))
     assert f"'{name}' object has no attribute" in feedback and "Repeating" not in feedback, feedback
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("extra, is_told", [("", False), (', "committed"', True)])
-def test_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, is_told):
-    task = Task(11, 4)
-    task.names["display"] = lambda grade: print(repr(grade))
-    feedback = task.feedback(task.solution.replace('"log"', f'"log"{extra}'))
-    assert PASSED.search(feedback) and ("one attribute fewer" in feedback) == is_told, feedback
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "times, is_right",
-    [("1, 2", False), ("self.random.uniform(1, 1.1), 2", False), ("low, self.random.uniform(2, 3) * low", True)],
-)
-def test_lesson_11_requires_the_election_timeout_to_depend_on_the_latency(times, is_right):
-    task = Task(11, 1)
-    task.names["display"] = lambda grade: print(repr(grade))
-    feedback = task.feedback(task.solution.replace("low, 2 * low", times))
-    assert PASSED.search(feedback) if is_right else "Use self.latency" in feedback, feedback

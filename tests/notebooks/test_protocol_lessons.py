@@ -20,7 +20,7 @@ from tests.notebooks.lesson_protocols import Lesson
 def test_lesson_16_solutions_pass_the_two_phase_commit_grader():
     lesson = Lesson("16_two_phase_commit")
     for pair in (
-        (lesson.solved("Coordinator", *lesson.solutions), lesson.names["Worker"]),
+        (lesson.solved("Coordinator", lesson.solutions[-1]), lesson.names["Worker"]),
         (lesson.names["Answering"], lesson.names["Asking"]),
     ):
         grade = exercises.two_phase_commit.check(*pair)
@@ -80,8 +80,7 @@ ASKS_ALWAYS = """
 
 
 async def verdict_of_lesson_16(lesson, source):
-    lesson.names["servers"] = dict.fromkeys("abc", lesson.names["Worker"])
-    return await lesson.names["check_restart"](lesson.solved("Coordinator", source))
+    return await lesson.names["judge_restart"](lesson.solved("Coordinator", source))
 
 
 @virtual
@@ -149,6 +148,7 @@ def mutants_of_methods(source):
 async def test_lesson_16_check_rejects_every_mutant_of_the_restarted_coordinator():
     lesson = Lesson("16_two_phase_commit")
     verdicts = {
-        change: await verdict_of_lesson_16(lesson, source) for change, source in mutants_of_methods(*lesson.solutions)
+        change: await verdict_of_lesson_16(lesson, source)
+        for change, source in mutants_of_methods(lesson.solutions[-1])
     }
     assert len(verdicts) >= 5 and all(verdict.startswith("Not yet") for verdict in verdicts.values()), verdicts

@@ -1,15 +1,10 @@
 """Plays hand-written solutions to the stepper puzzles of lessons 11 and 17, and compares them with the text."""
 
-import json
-
 import pytest
 
 from groupkit import Stepping
-from groupkit.textbook import Raft
-from groupkit_widgets import Stepper
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import cells, says
-from tests.repository import tree
 from tests.widgets.stepper.stepper_pages import page_of, solved
 
 A, C = "the election timeout runs out at a", "the election timeout runs out at c"
@@ -22,7 +17,6 @@ SOLUTIONS = {
     },
     "17_paxos": {
         "fourteen": [X, "ab", "ba", Z, "cb", "bc", "ab", "cb", "bc", Y, "ba", "ab", "ba", "ab"],
-        "three": [X, Y, Z],
         "ten": [X, Y, *["ac", "bc", "ca", "cb"] * 2],
     },
 }
@@ -34,17 +28,15 @@ def moves(steps):
 
 def puzzles(lesson):
     """Yields the text and the stepper of each puzzle in a lesson, running only those cells and the definitions."""
-    cells = json.loads((tree.ROOT / "notebooks" / f"{lesson}.ipynb").read_text(encoding="utf-8"))["cells"]
-    names, text = {"Stepper": Stepper, "Raft": Raft}, ""
-    for cell in cells:
-        source = "".join(cell["source"])
-        if cell["cell_type"] == "markdown":
+    number = int(lesson[:2])
+    names, text = definitions(number), ""
+    for cell in cells(number):
+        source = cell.source
+        if cell.cell_type == "markdown":
             text = source
         elif "Stepper(" in source:
             exec(source.replace("Stepper(", "play = Stepper("), names)
             yield text, names["play"]
-        elif "def " in source and "await" not in source and "exercises." not in source and "storm(" not in source:
-            exec(source, names)
 
 
 @pytest.mark.slow
@@ -67,7 +59,7 @@ def test_lesson_17_one_paxos_round_chooses_a_value_without_the_third_peer():
 
 @pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])
 def test_lesson_17_puzzle_moves_keep_agreement_only_if_the_value_of_the_highest_ballot_is_adopted(proposer, chosen):
-    says(17, 'Only `a` accepts `"x"`', '`b` adopts `"x"`', "it is safe to adopt the value with the highest")
+    says(17, 'Only `a` accepts `"x"`', '`b` adopts `"x"`', "is it safe to adopt the value with the highest")
     names, steps = definitions(17), moves(SOLUTIONS["17_paxos"]["fourteen"])
     play = Stepping(names[proposer], requests=names["clients"])
     play.take(*steps[:9])

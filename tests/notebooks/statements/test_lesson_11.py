@@ -36,40 +36,19 @@ async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_
 @pytest.mark.in_ci
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
-async def test_lesson_11_server_whose_timer_expires_first_wins_the_next_election(is_right):
-    says(11, "**Predict** from the arcs which server will start an election first")
-    student = Student(11, reading=60)
+async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(is_right):
+    says(11, "Only the server that was never killed", "has kept the 7", "and reaches 8", "its log is out of date")
+    student = Student(11)
     student.names["grade"] = is_right
     await student.run("Replicated = ")
-    cluster = student["cluster"]
-    term = cluster[cluster.leader()].node.term
-    cluster.kill(cluster.leader())
-    peers = cluster.view()["peers"]
-    (sooner, first), (later, _) = sorted((peers[peer.id]["timer"][1], peer.id) for peer in cluster if peer.alive)
-    assert cluster.clock.paused and later - sooner > 0.1
-    await cluster.clock.advance(2)
-    assert cluster.leader() == first and cluster[first].node.term == term + 1
-
-
-@pytest.mark.slow
-@pytest.mark.in_ci
-@pytest.mark.parametrize("reading", [0.1, 0.37, 1.3, 6])
-@virtual
-async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(reading):
-    says(11, "Only the server that was never killed", "The restarted server applies it again")
-    student = Student(11, reading)
-    student.names["grade"] = True
-    await student.run("Replicated = ")
-    cluster = student["cluster"]
-    cluster.kill(old := cluster.leader())
-    await student.run(".request(1)")
-    cluster.kill(new := student["leader"])
-    cluster.restart(old)
-    assert cluster[old].node.value == 0
-    cluster.timeout_now(old)
-    await cluster.clock.advance(3)
-    assert cluster.leader() not in (None, old, new)
-    assert [peer.node.value for peer in cluster if peer.alive] == [8, 8]
+    await student.run("cluster.restart(first)")
+    cluster = student.shown
+    (other,) = others(cluster, student["first"], student["second"])
+    restarted = cluster[student["first"]].node
+    assert cluster.clock.paused and restarted.role == "candidate" and restarted.term > cluster[other].node.term
+    assert restarted.value == 0 and [command for _, command in restarted.log] == [7]
+    assert "The result was “the other server”" in await student.run("guess_winner.reveal")
+    assert cluster.leader() == other and [peer.node.value for peer in cluster if peer.alive] == [8, 8]
 
 
 @pytest.mark.in_ci
@@ -91,13 +70,13 @@ async def test_lesson_11_minimized_fault_storm_shows_a_vote_for_a_candidate_with
 
 @pytest.mark.further
 def test_lesson_11_predictions_about_appending_and_committing_match_the_solutions():
-    says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "The same three entries")
+    says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "contains only entry 2")
     follower = rules([1, 1, 2])
     assert [follower.fits(*message) for message in [(3, 2), (4, 2), (3, 1), (1, 1)]] == [True, False, False, True]
     follower.take(1, [(1, "x")])
     assert [term for term, _ in follower.log] == [1, 1, 2]
 
-    says(11, "| 4 | 4 | 3 | 3 | 1 |", "It cannot commit any yet")
+    says(11, "| 4 | 4 | 3 | 3 | 1 |", "Once a third server stores entry 4")
     leader = rules([1, 2, 2, 4], term=4, peers="abcde", match=dict(zip("abcde", [4, 4, 3, 3, 1])))
     assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
     leader.match["c"] = 4
@@ -167,3 +146,29 @@ def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attr
     says(11, "only `committed` may be saved. Saving any other attribute fails part of the check")
     grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
     assert bool(grade) == (name == "committed")
+
+
+@pytest.mark.further
+@pytest.mark.slow
+@pytest.mark.parametrize("extra", [(), ("committed",)])
+def test_lesson_11_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, capsys):
+    assert lesson(11)["run_exercise"](exercises.disk, variant(exercises.disk.Start, durable=(*Raft.durable, *extra)))
+    assert ("one attribute fewer" in capsys.readouterr().out) == bool(extra)
+
+
+def with_random_maximum(node):
+    low = 2 * node.heartbeat + 4 * node.latency[1]
+    return low, node.random.uniform(2, 3) * low
+
+
+@pytest.mark.further
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "rule, is_right",
+    [(lambda _: (1, 2), False), (lambda node: (node.random.uniform(1, 1.1), 2), False), (with_random_maximum, True)],
+)
+@virtual
+async def test_lesson_11_requires_the_election_timeout_to_depend_on_the_latency(rule, is_right, capsys):
+    node = variant(exercises.timeout.Start, election_timeout=rule)
+    assert bool(await lesson(11)["check_timeout"](node, exercises.timeout.check(node))) == is_right
+    assert ("Use self.latency" in capsys.readouterr().out) != is_right

@@ -1,28 +1,22 @@
 """Tests what lesson 13 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-import re
-
 import matplotlib.pyplot as plt
 import pytest
 
 from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
-from tests.notebooks.statements.common import TWICE, each_pause, followers
+from tests.notebooks.statements.common import TWICE, followers
 
-pytestmark = [pytest.mark.slow]
-
-
-async def start_lesson(pause):
-    """Runs the cell that starts the lesson's cluster. Returns the reader and the cluster."""
-    reader = SlowReader(13, pause)
-    await reader.run("cluster = Cluster(")
-    return reader, reader["cluster"]
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 
-@each_pause
 @virtual
-async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_rejects(pause):
-    reader, cluster = await start_lesson(pause)
+async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_rejects():
+    reader = SlowReader(13)
+    await reader.run("# Set-up")
+    await reader.run("cluster = Cluster(")
+    cluster = reader["cluster"]
 
     def count(words):
         return cluster.timeline.events()["text"].str.contains(words).sum()
@@ -41,22 +35,32 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         cluster.restart(follower)
         await cluster.clock.advance(2)
         assert count("has started;") == lines
-    for fragment in ("class Store", "def plot_writes"):
-        await reader.run(fragment)
+    await reader.run("class Store")
 
-    reader.reads("The job stopped when its server crashed", "running on two peers", "drops back for one write")
+    reader.reads("The job stopped when its server crashed", "drops back for one write")
     for _ in TWICE:
         (kept,) = (await experiment("after a crash")).values()
-        assert kept == sorted(kept) and len(set(kept)) == 2 and re.match(r"the job is on \('.',\)", reader.printed)
+        assert kept == sorted(kept) and len(set(kept)) == 2
     for _ in TWICE:
-        (kept,) = (await experiment("after a pause")).values()
-        assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["stale"]
-        assert re.match(r"the job is on \('.', '.'\)", reader.printed)
+        await reader.run("guess_job.reveal")
+        assert len(cluster.apps["report"].peers) == 2 and cluster.clock.paused
+        (kept,) = (await experiment("guess_stale.reveal")).values()
+        assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["count_stale_writes"]()
 
-    reader.reads("The old leader still tried to write, but the store refused. The refused write is the red cross")
-    for fragment in ("class MyStore", "def check_store", "class FencedStore"):
-        await reader.run(fragment)
+    reader.reads("The refused write is the red cross")
     for refusals in (1, 2):
         lines = await experiment("with fencing")
         assert lines["kept"] == sorted(lines["kept"]) and lines["refused"] == lines["kept"][:1]
         assert count("fenced") == refusals
+
+    reader.reads("This write is not stale", "while the new leader is still preparing its first report")
+    await reader.run("guess_early.reveal")
+    first, *later = [peer for peer, _ in reader["store"].writes[reader["count"] :]]
+    assert first == reader["old"] and set(later) == {cluster.leader()} and reader["count_stale_writes"]() == 0
+
+
+def test_lesson_13_experiments_use_the_students_store_once_it_passes():
+    names = definitions(13)
+    assert names["your_store_class"]() is names["MyStore"]
+    names["MyStore"] = names["Store"]
+    assert names["your_store_class"]() is names["FencedStore"]

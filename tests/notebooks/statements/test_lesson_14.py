@@ -6,7 +6,6 @@ import pytest
 
 from groupkit import Counter, KeyValue, schedules
 from tests.helpers import INC, led, others, virtual
-from tests.notebooks.statements.common import quick_or_slow
 from tests.notebooks.student import Student, lesson, says
 
 
@@ -18,37 +17,37 @@ async def succeeds(cluster, call):
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_added_as_a_voter(reading):
+async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_added_as_a_voter():
     says(14, "It receives the log, but it has no vote yet")
-    student = Student(14, reading)
+    student = Student(14)
     await student.run("cluster = Cluster(3")
     for voters in ("abcd", "abcde"):
-        await student.run("execute_many")
         assert await student.run("new = cluster.add_peer()") == f"{voters[-1]} is an observer\n"
         new = student["new"].group
-        assert new.role() == "observer" and new.committed() == (student["group"].committed() if reading else 0)
+        assert new.role() == "observer" and new.committed() == student["group"].committed() >= 5
         for _ in range(2):
             assert await student.run("add_voter(new)") == f"voters: {' '.join(voters)}\n"
 
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_through_joint_consensus(reading):
-    says(14, "kills `b`", "`d`, has joined as an observer", "so the dashboard does not change")
-    student = Student(14, reading)
+async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_through_joint_consensus():
+    says(14, "kills `b`", "`d`, has joined as an observer")
+    student = Student(14)
     for _ in range(2):
-        await student.run("def damaged_cluster")
-        assert (await student.run("def check_replace")).startswith("Right")
+        await student.run("damaged_cluster()\nDashboard")
         shown = student.shown
         assert [peer.id for peer in shown if not peer.alive] == ["b"] and shown.leader() == "a"
         assert shown["d"].group.role() == "observer" and [*shown["a"].group.voters()] == [*"abc"]
 
-        says(14, "as soon as the leader `a` has appended the entry with both lists", "It must wait for `c`")
-        await student.run("voters_changed()")
+        await student.run("await replace(damaged")
+        assert [*student.shown["a"].group.voters()] == [*"acd"]
+
+        says(14, "as soon as the leader `a` has appended the entry with both lists", "a majority of only the new list")
+        await student.run("at_leader = ")
+        await student.run("guess_joint.reveal")
         paused = student.shown
         assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [2, 1, 1]
         assert paused.timeline.voters().query("peer == 'a'")["before"].iloc[-1] == "a b c"
@@ -63,13 +62,12 @@ async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_throug
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(reading):
+async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers():
     says(14, "transfers the leadership from `d` to `a`", "the cluster was without a leader for less than 0.1 s")
-    student = Student(14, reading)
+    student = Student(14)
     for _ in range(2):
-        await student.run("five = Cluster(")
+        await student.run("# d is elected")
         old, new = student.shown.timeline.leadership().itertuples()
         assert (old.leader, new.leader) == ("d", "a") and 0 < new.start - old.end < 0.1
         assert [peer.alive for peer in student.shown] == [True] * 5
@@ -79,15 +77,23 @@ async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(
 @pytest.mark.in_ci
 @virtual
 async def test_lesson_14_commit_is_reverted_with_a_bonded_quorum_but_not_with_a_members_quorum():
-    says(14, "no confirmed order is lost", "In standard Raft, it would wait for ever")
+    says(14, "Both logs end in term 2", "no confirmed order is lost", "In standard Raft, it would wait for ever")
     student = Student(14, reading=60)
     for _ in range(2):
-        assert "falls to 0\nin the end: bread rice\n" in await student.run('split_shop("bonded")')
-    shop = await student["split_shop"]("members")
+        await student.run("guess_orders.reveal")
+        groups = [student.shown[name].group for name in "ab"]
+        assert [(group.status().log_position.term, group.committed()) for group in groups] == [(2, 2), (2, 1)]
+        reverted = groups[1].when().committed().reverted()
+        await student.run("guess_repair.reveal")
+        assert reverted.done() and {*student["table"].result} == {"tea", "rice"}
+    await student.run('quorum="bonded"', instead='quorum="members"')
+    assert student["confirmed"] == ["bread"]
+    shop = student.shown
+    shop.heal()
     waits = [peer.group.when().committed().reverted() for peer in shop]
     await shop.clock.advance(60)
     assert all(wait.cancel() for wait in waits)
-    assert [*(await shop["a"].group.query(KeyValue.Items())).result] == ["bread", "rice"]
+    assert [*(await shop["a"].group.query(KeyValue.Items())).result] == ["bread"]
 
 
 @pytest.mark.further

@@ -49,3 +49,17 @@ async def test_lesson_15_failover_with_slow_disks_often_takes_more_than_a_minute
     reader.reads("The leader really is silent, so the others agree to an election")
     votes = (await lesson["record"]("etcd", pre_vote=True)).votes()
     assert votes.query("pre and term == 2 and voter != candidate")["granted"].any()
+
+
+@virtual
+async def test_lesson_15_leader_that_loses_power_alone_forgets_hundreds_of_writes_and_gets_them_back():
+    SlowReader(15).reads("`a` forgets hundreds, but its short log cannot win an election")
+    async with await definitions(15)["start"](sync_delay=120) as cluster:
+        cluster.client(every=0.2, peer="c", timeout=20)
+        await cluster.clock.advance(150)
+        before = len(cluster["a"].node.log)
+        cluster.kill("a")
+        cluster.restart("a")
+        assert len(cluster["a"].node.log) < before - 200
+        await cluster.clock.advance(20)
+        assert cluster.leader() in ("b", "c") and cluster["a"].group.committed() >= before

@@ -2,28 +2,26 @@
 
 import pytest
 
-from groupkit import Cluster
+from groupkit import Cluster, OutcomeUnknown
 from tests.helpers import virtual
-from tests.notebooks.statements.common import quick_or_slow
 from tests.notebooks.student import Student, lesson, says
 
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
 @virtual
-async def test_lesson_16_two_phase_commit_takes_three_rounds_and_blocks_if_the_coordinator_crashes(reading):
-    says(16, "three rounds of messages", "After an hour, no worker has decided", "had not decided anything")
-    student = Student(16, reading)
+async def test_lesson_16_two_phase_commit_takes_three_rounds_and_blocks_if_the_coordinator_crashes():
+    says(16, "three rounds of messages", "before the votes reach it", "The client does not know the outcome")
+    student = Student(16)
     for _ in range(2):
-        await student.run("workers = {")
+        await student.run('await cluster["boss"].request')
         assert [*student["cluster"].timeline.messages()["kind"]] == ["prepare"] * 3 + ["vote"] * 3 + ["decided"] * 3
-        await student.run("until the worst moment")
+        await student.run("sleep(0.45)")
         cluster = student["cluster"]
         for _ in range(2):
             await student.run("advance(3600)")
             assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
-            assert "may have taken effect" in await student.run("await answer")
+            assert isinstance(student["response"].exception(), OutcomeUnknown)
         cluster.restart("boss")
         assert cluster["boss"].node.asked and cluster["boss"].node.decision is cluster["boss"].node.request is None
 
@@ -51,8 +49,28 @@ async def test_lesson_16_worker_that_misses_the_commit_stays_blocked_after_a_res
 @virtual
 async def test_lesson_16_workers_that_voted_yes_cannot_tell_whether_the_coordinator_committed(lost, decision):
     says(16, "It may have timed out while waiting for a vote", "It may have received all the votes")
-    cluster = Cluster({"boss": lesson(16)["Coordinator"], **dict.fromkeys("abc", lesson(16)["Worker"])})
-    cluster.drop(lambda message: message.kind in lost)
-    assert await cluster["boss"].request([]) == decision
-    await cluster.clock.advance(60)
+    cluster, response = await Student(16)["pay_and_lose"](*lost)
+    assert response == decision
     assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
+
+
+@pytest.mark.slow
+@virtual
+async def test_lesson_16_dashboard_runs_the_students_coordinators():
+    student = Student(16)
+    assert student["your_coordinator"]() is student["Coordinator"]
+    await student["check_coordinator"](student["MyCoordinator"], grade=True)
+    await student.run('await cluster["boss"].request')
+    assert "<MyCoordinator boss>" in repr(student.shown["boss"].node)
+    assert await student.run("= start(MyRestartedCoordinator") == "the workers decided: abort\n"
+
+
+@pytest.mark.slow
+@virtual
+async def test_lesson_16_search_for_a_goal_lists_its_assumptions():
+    says(16, "`print(result)` lists these assumptions")
+    student = Student(16)
+    await student.run("def nobody_waits")
+    await student.run("guess_worker.reveal")
+    report = " ".join(str(student["result"]).split())
+    assert all(words in report for words in ("in order", "faults end", "faster than timers")), report

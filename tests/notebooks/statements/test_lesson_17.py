@@ -4,7 +4,7 @@ import pytest
 
 from groupkit import Cluster, explore
 from tests.helpers import virtual
-from tests.notebooks.statements.common import answer, quick_or_slow, variant
+from tests.notebooks.statements.common import answer, variant
 from tests.notebooks.student import Student, lesson, says
 
 
@@ -14,26 +14,28 @@ def search_two_values(node, **limits):
 
 @pytest.mark.slow
 @pytest.mark.in_ci
-@quick_or_slow
+@pytest.mark.parametrize("name", ["Paxos", "MyPaxos"])
 @virtual
-async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
+async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(name):
     says(17, "the promises from `a` and `c` are on their way", "`c` still shows no chosen value")
-    student = Student(17, reading)
+    student = Student(17)
+    student["check"](student[name])
     for _ in range(2):
-        assert await student.run("node=Paxos") == "x\n"
+        assert (await student.run("node=your_paxos()")).endswith("x\n")
+        assert f"<{name} a>" in repr(student.shown["a"].node)
         cluster = student["cluster"]
         assert cluster.clock.paused and cluster["b"].node.ballot == 2 and cluster["a"].node.accepted == (1, "x")
         assert {(m.src, m.kind) for m in cluster.in_flight()} == {("a", "promise"), ("c", "promise")}
         assert [*cluster["b"].node.promises] == ["b"]
 
-        assert await student.run("await second") == "x\n"
+        assert "The result was “x”" in await student.run("await second")
         assert cluster["b"].node.accepted == (2, "x")
         assert [peer.node.chosen for peer in student["cluster"]] == ["x", "x", None]
 
 
 @pytest.mark.further
 def test_lesson_17_acceptors_that_keep_their_first_value_never_choose_two_values():
-    says(17, "Then two values can never be chosen")
+    says(17, "The peer that two majorities share accepts only one value")
     assert search_two_values(lesson(17)["FirstOnly"], ordered=False) == "holds"
 
 
@@ -84,3 +86,17 @@ async def test_lesson_17_duelling_proposers_choose_no_value_unless_they_wait_for
     await cluster.clock.advance(60)
     assert any(peer.node.chosen for peer in cluster) == chooses
     assert chooses or cluster["a"].node.ballot > 50
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name, verdict", [("Paxos", "holds"), ("Unfaithful", "broken")])
+def test_lesson_17_ballots_above_a_chosen_one_carry_its_value_only_if_promises_are_kept(name, verdict):
+    says(17, "Once a value is chosen, every higher ballot proposes that value")
+
+    def higher_ballots_agree(nodes):
+        chosen = [(node.ballot, node.chosen) for node in nodes if node.chosen]
+        proposed = [(node.ballot, node.value) for node in nodes if len(node.promises) >= 2]
+        return all(other == value for ballot, value in chosen for higher, other in proposed if higher > ballot)
+
+    result = explore(lesson(17)[name], invariants=[higher_ballots_agree], requests=lesson(17)["two_clients"])
+    assert result.verdict == verdict
