@@ -16,8 +16,6 @@ pytestmark = pytest.mark.habit
 ANSWERS = (tree.ROOT / "notebooks" / "answers.md").read_text(encoding="utf-8")
 INTERNAL = re.compile(r"groupkit\.(values|sim|raft|timeline|runtime|cluster|experiments)\b|groupkit_widgets\.\w+\.")
 each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
-WITH_SETUP = [path for path in LESSONS if any(is_a("setup", cell) for cell in read(path).cells)]
-each_lesson_with_setup = pytest.mark.parametrize("path", WITH_SETUP, ids=lambda path: path.stem)
 
 
 def code_of(path: Path) -> list[ast.Module]:
@@ -78,13 +76,11 @@ def test_a_lesson_uses_public_names_only(path):
 
 
 @each_lesson
-def test_lesson_code_cells_have_at_most_25_lines_or_50_for_a_folded_check(path):
+def test_lesson_code_cells_have_at_most_25_lines_except_for_the_set_up(path):
     for place, cell in enumerate(read(path).cells):
         if is_a("setup", cell):
             continue
-        is_folded_check = "check" in cell.metadata.get("tags", ()) and "jupyter" in cell.metadata
-        most = 50 if is_folded_check else 25  # a student need not read a check
-        assert cell.cell_type != "code" or cell.source.count("\n") < most, f"cell {place} has more than {most} lines"
+        assert cell.cell_type != "code" or cell.source.count("\n") < 25, f"cell {place} has more than 25 lines"
 
 
 @each_lesson
@@ -114,7 +110,7 @@ def test_lesson_states_the_same_duration_as_the_list_of_lessons(path):
     assert f"| {minutes[1]} |" in row
 
 
-@each_lesson_with_setup
+@each_lesson
 def test_first_code_cell_is_the_only_collapsed_one_and_prints_that_it_has_run(path):
     setup, *others = [cell for cell in read(path).cells if cell.cell_type == "code"]
     assert is_a("setup", setup) and setup.metadata.jupyter.source_hidden
@@ -122,12 +118,12 @@ def test_first_code_cell_is_the_only_collapsed_one_and_prints_that_it_has_run(pa
     assert not [cell.source for cell in others if "jupyter" in cell.metadata or is_a("setup", cell)]
 
 
-@each_lesson_with_setup
+@each_lesson
 def test_each_task_shares_a_cell_with_its_check(path):
     assert not [cell.source for cell in read(path).cells if is_a("task", cell) and not is_a("check", cell)]
 
 
-@each_lesson_with_setup
+@each_lesson
 def test_lesson_has_two_to_five_questions_that_are_each_shown_alone_and_revealed_by_the_next_code_cell(path):
     setup, *others = code_of(path)
     sources = [ast.unparse(cell) for cell in others]
