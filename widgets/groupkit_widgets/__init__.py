@@ -14,6 +14,9 @@ button until the current simulation event has finished. On ipykernel 7.0 to 7.3,
 registers the hooks, but does not change the handling of widget messages. If a new version of Python or ipykernel breaks
 one of the patches, a ``CompatibilityWarning`` tells you what has stopped working.
 
+Where groupkit wraps the handling of widget messages, it also wraps that of cells. If a cluster uses ``autopause``, this
+delays a cell until the previous one has played out.
+
 To prevent the import from making any of these changes, set the environment variable ``GROUPKIT_ADAPT_KERNEL=0`` first.
 The two hooks are still registered when you create your first cluster. With this setting, ipykernel 6 does not handle
 clicks until the running cell has finished.

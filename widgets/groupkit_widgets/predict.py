@@ -63,11 +63,12 @@ class Predict(VBox):
         text. ``2.0`` is treated as ``2``.
     why : dict, optional
         Maps a choice to the reply for a student who chose it wrongly or, with ``multiple=True``, wrongly left it out.
-        If you do not pass ``explain``, the result's own entry is shown as the explanation.
+        If you do not pass ``explain``, the entry for the correct choice is shown as the explanation.
     explain : dict, optional
         Maps a result to its explanation, which is shown whatever the student chose. Use this if your texts are only
-        true of some results. Any other result, perhaps after a click in the dashboard, still marks the choice, but
-        shows advice on starting again instead of your texts. With ``multiple=True``, each key is a tuple of choices.
+        true of some results. If the result is another of the choices, perhaps after a click in the dashboard, the
+        prediction is still marked, but advice on starting again replaces your texts. With ``multiple=True``, each key
+        is a tuple of choices.
     multiple : bool, default False
         Whether several choices can be selected, as in "Who can win?". The result is then a collection of choices.
 
