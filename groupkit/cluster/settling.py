@@ -209,15 +209,17 @@ class _PendingRequests:
         self._timeouts = [alarm for alarm in world.due_alarms(end) if isinstance(alarm, Timeout)]
         # An entry that a leader has appended is retried if that leader is replaced.
         appended = [request for host in _raft_hosts(world) for request in host.requests.appended]
-        self._by_id = {id(request): request for request in (*appended, *self._retried())}
-
-    def _retried(self) -> Iterator[object]:
-        for host in _raft_hosts(self._world):
-            requests = host.requests
-            yield from (*requests.pending, *requests.reads.values(), *requests.admin_queue)
+        self._by_id = {id(request): request for request in (*appended, *_retried_requests(_raft_hosts(world)))}
 
     def remain(self) -> bool:
         """Whether any of these requests is still waiting for its timeout."""
         if any(timeout.is_for_pending_request for timeout in self._timeouts):
             return True
-        return any(id(request) in self._by_id for request in self._retried())
+        leaderless = [host for host in _raft_hosts(self._world) if host.node.leader is None]
+        return any(id(request) in self._by_id for request in _retried_requests(leaderless))
+
+
+def _retried_requests(hosts: list[RaftHost]) -> Iterator[object]:
+    for host in hosts:
+        requests = host.requests
+        yield from (*requests.pending, *requests.reads.values(), *requests.admin_queue)

@@ -6,7 +6,7 @@ import random
 import pytest
 
 import groupkit
-from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, Network, Node, Offline, fork, textbook
+from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, Network, Node, Offline, Rules, fork, textbook
 from tests.helpers import virtual
 from tests.seeds import seeds
 
@@ -171,6 +171,17 @@ async def test_settling_outlasts_a_request_that_fails_for_lack_of_a_leader():
     write = cluster["b"].group.execute(ADD)
     assert await seconds_to_settle(cluster) < 10
     assert isinstance(write.exception(), Offline)
+
+
+@virtual
+async def test_request_that_no_timeout_will_end_does_not_prolong_settling():
+    cluster = await settled_cluster(rules=Rules().without("check_quorum"))
+    stranded = cluster[cluster.leader()]
+    cluster.isolate(stranded)
+    await cluster.clock.settle()
+    read = stranded.group.query(Counter.Value())
+    assert await seconds_to_settle(cluster) < 4
+    assert not read.done()
 
 
 @virtual
