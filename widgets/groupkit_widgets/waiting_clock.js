@@ -23,8 +23,11 @@ export function mainButton({ autopause, paused }) {
  */
 export function autopauseChip({ autopause, paused }) {
   if (!autopause || (paused && !autopause.waiting)) return null;
-  const lines = [];
-  if (autopause.waiting) lines.push("Clock is waiting");
-  if (autopause.skipped >= MIN_SKIP_SECONDS) lines.push(`Skipped ${autopause.skipped.toFixed(1)} s`);
-  return lines.length ? { state: autopause.waiting ? "waiting" : "skipped", text: lines.join("\n") } : null;
+  const { waiting, skipped } = autopause;
+  // Two short lines leave more space for the health line beside the chip.
+  if (skipped < MIN_SKIP_SECONDS) return waiting ? { state: "waiting", text: "Clock is\nwaiting" } : null;
+  const seconds = `${skipped.toFixed(1)} s`;
+  return waiting
+    ? { state: "waiting", text: `Clock is waiting\nSkipped ${seconds}` }
+    : { state: "skipped", text: `Skipped\n${seconds}` };
 }
