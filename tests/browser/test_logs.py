@@ -58,15 +58,15 @@ def test_logs_panel_shows_diverging_and_discarded_ranges_after_hundreds_of_write
         expect(logs.locator(".gk-tip[data-open=yes]")).to_contain_text(text)
 
     timeline, logs = run(main), page.locator(".gk-logs")
-    columns = open_at(13)
-    assert columns[:2] == ["1–107", "108–113"] and columns[-2:] == ["606", "607"]
+    columns, spelt_out = open_at(13), ["1–107", *map(str, range(108, 114))]
+    assert columns[:7] == spelt_out and columns[-2:] == ["606", "607"]
     assert page.locator(".gk-difference").inner_text() == "The logs differ at index 108"
     assert "The logs differ at index 108; a: 113 entries, 107 committed; b: 607" in logs.get_attribute("aria-label")
-    expect_tip(130, 0, "a, indexes 108–113, term 1 (not committed, as far as a knows)")
+    expect_tip(115, 0, "a, index 108, term 1: +2 (not committed, as far as a knows)")
     logs.press("PageUp")
-    expect(logs).to_have_attribute("data-columns", re.compile(r"^1–107 108–113 .* 596 597 598–607$"))
+    expect(logs).to_have_attribute("data-columns", re.compile(r"^1–107 108 109 .* 596 597 598–607$"))
 
-    assert open_at(16)[:2] == ["1–107", "108–113"] and page.locator(".gk-difference").inner_text() == ""
-    expect_tip(130, 20, "a, indexes 108–113 (discarded at 14.")
-    logs.hover(position={"x": 300, "y": 46})
+    assert open_at(16)[:7] == spelt_out and page.locator(".gk-difference").inner_text() == ""
+    expect_tip(115, 20, "a, index 108, term 1: +2 (discarded at 14.")
+    logs.hover(position={"x": 360, "y": 46})
     expect(logs.locator(".gk-tip")).to_have_attribute("data-open", "no")  # nothing is struck under later indexes
