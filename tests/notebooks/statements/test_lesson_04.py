@@ -42,7 +42,7 @@ async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
     reader.reads("does not cause committed writes to be lost")
-    reader.reads("can get at most two of the three votes")
+    reader.reads("only `a` and `e` would vote for it")
     for peer in "ae":
         async with fork(run, 25) as other:
             other.kill("b")

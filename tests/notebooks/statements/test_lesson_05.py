@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 
 @virtual
-async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_writes():
+async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_asks_too_soon():
     reader = SlowReader(5)
     await reader.run("# Set-up")
     await reader.run("def story")
@@ -29,14 +29,16 @@ async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_has_missed_
         wins = trials[trials["c wins"]]
         assert 5 <= len(wins) <= 10 and not wins["cut"].any()
 
-    reader.reads("Its timer does expire first, but `c` has missed the latest writes")
+    reader.reads("Its timer does expire first", "refuse its pre-vote, because they have recently heard from `d`")
+    reader.reads("Another peer wins before `c` retries")
     for seed in range(5):
         async with fork(run, 5, seed=seed) as other:
             other.cut("d", "c")
             await other.clock.advance(4)
         assert other.timeline.timers().query("due > 5 and ran_out").sort_values("due")["peer"].iloc[0] == "c"
-        logs = other.timeline.log().loc[:6].iloc[-1]
-        assert logs["c"] < logs.drop("c").min()
+        replies = other.timeline.votes().query("time > 5 and candidate == 'c' and voter != 'c'")
+        assert replies["pre"].all() and replies["reason"].tolist() == ["leader_alive"] * 3
+        assert other.leader() in ("a", "b", "e")
 
 
 @virtual

@@ -25,7 +25,7 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
 @pytest.mark.in_ci
 @virtual
 async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
-    says(9, "nobody sends the write again", "What does your `finish_read` do to its copy?")
+    says(9, "nobody sends the write again", "watch your `finish_read` at work")
     student = Student(9)
     assert student["your_quorum"]().__name__ == "WriteBack"
     await student["check_read"](student["MyQuorum"])

@@ -77,7 +77,7 @@ async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(
 @pytest.mark.in_ci
 @virtual
 async def test_lesson_14_commit_is_reverted_with_a_bonded_quorum_but_not_with_a_members_quorum():
-    says(14, "Both logs end in term 2", "no confirmed order is lost", "In standard Raft, it would wait for ever")
+    says(14, "Both logs end in term 2", "would refuse its orders", "In standard Raft, it would wait for ever")
     student = Student(14, reading=60)
     for _ in range(2):
         await student.run("guess_orders.reveal")
