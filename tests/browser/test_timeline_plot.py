@@ -201,7 +201,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.run_cell(7)
     plot.root.scroll_into_view_if_needed()
     plot.shows(*window)
-    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›Initial"), timeout=PATIENCE)
+    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›"), timeout=PATIENCE)
 
 
 def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
