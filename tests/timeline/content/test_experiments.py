@@ -87,6 +87,8 @@ WINDOWS = {
     "kill a b; write; 12; recover; 3": "Peers a and b restarted: a and b caught up on 1 entry",
     "kill a b c; 12; recover; 6": "Peers a, b and c restarted: * / The outage began when a, b and c were killed.",
     "12; client; 3": "Client started: # writes committed",
+    "kill a; 12; administer remove_voter a; 3": "a removed from the voters: no outage",
+    "kill a b c; 12; freeze e; 3": "*: outage for 15 s so far / The outage began when a, b and c were killed*",
     "kill a; freeze b; 12; recover; 3": "Faults repaired: no outage",
     "set_loss 0.01; 12; set_loss 0.02; 3": "2 % packet loss: no outage",
     "client; set_latency 0.2; 20; recover; 9": "End of 200 ms latency: mean wait fell from # ms to # ms / *",
@@ -105,6 +107,22 @@ async def test_window_and_excerpt_have_the_same_headline_about_only_their_period
     timeline = (await played(script)).timeline
     assert_reads(headline_of(timeline, 20), WINDOWS[script])
     assert_reads(headline_of(timeline.between(20, None)), WINDOWS[script])
+
+
+@virtual
+async def test_shorter_wordings_drop_details_before_they_drop_the_action():
+    assert headline_of((await played("kill d; 5; restart d; 1")).timeline).texts[:4] == [
+        "Leader d down for 5 s: c elected after an outage of 1.8 s",
+        "Leader d killed: c elected after an outage of 1.8 s",
+        "Leader d killed: c elected after 1.8 s",
+        "Leader d killed: outage of 1.8 s",
+    ]
+
+
+@virtual
+async def test_request_that_failed_in_an_earlier_outage_is_not_the_result_of_a_later_write():
+    cluster = await played("kill d; feed; 15; write; 15")
+    assert sent_headlines(cluster)[-1] == "1 write committed and no further outage"
 
 
 @pytest.mark.parametrize("count", [3, 4])
