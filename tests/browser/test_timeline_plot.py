@@ -162,7 +162,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb = on_laptop(notebook, [fast, *cells, later], shared=False)
     nb.page.evaluate("localStorage.clear()")  # As on a first visit, the dashboard stands beside the cells.
     shift_enter(nb, 0)
-    nb.wait_text(".gk-side .gk-badge", r"Clock is\swaiting")
+    nb.wait_text(".gk-badge", r"Clock is\swaiting")
     shift_enter(nb, 1)
     nb.wait_output(1, "new leader: a")
     nb.run_cell(2)
@@ -174,7 +174,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.wait_done()
     nb.run_cell(4)
     nb.run_cell(5)
-    nb.wait_text(".gk-side .gk-badge", r"Clock is\swaiting")
+    nb.wait_text(".gk-badge", r"Clock is\swaiting")
     end = float(ask(nb, "cluster.clock.now"))
     start = float(ask(nb, "float(cluster.timeline.outages().start.iloc[-1])")) - 2
     ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
