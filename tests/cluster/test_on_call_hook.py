@@ -21,7 +21,7 @@ HANDLES = {
 # These attributes return a setting or another handle, or are meant for other threads.
 NOT_NOTED = {
     "cluster": {"seed", "quorum", "machine", "clients", "apps", "post"},
-    "clock": {"pace", "paused"},
+    "clock": {"autopause", "pace", "paused"},
     "peer": {"id", "group", "groups"},
     "group": {"id", "peer_id", "config", "network"},
 }

@@ -6,7 +6,7 @@ import { OpenCard } from "../../groupkit/pictures/js/card/open_card.js";
 
 // Returns the starts of the outages to which Earlier and Later lead.
 function neighbours(bands, open) {
-  const card = new OpenCard({ history: { bands } }, { has: () => true }, null);
+  const card = new OpenCard({ history: { bands }, shown: { onMove() {} } }, { has: () => true }, null);
   card.band = bands[open];
   const { earlier, later } = card.neighbours;
   return [earlier?.start ?? null, later?.start ?? null];

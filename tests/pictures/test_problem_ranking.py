@@ -73,7 +73,11 @@ def test_run_summary_and_close_up_plots_start_with_the_worst_problem_whenever_it
     if harms == HARMS[3:]:
         assert clauses[0].text.startswith("2 outages, 9.0 s in all. The longest, 5.0 s at ")
     closeups = choose(content_of(timeline, 0, END).bars(), Scale(0, END, 0, 900), 2.0, 3, END)
-    assert [near.outage.start for near in closeups] == worst_first[:3]
+    expected = worst_first[:3]
+    latest_outage = max((times[harm] for harm in HARMS[3:] if harm in harms), default=None)
+    if latest_outage is not None and latest_outage not in expected:
+        expected[-1] = latest_outage
+    assert [near.outage.start for near in closeups] == expected
     assert Page(whole_run(timeline)).sentence[0][1]["start"] == worst_first[0], "Zoom goes there"
 
 

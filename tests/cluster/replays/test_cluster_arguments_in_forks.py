@@ -86,7 +86,7 @@ def outcome(cluster):
 
 def test_fork_and_replay_tests_cover_the_constructor_parameters_of_cluster():
     tried = {name for arguments in ARGUMENTS for name in arguments}
-    assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "misplaced", "pace", "record"}
+    assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "misplaced", "pace", "autopause", "record"}
 
 
 @pytest.mark.parametrize("script", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])

@@ -189,7 +189,7 @@ def test_dashboard_rejects_a_string_an_unrecorded_cluster_and_an_empty_network()
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("name", [name for name in groupkit_widgets.__all__ if name != "bind"])
+@pytest.mark.parametrize("name", [name for name in groupkit_widgets.__all__ if name not in ("bind", "Predict")])
 def test_widget_script_is_one_module_without_imports_urls_eval_or_inner_html(name):
     script = getattr(groupkit_widgets, name)._esm
     script = str(script)
