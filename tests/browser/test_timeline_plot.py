@@ -151,7 +151,7 @@ def explain_outage(nb, plot):
     assert float(plot.root.get_attribute("data-now")) > chosen == float(ask(nb, "live_plot.time"))
 
     dashboard.get_by_text("Back to now").click()
-    expect(dashboard).to_have_attribute("data-state", "paused", timeout=PATIENCE)
+    expect(dashboard).to_have_attribute("data-state", "waiting", timeout=PATIENCE)
     expect(plot.root).to_have_attribute("data-state", "paused", timeout=PATIENCE)
 
 
@@ -175,7 +175,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.run_cell(4)
     nb.run_cell(5)
     nb.wait_text(".gk-badge", r"Clock is\swaiting")
-    end = float(ask(nb, "cluster.clock.now"))
+    end = float(ask(nb, "cluster.clock.now")) - 0.5  # Only a window in the past replaces the health line.
     start = float(ask(nb, "float(cluster.timeline.outages().start.iloc[-1])")) - 2
     ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
     plot.root.scroll_into_view_if_needed()
