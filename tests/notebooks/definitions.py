@@ -18,7 +18,7 @@ def definitions(number):
 
     The set-up cell runs in full, so the namespace also contains the questions.
     """
-    names = {"__name__": "lesson", "verdict": "Right"}
+    names = {"__name__": "lesson"}
     cells = with_separate_checks(cells_of(number))
     for place, cell in enumerate(cells):
         if cell.cell_type != "code":
@@ -41,9 +41,5 @@ def is_data(statement):
     """Returns whether a statement only assigns plain data to a name, such as ``READ = ("read",)``."""
     if not isinstance(statement, ast.Assign) or isinstance(statement.targets[0], ast.Attribute):
         return False
-    if ast.unparse(statement.targets[0]) == "verdict":
-        return False
-    if isinstance(statement.value, ast.IfExp) and "verdict" in ast.unparse(statement.value.test):
-        return True  # the choice between the student's class and the solution
     used = {node.id for node in ast.walk(statement.value) if isinstance(node, ast.Name)}
     return used <= {"Op", "READ", "write", "range", "number", "ConsensusConfig"}

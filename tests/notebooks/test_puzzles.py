@@ -50,7 +50,7 @@ def test_lesson_puzzles_are_solved_in_the_stated_minimum_number_of_moves(lesson)
 
 
 def test_lesson_17_one_paxos_round_chooses_a_value_without_the_third_peer():
-    says(17, '**Why is `"x"` chosen anyway?**', "`a` and `b` are a majority in both phases")
+    says(17, 'but `"x"` is chosen', "`a` and `b` are a majority")
     names = definitions(17)
     exec(next(cell.source for cell in cells(17) if "one_round" in cell.source), names)
     a, _, c = names["one_round"].nodes

@@ -64,7 +64,7 @@ def progress(reader):
 @virtual
 async def test_lesson_02_write_on_the_minority_side_is_discarded_and_the_check_names_each_next_step(neighbour):
     reader, cluster = await start_section("slow_motion=True")
-    reader.reads("It was never committed", "gets a `CommandLost` error", "as `e` did in your partition")
+    reader.reads("It was never committed", "gets a `CommandLost` error", "A leader steps down if it stops")
     assert "draw a line" in progress(reader)
     cluster.partition({"e", neighbour})
     assert "now write a command" in progress(reader)
@@ -117,6 +117,8 @@ async def test_lesson_02_timed_out_write_is_committed_and_random_faults_cause_no
     reader, cluster = await start_section("Increment(1000)")
     reader.reads("Two logs still have the entry. `a` cannot win their votes", "Can you cause a violation?")
     assert cluster.timeline.entries()["copies"].tolist() == [2]
+    reader.reads("`e` has stepped down")
+    assert not leaders(cluster)
     await reader.run("guess_counter.reveal")
     assert cluster.leader() in "de" and counters(cluster) == [1000] * 3
     cluster.random_faults(seed=1)

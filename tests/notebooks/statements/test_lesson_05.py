@@ -21,7 +21,7 @@ async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_asks_too_so
     assert set(timers["time"].round(2)) == {5.92}
     assert timers["timeout"].idxmin() == timers["due"].idxmin() == "c"
 
-    reader.reads("`c` wins about a quarter of the runs. With it, `c` never wins", "`range(100, 130)`")
+    reader.reads("`c` wins about a quarter of the runs. With it, `c` never wins")
     solved = definitions(5)
     solved["run"] = run
     for seeds in (range(30), range(100, 130)):
@@ -79,10 +79,15 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     first = rigged.timeline.timers().query("due > 5 and ran_out").sort_values("due").iloc[0]
     assert first["peer"] == "a" and first["time"] < 5
 
-    reader.reads("With 28 of them")
+    reader.reads("Almost any change acts like a new seed")
     await reader.run("def next_leader")
-    await reader.run("guess_write.reveal")
-    assert reader["changed"].sum() == 28
+    next_leader = reader["next_leader"]
+    assert sum([await next_leader(seed) != await next_leader(seed, extra=True) for seed in range(40)]) == 28
+
+    reader.reads("`c` has missed a second of committed writes, so the voting rule excludes it")
+    await reader.run("guess_votes.reveal")
+    assert reader["replies"]["reason"].tolist() == ["log_behind"] * 3
+    assert reader["other"]["c"].group.status().log_position.index < reader["other"]["a"].group.committed()
 
     reader.reads("that write was on all five peers almost three seconds before the crash")
     extra = (await reader["story"](7, extra=True)).timeline

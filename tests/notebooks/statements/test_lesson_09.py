@@ -39,7 +39,7 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
         assert [peer.node.copy for peer in student.shown] == [(1, 7), (1, 7), (0, 0)]
         assert await student.run("read at c:") == "read at c: 7\n"
         assert student.shown["c"].node.copy == (1, 7)
-        assert "consensus" in await student.run("guess_tickets.reveal")
+        assert await student.run('print("tickets:"') == "tickets: 1 and 1\n"
         assert [peer.node.copy for peer in student.shown] == [(1, 1)] * 3
 
 

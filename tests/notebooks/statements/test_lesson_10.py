@@ -36,7 +36,7 @@ async def test_lesson_10_entry_on_a_majority_survives_only_with_a_later_entry_an
 @pytest.mark.further
 @virtual
 async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_new_command():
-    says(10, "with the vote of `b`", "The entries are safe here", "`c` keeps its two extra entries", "from 0 to 4")
+    says(10, "with the vote of `b`", "They are safe here", "`c` keeps its two extra entries", "from 0 to 4")
     student = Student(10)
     await student.run("uneven = ")
     assert student["uneven"].elections()["votes"]["a"] == "a b"

@@ -70,9 +70,8 @@ async def test_lesson_11_minimized_fault_storm_shows_a_vote_for_a_candidate_with
 
 @pytest.mark.further
 def test_lesson_11_predictions_about_appending_and_committing_match_the_solutions():
-    says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "contains only entry 2")
+    says(11, "from terms 1, 1 and 2", "contains only entry 2")
     follower = rules([1, 1, 2])
-    assert [follower.fits(*message) for message in [(3, 2), (4, 2), (3, 1), (1, 1)]] == [True, False, False, True]
     follower.take(1, [(1, "x")])
     assert [term for term, _ in follower.log] == [1, 1, 2]
 

@@ -225,3 +225,13 @@ async def test_lesson_14_largest_side_of_a_partition_has_no_leader_without_a_maj
     cluster.partition({"a", "b"}, {"c", "d"}, {"e"})
     await cluster.clock.advance(30)
     assert not any(peer.group.is_leader() for peer in cluster)
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_dashboard_shows_the_lists_of_voters_of_two_successive_leaders():
+    says(14, "Only `a` and `e` have the new list of voters", "Its list of voters is `b`, `c`, `d`")
+    student = Student(14)
+    await student.run("await show_two_changes()")
+    assert ["".join(peer.group.voters()) for peer in student.shown] == ["abcde", "bcd", "abcd", "abcd", "abcde"]
+    assert student.shown.clock.paused and not student.shown.violations

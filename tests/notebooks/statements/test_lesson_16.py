@@ -74,3 +74,14 @@ async def test_lesson_16_search_for_a_goal_lists_its_assumptions():
     await student.run("guess_worker.reveal")
     report = " ".join(str(student["result"]).split())
     assert all(words in report for words in ("in order", "faults end", "faster than timers")), report
+
+
+@pytest.mark.slow
+@virtual
+async def test_lesson_16_dashboard_shows_blocked_workers_with_and_without_retries():
+    says(16, "which the dashboard repeats", "They do not help if the coordinator stays down")
+    student = Student(16)
+    for cell, retries in [("show_crash(servers)", False), ("show_crash(better)", True)]:
+        await student.run(cell)
+        assert [(peer.node.vote, peer.node.decision) for peer in student.shown if peer.alive] == [("yes", None)] * 2
+        assert ("ask" in set(student.shown.timeline.messages()["kind"])) == retries

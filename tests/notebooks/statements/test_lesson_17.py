@@ -17,19 +17,13 @@ def search_two_values(node, **limits):
 @pytest.mark.parametrize("name", ["Paxos", "MyPaxos"])
 @virtual
 async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(name):
-    says(17, "the promises from `a` and `c` are on their way", "`c` still shows no chosen value")
+    says(17, "only the ballot in `accepted` changes", "`c` still shows no chosen value")
     student = Student(17)
     student["check"](student[name])
     for _ in range(2):
-        assert (await student.run("node=your_paxos()")).endswith("x\n")
+        assert (await student.run("node=your_paxos()")).endswith("x\nx\n")
         assert f"<{name} a>" in repr(student.shown["a"].node)
-        cluster = student["cluster"]
-        assert cluster.clock.paused and cluster["b"].node.ballot == 2 and cluster["a"].node.accepted == (1, "x")
-        assert {(m.src, m.kind) for m in cluster.in_flight()} == {("a", "promise"), ("c", "promise")}
-        assert [*cluster["b"].node.promises] == ["b"]
-
-        assert "The result was “x”" in await student.run("await second")
-        assert cluster["b"].node.accepted == (2, "x")
+        assert [peer.node.accepted for peer in student["cluster"]] == [(2, "x")] * 3
         assert [peer.node.chosen for peer in student["cluster"]] == ["x", "x", None]
 
 
