@@ -152,7 +152,7 @@ def explain_outage(nb, plot):
 
     dashboard.get_by_text("Back to now").click()
     expect(dashboard).to_have_attribute("data-state", "waiting", timeout=PATIENCE)
-    expect(plot.root).to_have_attribute("data-state", "paused", timeout=PATIENCE)
+    expect(plot.root).to_have_attribute("data-state", "waiting", timeout=PATIENCE)
 
 
 def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explanation(notebook):

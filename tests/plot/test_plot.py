@@ -266,7 +266,10 @@ def test_figure_labels_the_leader_a_crashed_peer_and_a_partition(story: Make) ->
 @pytest.mark.further
 def test_simultaneous_faults_of_the_same_kind_share_a_bar(story: Make) -> None:
     s = story("abcd").at(1.0).everybody(1, "b").at(2.0).fault("isolate", "a").fault("isolate", "c").at(8.0)
-    assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == ["a, c isolated since 2 s"]
+    assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == [
+        "a, c isolated since 2 s",
+        "Peers a and c isolated: outage for 6 s so far",
+    ]
 
 
 @pytest.mark.further

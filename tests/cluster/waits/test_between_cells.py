@@ -205,11 +205,11 @@ group = next(group for name, group in groups.items() if name != old)""")
     assert kernel.run("await group.when().leader_changed(timeout=1) == group.leader() != old").endswith("True")
 
 
-def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_create_the_wait_first(notebook):
+def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_put_both_calls_in_one_cell(notebook):
     notebook.run("group = cluster[peer].group; group.execute(Counter.Increment(1))")
     notebook.pause()
     cell = notebook.front.start("await group.when().committed().advanced()")
-    notebook.front.wait_text(cell, "write change = group.when().committed().advanced() first")
+    notebook.front.wait_text(cell, "put both calls in one cell")
     notebook.front.interrupt()
     assert "only a command or a fault" not in notebook.front.text(notebook.front.finish(cell))
 
@@ -217,6 +217,6 @@ def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_create_the_wait_firs
 def test_cell_that_waits_for_a_leader_change_gets_a_hint_even_while_a_client_writes(notebook):
     notebook.run("group = cluster[peer].group; cluster.client(every=0.01); cluster.clock.pace = 1")
     cell = notebook.front.start("await group.when().leader_changed()")
-    notebook.front.wait_text(cell, "all running peers follow it")
+    notebook.front.wait_text(cell, "still leads; click it to kill it")
     notebook.front.interrupt()
     notebook.front.finish(cell)
