@@ -17,6 +17,7 @@ from tests.timeline.eventful_runs import QUICK
 KINDS = ("raft", "slow", "no client", "random", "nodes", "fork", "two harms")
 HARMS = ("outage", "stuck", "slowdown")
 PAUSE = 0.1  # seconds between a response and the client's next request
+FRACTIONS = {"loss": "packet loss", "duplicate": "duplicate", "reorder": "reorder"}  # link settings and their names
 PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
 
 
@@ -29,11 +30,12 @@ class Look(NamedTuple):
     down: frozenset
     frozen: frozenset
     cut: frozenset
-    settings: frozenset  # such as "40 % packet loss", with "at c" if only the links of c have it
+    settings: frozenset  # such as "40 % packet loss", "40 % packet loss at c" or "40 % packet loss on link a→c"
     committed: int
     terms: dict  # of the running peers
     indexes: dict  # the highest commit index of each peer since its disk was last wiped
     logs: dict  # the (index, term) of each entry of the running peers
+    voters: frozenset  # according to the latest leader
 
 
 class Ledger:
@@ -48,13 +50,16 @@ class Ledger:
         self.logs = {}
         self.discards = []  # (time, peer, entry) for each entry that a running peer removed from its log
         self.done = []  # (time, what, peer) of each action that a ``Look`` does not show
+        self.left, self.stopped_clients = set(), set()  # the names of peers and of clients
         self.recoveries = []  # the time of each ``recover``
         self.indexes = dict.fromkeys(self.names, 0)
         self.look()
 
     def look(self, *, at_links=True):
         cluster = self.cluster
-        peers = {str(peer.id): peer.node if self.is_node else peer.group.status() for peer in cluster if peer.alive}
+        down = {name for name in self.names if not cluster[name].alive}
+        running = [cluster[name] for name in self.names if name not in down | self.left]
+        peers = {str(peer.id): peer.node if self.is_node else peer.group.status() for peer in running}
         frozen = {name for name in peers if cluster[name].frozen}
         cut = {pair for pair, link in self.links.items() if link.is_cut} if at_links else self.looks[-1].cut
         settings = self.settings() if at_links else self.looks[-1].settings
@@ -69,7 +74,10 @@ class Ledger:
             if 2 * len(loyal) > len(self.names):
                 serving.add(leader)
         committed = max([one.committed for one in (*peers.values(), *self.looks[-1:])], default=0)
-        sets = leaders, serving, set(self.names) - peers.keys(), frozen, cut, settings
+        sets = leaders, serving, down, frozen, cut, settings
+        voters = self.looks[-1].voters if self.looks else frozenset(self.names)
+        if leaders and not self.is_node:
+            voters = frozenset(cluster[max(leaders, key=lambda name: peers[name].term)].group.voters())
         logs = {name: self.log(name) for name in peers}
         for name, old in self.looks[-1].logs.items() if self.looks else ():
             if logs.get(name, old) is not old:
@@ -78,7 +86,7 @@ class Ledger:
             self.looks.pop()
         self.indexes = self.indexes | {name: max(self.indexes[name], peer.committed) for name, peer in peers.items()}
         terms = {name: peer.term for name, peer in peers.items()}
-        self.looks.append(Look(cluster.clock.now, *map(frozenset, sets), committed, terms, self.indexes, logs))
+        self.looks.append(Look(cluster.clock.now, *map(frozenset, sets), committed, terms, self.indexes, logs, voters))
 
     def log(self, name):
         [host] = run_of(self.cluster).world.processes[name].hosts.values()
@@ -90,6 +98,13 @@ class Ledger:
             self.logs[last] = {(index, term_at(index)) for index in range(1, length + 1)}
         return self.logs[last]
 
+    def add_peer(self):
+        name = str(self.cluster.add_peer(place="north" if len(self.names) == 5 else None).id)
+        self.names.append(name)
+        self.links = {pair: self.cluster.link(*pair) for pair in permutations(self.names, 2)}
+        self.indexes = self.indexes | {name: 0}
+        return name
+
     def recover(self):
         self.recoveries.append(self.cluster.clock.now)
         self.cluster.recover()
@@ -97,21 +112,34 @@ class Ledger:
     def settings(self):
         having = {}
         for pair, link in self.links.items():
-            if link.loss:
-                having.setdefault(f"{100 * link.loss:g} % packet loss", []).append(set(pair))
+            for setting, noun in FRACTIONS.items():
+                if fraction := getattr(link, setting):
+                    having.setdefault(f"{100 * fraction:g} % {noun}", []).append(pair)
             if link.latency != self.latency:
-                having.setdefault(f"{1000 * link.latency[0]:g} ms latency", []).append(set(pair))
-        return {" at ".join([text, *set.intersection(*pairs)]) for text, pairs in having.items()}
+                amount = "–".join(f"{1000 * seconds:g}" for seconds in sorted(set(link.latency)))
+                having.setdefault(f"{amount} ms latency", []).append(pair)
+        return {text + scope for text, pairs in having.items() for scope in self.scopes(set(pairs))}
+
+    def scopes(self, pairs):
+        """Yields each true description of where these links are. "" means everywhere."""
+        if pairs == self.links.keys():
+            yield ""
+        yield from (f" at {name}" for name in self.names if all(pair in pairs for pair in self.links if name in pair))
+        yield from (f" on link {src}→{dst}" for src, dst in pairs)
+        yield from (f" on link {src}–{dst}" for src, dst in pairs if (dst, src) in pairs)
 
     async def wait(self, seconds):
         self.look()
         end = self.cluster.clock.now + seconds
         while self.cluster.clock.now < end:
-            is_idle = len(self.looks[-1].down | self.looks[-1].frozen) == len(self.names) and not self.clients
+            is_idle = self.looks[-1].terms.keys() <= self.looks[-1].frozen and not self.has_client()
             await (self.cluster.clock.advance(seconds) if is_idle else self.cluster.clock.step())  # Idle: no events.
             self.look(at_links=not self.is_brief)
             if len(self.looks) % 50 == 0 and not self.is_brief:  # as a live widget does
                 self.live.append((self.looks[-1], headline_of(self.cluster.timeline)))
+
+    def has_client(self):
+        return len(self.clients) > len(self.stopped_clients)
 
     def close(self):
         self.end, self.timeline = self.cluster.clock.now, self.cluster.timeline.until(self.cluster.clock.now)
@@ -146,7 +174,8 @@ class Ledger:
             for time in sorted(call.ret for call in self.answers if call.client == client):
                 waits.append((start, time))
                 start = time + PAUSE
-            waits.append((start, float("inf")))
+            if client not in self.stopped_clients:
+                waits.append((start, float("inf")))
         return waits
 
 
@@ -176,8 +205,6 @@ def make_fault(cluster, kind, random):
 async def play(cluster, kind, seed):
     random, ledger = Random(f"{kind} {seed}"), Ledger(cluster)
     cluster.clock.pause()
-    if kind == "experiment":
-        return await experiment(ledger, random)
     if kind == "two harms":
         return await two_harms(ledger, random, *list(permutations(HARMS, 2))[seed % 6])
     await ledger.wait(random.choice([0, 1.5]))
@@ -192,58 +219,8 @@ async def play(cluster, kind, seed):
     return await disturb(ledger, kind, random)
 
 
-async def experiment(ledger, random):
-    """Performs one or two actions of any kind, with a client or with single requests, and may repair their faults."""
-    cluster, ledger.is_brief = ledger.cluster, True
-    await ledger.wait(1.5)
-    if random.random() < 0.6:
-        ledger.clients.append((cluster.client(every=PAUSE).name, cluster.clock.now))
-    await ledger.wait(1.5)
-    for number in range(random.choice([1, 1, 2])):
-        if number or random.random() < 0.4:
-            make_fault(cluster, random.choice(["raft", "raft", "slow"]), random)
-        else:
-            await special_action(ledger, random)
-        await ledger.wait(2)
-        look = ledger.looks[-1]
-        for leader in () if ledger.clients or look.settings or ledger.done else look.serving:
-            group = cluster[leader].group
-            ignore(group.execute(Counter.Increment(1)) if random.random() < 0.7 else group.query(Counter.Value()))
-        await ledger.wait(0.7)
-        if random.random() < 0.6:
-            ledger.recover()
-            await ledger.wait(1.5)
-    return ledger.close()
-
-
 def ignore(future):
     future.add_done_callback(lambda done: done.cancelled() or done.exception())
-
-
-async def special_action(ledger, random):
-    cluster, leader = ledger.cluster, str(ledger.cluster.leader())
-    peer, group = random.choice([name for name in ledger.names if name != leader]), cluster[leader].group
-    actions = {
-        "wipe": lambda: cluster.restart(peer, wipe=True),
-        "slow disk": lambda: cluster.slow_disk(peer, 0.2),
-        "drifting clock": lambda: cluster.drift(peer, 1.5),
-        "election forced": lambda: cluster.timeout_now(peer),
-        "timers aligned": lambda: (cluster.kill(leader), cluster.align_timers()),
-        "planned transfer": lambda: ignore(group.transfer_leadership(peer)),
-        "removed from": lambda: ignore(group.remove_voter(peer)),
-        "cut": lambda: cluster.cut(leader, peer),
-        "split": lambda: cluster.partition(*({name} for name in ledger.names)),
-        "power cut": lambda: cluster.kill(*ledger.names),
-        "heavy loss": lambda: cluster.set_loss(0.6),
-        "feed": lambda: (cluster.isolate(leader), ignore(group.feed(Counter.Increment(1)))),
-    }
-    what = random.choice(list(actions))
-    if what == "wipe":
-        cluster.kill(peer)
-        await ledger.wait(0.5)
-        ledger.indexes = ledger.indexes | {peer: 0}
-    ledger.done.append((cluster.clock.now, what, "" if what == "timers aligned" else peer))
-    actions[what]()
 
 
 async def two_harms(ledger, random, larger, smaller):

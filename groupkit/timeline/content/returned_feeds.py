@@ -10,10 +10,12 @@ from __future__ import annotations
 import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
+from collections.abc import Container
 from operator import itemgetter
 from typing import Final
 
 from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.attempts import Call
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.outages import Outage
 from groupkit.timeline.analysis.timers import election_time
@@ -32,6 +34,7 @@ class _Callers:
     def __init__(self, recorder: Recorder) -> None:
         self._clients = Clients(recorder.inputs)
         self._prompt_seconds = PROMPT_TIMEOUTS * election_time(recorder.meta)
+        self.feeds: set[Call] = set()
         self.feed_times: dict[str, list[float]] = defaultdict(list)
         self.waiting: dict[str, list[StartAndEnd]] = defaultdict(list)  # The end is inf while a call is pending.
 
@@ -39,7 +42,8 @@ class _Callers:
         if self._clients.step(row) != USER:
             return
         match row:
-            case (time, "command", peer, _, "indexed", _):
+            case (time, "command", peer, number, "indexed", _):
+                self.feeds.add((peer, number))
                 self.feed_times[peer].append(time)
 
         time, intervals, user = row[TIME], self.waiting[row[PEER]], self._clients.states[USER]
@@ -53,6 +57,11 @@ class _Callers:
 
 
 _CALLERS: Final = ReaderCache(_Callers)
+
+
+def returned_feeds(run: Recording) -> Container[Call]:
+    """Returns the requests that came from a ``feed`` that has returned."""
+    return _CALLERS.of(run.recorder).feeds
 
 
 def without_returned_feeds(run: Recording, wait: Outage) -> Outage | None:

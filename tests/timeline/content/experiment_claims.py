@@ -8,13 +8,17 @@ import re
 from itertools import groupby
 
 from groupkit.timeline.content.findings import Window, findings_of
-from tests.timeline.content.summary_claims import HELD, TIME, Reader, names_in, rounds_to
+from tests.timeline.content.summary_claims import ELAPSED, HELD, TIME, Reader, names_in, rounds_to
 from tests.timeline.headline_ledger import PLACES
 
-NAMES = r"((?:[a-e](?:, | and ))*[a-e]|\d peers)"
-WHO = r"(leader \w(?: and peer \w| and \d others)?|peer \w|peers (?:\w, )*\w and \w|all \d peers|all peers in \w+)"
+NAMES = r"((?:[a-f](?:, | and ))*[a-f]|\d peers)"
+WHO = (
+    r"(leader \w(?: and peer \w| and \d others)?|peer \w|peers (?:\w, )*\w and \w"
+    r"|(?:all \d|both|\d) peers|all peers in \w+)"
+)
+PEER_FAULT = r"((?:slow|failing|unsynced) disk|drifting clock)s?"
 LINKS = r"(link \w[–→]\w|\d+ links)"
-SETTING = r"(\d+ (?:% packet loss|ms latency)(?: at \w)?)(?: on (?:link \S+\w|\d+ links))?"
+SETTING = r"([\d–]+ (?:% (?:packet loss|duplicate|reorder)|ms latency))( at \w| on link \w.\w| on \d+ links)?"
 FOR = rf"(?: for {TIME})?"
 REASONS = {
     "of a split vote": "split_vote",
@@ -32,17 +36,20 @@ REASONS = {
 
 
 class ExperimentReader(Reader):
-    def __init__(self, ledger, timeline, start, end, is_exact):
-        super().__init__(ledger, timeline, start, end, is_exact)
+    def __init__(self, ledger, timeline, start, end, is_exact, is_live=False):
+        super().__init__(ledger, timeline, start, end, is_exact, is_live)
         self.timeline, self.part = timeline, ledger.timeline.between(start, end)
         self.looks = ledger.between(start, end)
 
-    def read_headline(self, headline):
+    def read_headline(self, headline, *, is_about_all=True):
         facts = re.split(r"(?<=\.) ", headline.cause) if headline.cause else []
         assert len(facts) <= 2, facts
         for text in [*headline.texts, *facts]:
             if text.startswith("The outage began"):
                 self.read(text.replace("The outage", "It"))
+                continue
+            if stop := re.fullmatch(r"Peer (\w) stopped by itself: its disk failed in .*", text):
+                assert self.crashed(f"peer {stop[1]}"), text
                 continue
             text = text[0].lower() + text[1:].removesuffix(".")
             if text.startswith(("later: ", "earlier: ")):
@@ -53,7 +60,8 @@ class ExperimentReader(Reader):
                 self.read_actions(re.sub("^(later|earlier), ", "", opening))
             self.read_result(result)
         said = f"{headline.texts[0]} {headline.cause}"
-        assert bool(re.search(r"(?<![Nn]o )(?<!further )[Oo]utage", said)) == bool(self.outages), said
+        if is_about_all:
+            assert bool(re.search(r"(?<![Nn]o )(?<!further )[Oo]utage", said)) == bool(self.outages), said
 
     # -- actions
 
@@ -61,14 +69,19 @@ class ExperimentReader(Reader):
         rest = text
         for pattern, check in (
             (r"leader killed (twice|three times)", self.leaders_were_killed),
-            (rf"{WHO} (?:restarted with an empty disk|wiped)", lambda who: self.was_done("wipe", who)),
-            (rf"(?:end of )?(slow disk|drifting clock)s? on {WHO}{FOR}", self.had_peer_fault),
+            (rf"{WHO} (?:restarted with (?:an empty disk|empty disks)|wiped)", lambda who: self.was_done("wipe", who)),
+            (rf"(end of )?{PEER_FAULT} on {WHO}{FOR}", self.had_peer_fault),
+            (rf"(end of )?rule that drops messages{FOR}", self.had_drop_rule),
+            (r"message from (peer \w) (dropped|delayed|duplicated)", lambda who, how: self.was_done(how, who)),
+            (r"(\w) (joins|leaves)", lambda who, how: self.was_done(how, who)),
+            (rf"{WHO} crashed", self.crashed),
+            (rf"{WHO} killed and restarted", self.was_bounced),
             (r"(election forced) at (peer \w)", self.was_done),
             (r"client started", lambda: any(self.start <= time < self.end for _, time in self.ledger.clients)),
-            (r"(timers aligned)", self.was_done),
-            (r"(planned transfer) to (\w)", self.was_done),
-            (r"(\w) (added to|removed from) the voters", lambda who, how: self.was_done(how, who)),
-            (rf"{WHO} (killed|down|frozen|isolated|split off)(?: and restarted)?{FOR}", self.had_fault),
+            (r"(timers aligned|client stopped)", self.was_done),
+            (r"(planned transfer) to (\w)", lambda what, who: self.was_done(what, who, delay=1)),
+            (rf"{NAMES} (added to|removed from)(?: the voters)?", self.voters_changed),
+            (rf"{WHO} (killed|down|frozen|isolated|split off){FOR}", self.had_fault),
             (rf"{WHO} (restarted|thawed|reconnected)", self.was_repaired),
             (rf"(?:network|{WHO}) partly (?:split|isolated){FOR}", lambda *_: any(look.cut for look in self.looks)),
             (rf"network split(?: into (\d) parts)?{FOR}", self.was_split),
@@ -96,14 +109,20 @@ class ExperimentReader(Reader):
     def peers_of(self, who):
         if who.startswith("all peers in"):
             return set(PLACES[who.split()[-1]])
-        return set(self.ledger.names) if who.startswith("all") else names_in(who)
+        if who.startswith(("all", "both")):
+            assert who == ("both peers" if len(self.ledger.names) == 2 else f"all {len(self.ledger.names)} peers")
+            return set(self.ledger.names)
+        if who[0].isdigit():
+            [peers] = {look.down for look in self.looks if len(look.down) == int(who[0])}
+            return peers
+        return names_in(who)
 
     def is_in_state(self, look, peers, state):
         if state in ("killed", "down", "restarted"):
             return peers <= look.down
         if state in ("frozen", "thawed"):
             return peers <= look.frozen
-        return all((one, other) in look.cut for one in peers for other in set(self.ledger.names) - peers)
+        return all((one, other) in look.cut for one in peers for other in look.indexes.keys() - peers)
 
     def had_fault(self, who, state, length):
         peers = self.peers_of(who)
@@ -112,13 +131,31 @@ class ExperimentReader(Reader):
             leader, count = re.match(r"(?:leader (\w)(?: and (\d) others)?)?", who).groups()
             is_counted = not count or len(after.down - before.down) == int(count) + 1
             # Overlapping faults can keep the same links cut, so only the DataFrame has the length of each one.
-            lengths = self.ledger.timeline.faults().duration if state in ("isolated", "split off") else [end - start]
-            has_length = not length or any(rounds_to(length, one) for one in lengths)
+            lengths = self.ledger.timeline.faults().duration if state in ("isolated", "split off") else []
+            has_length = not length or any(rounds_to(length, one) for one in [end - start, *lengths])
             if (not leader or leader in before.leaders) and is_counted and has_length:
                 return True
-        return False
+        return state == "killed" and self.was_bounced(who)
+
+    def crashed(self, who):
+        """Only a failing disk makes a peer stop by itself in these runs."""
+        failing = {peer for _, what, peer in self.ledger.done if what == "failing disk"}
+        has_stopped = any(names_in(who) <= new.down - old.down for old, new in self.changes())
+        return names_in(who) <= failing and has_stopped and self.had_fault(who, "down", None)
+
+    def was_bounced(self, who):
+        """No ``Look`` shows a peer as down if it is restarted at once."""
+        return bool(set(self.times_of("kill", who)) & set(self.ledger.recoveries)) and self.was_done("kill", who)
+
+    def voters_changed(self, names, how):
+        """The headline dates a change by its commit, a little after the leader has adopted it."""
+        old, new = self.ledger.at(max(0, self.start - 0.5)).voters, self.looks[-1].voters
+        return names_in(names) == (new - old if how == "added to" else old - new)
 
     def was_repaired(self, who, how):
+        if how == "reconnected":  # Some of the links may have been healed earlier.
+            changes = [(old, new) for old, new in self.changes() if old.cut and not new.cut]
+            return any(self.peers_of(who) <= {src for src, _ in old.cut} for old, _ in changes)
         spans = self.spans(lambda look: self.is_in_state(look, self.peers_of(who), how))
         return any(end <= self.end for _, _, end in spans)
 
@@ -139,24 +176,37 @@ class ExperimentReader(Reader):
         has_length = not length or any(rounds_to(length, one) for one in self.ledger.timeline.faults().duration)
         return has_length and any(names_in(links) <= set(pair) for look in self.looks for pair in look.cut)
 
-    def had_setting(self, has_ended, setting, length):
+    def had_setting(self, has_ended, setting, where, length):
         def has_it(look):
-            return any(one.startswith(setting.partition(" at ")[0]) for one in look.settings)
+            if where and where.endswith("links"):
+                links = [one for one in look.settings if re.fullmatch(f"{setting} on link .→.", one)]
+                return len(links) >= int(where.split()[1])
+            return setting + (where or "") in look.settings
 
         times = [time for _, *edges in self.spans(lambda look: look.settings) for time in edges]
         has_length = not length or any(rounds_to(length, last - first) for first in times for last in times)
         has_end = not has_ended or any(has_it(old) and old.settings != new.settings for old, new in self.changes())
         return any(map(has_it, self.looks)) and has_length and has_end
 
-    def had_peer_fault(self, what, who, length):
-        starts = [time for time, done, peer in self.ledger.done if done == what and peer in names_in(who)]
-        ends = self.ledger.recoveries
-        return starts and (not length or any(rounds_to(length, end - start) for start in starts for end in ends))
+    def had_peer_fault(self, has_ended, what, who, length):
+        for start in self.times_of(what, who):
+            end = min((time for time in self.ledger.recoveries if time >= start), default=math.inf)
+            has_role = not who.startswith("leader") or names_in(who) <= self.ledger.at(start - 1e-9).leaders
+            has_end = end <= self.end or not (has_ended or length)
+            if start <= self.end and end >= self.start and has_role and has_end:
+                return not length or rounds_to(length, end - start)
+        return False
 
-    def was_done(self, what, who=""):
-        # A transfer and a change of the voters take effect a little after the call.
-        recent = [(done, peer) for time, done, peer in self.ledger.done if self.start - 1 <= time <= self.end]
-        return (what, "".join(names_in(who))) in recent
+    def had_drop_rule(self, has_ended, length):
+        return self.had_peer_fault(has_ended, "drop rule", "", length)
+
+    def times_of(self, what, who):
+        """Returns the times at which a step was performed on exactly these peers, or on any if ``who`` is empty."""
+        steps = [(time, peer) for time, done, peer in self.ledger.done if done == what]
+        return [time for time, _ in steps if not who or names_in(who) == {peer for at, peer in steps if at == time}]
+
+    def was_done(self, what, who="", delay=0):
+        return any(self.start - delay <= time <= self.end for time in self.times_of(what, who))
 
     # -- results
 
@@ -171,10 +221,11 @@ class ExperimentReader(Reader):
             (r"before it, there (?:was|were) (.*)", self.came_before),
             (rf"(?:(?:an )?outage of )?(at least )?{TIME}", lambda *length: self.total("1", *length)),
             (rf"outage ended after {TIME}", lambda text: self.total("1", None, text) and self.over[0][1] <= self.end),
-            (rf"outage (?:for|has lasted) (at least )?{TIME} so far", self.is_still_out),
+            (rf"outage (?:for|has lasted) (at least )?{ELAPSED} so far", self.is_still_out),
             (rf"(\d+) outages, (at least )?{TIME} in all", self.total),
             (r"no further outage", lambda: self.outages[-1][1] < self.end),
             (r"(\d+) (write|read|request)s? (?:was |were )?(?:committed|answered)(?: and (.*))?", self.succeeded),
+            (r"(write|read|request)s being (?:committed|answered)(?: and (.*))?", self.are_succeeding),
             (rf"{NAMES} discarded (\d+) (?:uncommitted )?entr(?:y|ies)", self.discarded),
             (rf"{NAMES} caught up(?: on (up to )?(\d+) entr(?:y|ies))?", self.caught_up),
             (rf"{NAMES} fell behind(?: by (up to )?(\d+) entr(?:y|ies))?", self.fell_behind),
@@ -210,15 +261,30 @@ class ExperimentReader(Reader):
         return self.outages[-1][1] == math.inf and self.read_result(rest)
 
     def succeeded(self, count, noun, rest):
-        frame = self.part.queries() if noun == "read" else self.part.commands()
-        is_counted = int(count) == sum(frame.outcome == ("committed" if noun == "write" else "answered"))
+        if noun == "read":  # An excerpt omits the reads that began before it.
+            is_counted = int(count) == sum(self.timeline.queries().answered.between(self.start, self.end))
+        else:
+            is_counted = int(count) == sum(
+                self.part.commands().outcome == ("committed" if noun == "write" else "answered")
+            )
         return is_counted and (not rest or self.read_result(rest))
+
+    def are_succeeding(self, noun, rest):
+        recent = [call for call in self.ledger.answers if call.ret >= max(self.start, self.end - self.election)]
+        nouns = {
+            "request" if self.ledger.is_node else "read" if call.input == ("value",) else "write" for call in recent
+        }
+        is_now = self.is_live and self.end == self.ledger.end and self.ledger.has_client()
+        is_out = any(end == math.inf for _, end in self.outages)
+        return is_now and not is_out and noun in nouns and (not rest or self.read_result(rest))
 
     def discarded(self, names, count):
         gone = [(peer, entry) for time, peer, entry in self.ledger.discards if self.start <= time <= self.end]
         return names_in(names) == {peer for peer, _ in gone} and int(count) == len({entry for _, entry in gone})
 
     def lags(self, look, names, up_to, count):
+        if not names_in(names) <= look.indexes.keys():  # A peer cannot lag before it has joined.
+            return False
         lags = {look.committed - look.indexes[name] for name in names_in(names)}
         return min(lags) > 0 and (not count or (max(lags) == int(count) and bool(up_to) == (len(lags) > 1)))
 
@@ -226,13 +292,14 @@ class ExperimentReader(Reader):
         for old, new in self.changes():
             is_repair = old.down - new.down or old.frozen - new.frozen or old.cut - new.cut
             is_repair = is_repair or old.settings - new.settings or new.time in self.ledger.recoveries
+            is_repair = is_repair or new.time in self.times_of("joins", names) + self.times_of("wipe", "")
             has_them = all(self.looks[-1].indexes[name] >= old.committed for name in names_in(names))
             if is_repair and has_them and (self.lags(old, names, *lag) or self.lags(new, names, *lag)):
                 return True
         return False
 
     def fell_behind(self, names, *lag):
-        return self.lags(self.looks[-1], names, *lag) and not names_in(names) & self.looks[-1].down
+        return self.lags(self.looks[-1], names, *lag) and names_in(names) <= self.looks[-1].terms.keys()
 
     def slowdown(self):
         """The headline does not state which intervals it compares, so they are taken from the finding."""
@@ -245,9 +312,11 @@ class ExperimentReader(Reader):
         return means[1] > 1.5 * means[0] and all(not text or rounds_to(text, mean) for text, mean in zip(texts, means))
 
     def sped_up(self, *texts):
-        repair = max(time for time in self.ledger.recoveries if time <= self.end)
-        means = self.mean_wait(self.start, repair), self.mean_wait(repair, self.end)
-        return means[0] > 3 * means[1] and all(not text or rounds_to(text, mean) for text, mean in zip(texts, means))
+        for repair in (time for time in self.ledger.recoveries if self.start < time <= self.end):
+            means = self.mean_wait(self.start, repair), self.mean_wait(repair, self.end)
+            if means[0] > 3 * means[1] and all(not text or rounds_to(text, mean) for text, mean in zip(texts, means)):
+                return True
+        return False
 
     def commits_fell(self, *texts):
         at = self.ledger.at

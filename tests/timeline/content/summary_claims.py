@@ -10,6 +10,7 @@ from tests.timeline.headline_ledger import PLACES
 
 TRIED = "tried several peers, and its first peer"
 TIME = r"([\d.]+ m?s)"
+ELAPSED = r"((?:about |under )?[\d.]+ m?s)"
 HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
 COUNTS = {word: number for number, word in NUMBERS.items()}
 
@@ -22,14 +23,14 @@ def rounds_to(text, value):
 
 
 def names_in(text):
-    return set(re.findall(r"\b[a-e]\b", text))
+    return set(re.findall(r"\b[a-f]\b", text))
 
 
 class Reader:
     """Checks the texts that describe a window. ``read`` removes each claim that it verifies, and nothing may remain."""
 
-    def __init__(self, ledger, timeline, start, end, is_exact):
-        self.ledger, self.start, self.end = ledger, start, end
+    def __init__(self, ledger, timeline, start, end, is_exact, is_live=False):
+        self.ledger, self.start, self.end, self.is_live = ledger, start, end, is_live
         self.election, self.rows_from = election_time(timeline.meta), timeline.start
         self.known_from = 0 if "window" in timeline.meta else timeline.start  # of outages and waits
         first_election, *outages = ledger.outages()
@@ -46,7 +47,8 @@ class Reader:
         calls = ledger.timeline.commands().query("outcome not in ('committed', 'answered', 'pending')")
         outcomes = calls.outcome[(calls.submitted + calls.waited).between(start, end)]
         self.unknown = sum(outcomes == "unknown")
-        self.failed = len(outcomes) - self.unknown
+        reads = ledger.timeline.queries().query("outcome not in ('answered', 'pending')")
+        self.failed = len(outcomes) - self.unknown + sum((reads.submitted + reads.waited).between(start, end))
 
     def reaching(self, periods):
         return [(first, last) for first, last in periods if first <= self.end and last >= self.start]
@@ -60,9 +62,9 @@ class Reader:
                 rf"(?:[Aa] client was (?:stuck|failing)|, (?:one|a) client) for (at least )?{TIME}(?: in a row)?",
                 self.waited,
             ),
-            (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{TIME} so far", self.waits_still),
+            (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{ELAPSED} so far", self.waits_still),
             (rf"(?:, (?=\d))?(\d) of (\d) clients (?:were {HELD} )?for up to {TIME}{PARTIAL}", self.several_waited),
-            (rf"(\d) of (\d) clients have been {HELD} for up to {TIME} so far{PARTIAL}", self.several_wait_still),
+            (rf"(\d) of (\d) clients have been {HELD} for up to {ELAPSED} so far{PARTIAL}", self.several_wait_still),
             (rf"(\d) of (\d) clients are still {HELD}", self.are_waiting),
             (r"[Ii]n the longest wait, the client's peer (\w) ([^.]*)", self.peer_was),
             (rf"requests waited up to {TIME} (?:under faults|(?:during|with) (.*))", self.slowest_call),
@@ -71,7 +73,7 @@ class Reader:
             (r"It coincided with ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
             (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
-            (rf"(?:The cluster has been out of|No) service for (at least )?{TIME} so far", self.is_still_out),
+            (rf"(?:The cluster has been out of|No) service for (at least )?{ELAPSED} so far", self.is_still_out),
             (rf"(An|\d+) earlier outages? lasted (at least )?{TIME}(?: in all)?", self.total),
             (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
@@ -134,7 +136,11 @@ class Reader:
         if at_least:
             seconds = float(text.split()[0]) / (1000 if "ms" in text else 1)
             return self.known_from and self.ledger.end - start >= seconds - 0.05
-        return rounds_to(text, self.ledger.end - start)
+        if text == "under 1 s":
+            return self.ledger.end - start < 1
+        if self.is_live and not text.startswith("about"):  # Longer durations are rounded down.
+            return text == f"{int(self.ledger.end - start)} s"
+        return rounds_to(text.removeprefix("about "), self.ledger.end - start)
 
     def overlapped(self, faults):
         waits = [(max(first, self.rows_from), last - 1e-9) for first, last in self.waits]
@@ -187,7 +193,7 @@ class Reader:
             return first <= self.known_from
         before, after = self.ledger.at(first - 1e-9), self.ledger.at(first)
         beginning = re.split(" while |, then ", why)[0]
-        for names, verb in re.findall(r"((?:\b[a-e]\b(?:, | and )?)+) (?:was|were) (killed|frozen)", beginning):
+        for names, verb in re.findall(r"((?:\b[a-f]\b(?:, | and )?)+) (?:was|were) (killed|frozen)", beginning):
             assert names_in(names) <= (after.down - before.down if verb == "killed" else after.frozen - before.frozen)
         return all(name in before.leaders for name in re.findall(r"the leader (\w)\b", beginning))
 

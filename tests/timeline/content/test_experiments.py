@@ -22,6 +22,8 @@ STEPS = SimpleNamespace(
     client=lambda cluster: cluster.client(every=0.5),
     kill_leader=lambda cluster: cluster.kill(cluster.leader()),
     wipe=lambda cluster, peer: cluster.restart(peer, wipe=True),
+    slow_link=lambda cluster, *ends: setattr(cluster.link(*ends), "latency", 0.05),
+    leave=lambda cluster, peer: cluster[peer].group.leave(),
     split=lambda cluster, *sides: cluster.partition(*map(set, sides)),
     administer=lambda cluster, method, peer: ignore(getattr(cluster["d"].group, method)(peer)),
 )
@@ -61,6 +63,16 @@ WHOLE_RUNS = {
     "kill e; write; 2": "Peer e killed: 1 write committed and no outage",
     "kill e; write; 1; restart e; 3": "Peer e down for 1 s: e caught up on 1 entry / 1 write was committed.",
     "write; 1; kill e; 1; wipe e; 3": "Peer e restarted with an empty disk: e caught up on 1 entry / *",
+    "kill d; wipe d; 5": "Leader d restarted with an empty disk: ? elected after *",
+    "kill d; 5; wipe d; 3": "Leader d down for 5 s: ? elected after *",
+    "kill a b; write; 1; recover; 3; kill d; 5": "Leader d killed: * / Earlier, peers a and b restarted: *",
+    "split de; feed; 9; heal; 3": "* / Peers d and e discarded 1 uncommitted entry. *",
+    "add_peer f; 2; split abc def; 5": "Network split into 2 parts: *",
+    "kill a; write; 1; set_latency 0.09; 3": "Peer a killed, then 90 ms latency: 1 write committed and no outage",
+    "set_latency 0.05 a; 3": "50 ms latency at a: no outage",
+    "slow_link a b; 3": "50 ms latency on link a→b: no outage",
+    "leave a; write; 3; drift b 1.1; 4": "a leaves, then drifting clock on peer b: 1 write committed and no outage",
+    "isolate b; 3; heal; kill b; wipe b; 3": "*eer b isolated for 3 s*",
     "cut d e; write; 5": "Link d–e cut: e fell behind by 1 entry / 1 write was committed.",
     "split de; 5": "Leader d and peer e split off: ? elected after an outage of # s",
     "split ab cd e; 5": "Network split into 3 parts: outage for 5 s so far",
@@ -90,6 +102,8 @@ WINDOWS = {
     "kill a; 12; administer remove_voter a; 3": "a removed from the voters: no outage",
     "kill a b c; 12; freeze e; 3": "*: outage for 15 s so far / The outage began when a, b and c were killed*",
     "kill a; freeze b; 12; recover; 3": "Faults repaired: no outage",
+    "set_loss 0.01 a; set_loss 0.02 b; 12; recover; 3": "Faults repaired: no outage",
+    "kill a; 12; restart a; kill b; 3": "Peer a restarted and peer b killed: no outage",
     "set_loss 0.01; 12; set_loss 0.02; 3": "2 % packet loss: no outage",
     "client; set_latency 0.2; 20; recover; 9": "End of 200 ms latency: mean wait fell from # ms to # ms / *",
 }
@@ -164,6 +178,11 @@ async def test_feed_that_has_returned_is_not_marked_as_a_wait_but_a_later_write_
 
     cluster = await played("isolate d; feed; 1; write; 8")
     assert [(band.start, band.open) for band in bands_of(cluster.timeline) if band.noun] == [(11, True)]
+
+
+@virtual
+async def test_feed_that_has_returned_is_not_the_longest_request():
+    assert_reads(headline_of((await played("isolate d; feed; 15")).timeline, 20), "With peer d isolated: no outage")
 
 
 @virtual

@@ -51,7 +51,7 @@ class Action(NamedTuple):
     end: float
     bars: Sequence[Bar] = ()  # For ``FAULT``, ``REPAIR`` and ``MARK``.
     peers: frozenset[str] = frozenset()  # The peers or links that it affected; for ``VOTERS``, the added voters.
-    leader: str = ""  # For ``FAULT``: the leader at that time.
+    leader: str = ""  # For ``FAULT`` and ``WIPE``: the leader at that time.
     is_self_stop: bool = False  # For ``FAULT``: a peer went down because of its own error.
     verb: str = ""  # For ``MOMENTARY``; for ``CLIENT``, "started" or "stopped".
     removed: frozenset[str] = frozenset()  # For ``VOTERS``.
@@ -83,7 +83,8 @@ def experiment_in(window: Window) -> Experiment | None:
     for instant in _of_rows(rows):
         implied = [action for action in actions if instant.kind is ActionKind.WIPE and _is_implied_by(instant, action)]
         actions = [action for action in actions if action not in implied]
-        actions.append(instant._replace(start=min(action.start for action in [instant, *implied])))
+        first = min([*implied, instant], key=attrgetter("start"))
+        actions.append(instant._replace(start=first.start, leader=first.leader))
     actions += _of_marks(window, [bar for bar in bars if bar.style == MARK])
     if len(actions) > MAX_ACTIONS:
         return None
@@ -183,9 +184,11 @@ def _of_rows(rows: Sequence[Row]) -> Iterator[Action]:
 
 
 def _is_implied_by(wipe: Action, action: Action) -> bool:
-    """Whether an action only kills or restarts the one follower that is wiped."""
+    """Whether an action only restarts the wiped peers, or kills them at that moment. One follower may die earlier."""
+    if {bar.subject for bar in action.bars} != {DOWN}:
+        return False
     is_one_follower = len(action.peers) == 1 and action.leader not in action.peers
-    return is_one_follower and action.peers == wipe.peers and action.end == wipe.start
+    return (is_one_follower or action.start == action.end) and action.peers == wipe.peers and action.end == wipe.start
 
 
 def _of_marks(window: Window, marks: Sequence[Bar]) -> Iterator[Action]:

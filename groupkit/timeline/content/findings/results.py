@@ -14,6 +14,7 @@ from groupkit.timeline.analysis.downtime.evidence import Evidence
 from groupkit.timeline.analysis.downtime.phases import Phase, analyse
 from groupkit.timeline.analysis.leaderships import LeaderSpan
 from groupkit.timeline.analysis.outages import Outage
+from groupkit.timeline.analysis.period_log import ABSENT
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.stored_outages import cut_to
@@ -21,6 +22,7 @@ from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import DOWN
 from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.findings.actions import ActionKind, Experiment, affected_by
+from groupkit.timeline.content.findings.ending import peers_in_period
 from groupkit.timeline.content.findings.window import Window, duration_of
 from groupkit.timeline.schema import TIME
 
@@ -135,7 +137,8 @@ def _lag(window: Window, time: float, suspects: frozenset[str] = frozenset()) ->
         index = _index(window, peer, time)
         if index < (newest if peer in suspects else min(older, newest)):
             entries[peer] = newest - index
-    return Lag(time, entries)
+    absent = peers_in_period(window.run, time, ABSENT) if entries else ()  # They have left, or have yet to join.
+    return Lag(time, {peer: count for peer, count in entries.items() if peer not in absent})
 
 
 def _index(window: Window, peer: str, time: float) -> int:

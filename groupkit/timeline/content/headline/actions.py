@@ -112,10 +112,9 @@ def _fault_text(run: Recording, action: Action, word_for_down: str) -> str:
 
 
 def _repair_text(run: Recording, action: Action) -> str:
-    subjects = {fault.subject for fault in action.bars}
-    if len(subjects) > 1:
+    if len({(fault.subject, fault.setting) for fault in action.bars}) > 1:
         return "faults repaired"
-    [subject] = subjects
+    subject = action.bars[0].subject
     if subject in REPAIR_TEXTS:
         return REPAIR_TEXTS[subject].format(who=_who(run, action))
     if subject in OF_LINKS:

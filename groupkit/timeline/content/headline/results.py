@@ -208,7 +208,8 @@ class Results:
         found, seconds = self._found, self._found.calm.longest_call
         if self._outages or found.stuck or found.slowdown or found.calm.calls_failed:
             return
-        is_slowed = any(fault.subject in SLOWING_SUBJECTS for fault in self._experiment.faults)
+        slowing = [fault for fault in self._experiment.faults if fault.subject in SLOWING_SUBJECTS]
+        is_slowed = any(self._attempts.responses.latency(fault.start, self._window.end).requests for fault in slowing)
         is_notable = seconds > (0 if is_slowed else NOTABLE_WAIT_TIMEOUTS * self._timeout)
         if is_notable and not found.calm.includes_first_election:
             text = f"requests waited up to {length_text(seconds)}"
