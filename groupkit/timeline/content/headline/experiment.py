@@ -90,8 +90,11 @@ def _openings(
 def _short_text(run: Recording, actions: Sequence[Action], result: Result) -> str:
     """Words actions without their durations. If a fault had ended before the result, its repair is named instead."""
     named = []
+    remainders = {(bar.start, bar.subject) for action in actions for bar in action.bars if bar.is_partly_healed}
     for action in actions:
         is_over = action.kind is ActionKind.FAULT and action.start < action.end <= result.start + SIMULTANEOUS
+        if is_over and (action.end, action.bars[0].subject) in remainders:
+            continue  # It was not repaired in full, and another action names what remains.
         named.append(
             Action(ActionKind.REPAIR, action.end, action.end, action.bars, action.peers) if is_over else action
         )
