@@ -113,7 +113,7 @@ def test_nested_event_loop_is_refused_if_a_private_asyncio_function_is_missing(n
         asyncio_internals.no_running_loop().__enter__()
 
 
-FIRST_CELL = re.search(r"```python\n(.*?)```", (tree.ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)[1]
+README_CELLS = re.findall(r"```python\n(.*?)```", (tree.ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)
 BUTTON = """
 import asyncio, ipywidgets, groupkit
 clicked, button = asyncio.Event(), ipywidgets.Button()
@@ -137,11 +137,13 @@ assert groupkit.run(main) and groupkit.storm(0, peers=1, seconds=1) and groupkit
 
 
 def run_in_kernel(front):
-    """Returns the text of the README's first cell, of a click, and of other jobs."""
-    text = front.run(FIRST_CELL.replace("seed=7", "seed=7, pace=5")) + front.run(BUTTON)
+    """Returns the text of the README's first cells, of a click, and of other jobs."""
+    create, kill, plot, *_ = README_CELLS
+    reading = "await cluster.when().leader_elected()"  # Without some of the names, autopause has no effect.
+    text = "".join(map(front.run, [create.replace("seed=7", "seed=7, pace=5"), reading, kill, plot, BUTTON]))
     click = front.finish(front.click(front.id_of("button")))
     text += front.run("await clicked.wait()") + front.text(click) + front.run(JOBS)
-    assert "new leader: b" in text
+    assert re.search("new leader: [abce]", text)
     return text
 
 

@@ -21,7 +21,7 @@ def reveal(monkeypatch):
     """Forgets earlier guesses, and returns a function that reveals a result and returns the output."""
     outputs = []
     monkeypatch.setattr(predict, "_guesses", {})
-    monkeypatch.setattr(predict, "display", lambda output, raw: outputs.append(output))
+    monkeypatch.setattr("IPython.display.display", lambda output, raw: outputs.append(output))
 
     def reveal(guess, result, kind="plain"):
         guess.reveal(result)

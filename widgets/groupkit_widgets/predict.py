@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
-from IPython.display import display
 from ipywidgets import HTML, Button, HBox, VBox
 
 from groupkit_widgets.exports import in_document_cell
@@ -163,6 +162,8 @@ class Predict(VBox):
 
     def _display_answer(self, output: dict[str, str]) -> None:
         """Displays the output of ``reveal``. The documentation site replaces this method to fold the answer."""
+        from IPython.display import display  # The site's playground imports this package without IPython.
+
         display(output, raw=True)  # type: ignore[no-untyped-call]
 
     def _on_click(self, choice: str, _button: Button) -> None:

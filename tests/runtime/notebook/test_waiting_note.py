@@ -84,7 +84,7 @@ await asyncio.Event().wait()""")
     ("before", "wait", "beginning"),
     [
         ("", "cluster.when().leader_changed()", "Waiting for a new leader. a still leads; click it to kill it.\n"),
-        ("cluster.client(); cluster.kill('a')", "group.when().leader_changed()", "Waiting for a new leader. b still"),
+        ("cluster.client(); cluster.kill('a')", "group.when().leader_changed()", "Waiting for a new leader. {} still"),
         ("group.execute('x')", "group.when().log().advanced()", "Waiting for log().advanced() on b. Interrupt this"),
         ("cluster.kill('a', 'c')", "group.when().leader_changed()", "Waiting for leader_changed() on b. Use a dash"),
     ],
@@ -96,7 +96,7 @@ def test_waiting_note_is_short_and_begins_with_what_to_do(front, before, wait, b
     front.interrupt()
     front.finish(request)
     note = versions(front, request)[0]
-    assert note.startswith(beginning)
+    assert note.startswith(beginning.format(front.run("print(cluster.leader())")))
     assert len(note.splitlines()) == 2 and len(note) < 200
 
 

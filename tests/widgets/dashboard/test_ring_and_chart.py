@@ -177,7 +177,7 @@ def test_ring_moves_as_few_peers_as_possible_to_group_the_sides_of_a_partition()
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @virtual
-async def test_chart_rows_keep_their_positions_and_the_commit_label_matches_the_selected_time(seed):
+async def test_chart_rows_keep_their_order_and_the_commit_label_matches_the_selected_time(seed):
     rng, cluster = random.Random(seed), Cluster(5, machine=Counter, seed=seed)
     writer, places, counts = FrameWriter(cluster, says=False, messages=False), {}, {}
     page = Page(writer.full(cluster))
@@ -192,7 +192,10 @@ async def test_chart_rows_keep_their_positions_and_the_commit_label_matches_the_
             page.take({**writer.delta(cluster), "chart": [0, cluster.clock.now, 460, 220, False, shown]})
             names = {lane["name"] for lane in page.lanes}
             now = {shape["text"]: shape["y"] for shape in page.shapes if shape.get("text") in names}
-            assert places.items() <= now.items() or {"Client stuck", "Client failing"} & places.keys() - now.keys()
+            assert places == now or places.keys() != now.keys()  # Only a lane that comes or goes moves the others.
+            assert places.keys() - now.keys() <= {"Client stuck", "Client failing"}
+            kept = places.keys() & now.keys()
+            assert sorted(kept, key=places.get) == sorted(kept, key=now.get) and min(now, key=now.get) == "Leader"
             places = now
             assert page.plot[1]["text"] == str(counts[shown])
 
