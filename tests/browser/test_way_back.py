@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.test_lecture_views import CELLS, PATIENCE, Lecture
+from tests.browser.lecture import CELLS, PATIENCE, Lecture
 
 pytestmark = pytest.mark.browser
 

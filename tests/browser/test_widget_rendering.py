@@ -51,6 +51,7 @@ async def all_widgets():
         "LivePlot": lambda cluster: LivePlot(cluster, lambda ax: ax.set_axis_off()),
     }
     names = [name for name in groupkit_widgets.__all__ if isinstance(getattr(groupkit_widgets, name), type)]
+    names.remove("Predict")  # It consists of plain ipywidgets, which this page cannot render.
     return [await opened(name, special.get(name, getattr(groupkit_widgets, name))(cluster), cluster) for name in names]
 
 
