@@ -114,6 +114,16 @@ def test_live_plot_is_redrawn_for_the_time_at_which_the_clock_waits(notebook):
     notebook.front.wait_text(request, f"drawn at {notebook.value('cluster.clock.now')}")
 
 
+def test_live_plot_shows_the_final_state_if_a_cell_ends_before_its_timer_redraws_it(notebook):
+    notebook.run(
+        "drawn = []; plot = LivePlot(cluster.when(), lambda ax: drawn.append(cluster.clock.now))\n"
+        "plot._updater._wanted = lambda: False"  # The timer does not redraw.
+    )
+    notebook.run("cluster.clock.resume()")
+    notebook.run("plot._updater._pause_ends = 0")
+    assert notebook.value("drawn[-1] == cluster.clock.now")
+
+
 def test_static_image_of_an_earlier_dashboard_shows_the_end_of_its_play_out(notebook):
     notebook.run("cluster.kill('d'); dashboard")
     leader = notebook.value("cluster.leader()")
