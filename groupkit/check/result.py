@@ -135,7 +135,7 @@ class LinearizabilityResult:
         object.__setattr__(self, "_findings", findings)  # the class is frozen
 
     def __getstate__(self) -> dict[str, Any]:
-        # The search for the conflict can take seconds, so it is left to whoever displays the result. A user's model is
+        # The search for the conflict can take seconds, so it waits until the result is displayed. A user's model is
         # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
         findings = self._findings
         state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
