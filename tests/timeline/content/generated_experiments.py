@@ -51,6 +51,8 @@ OPENINGS = (
     *["fault"] * 2,
     "two peers",
     "nodes",
+    "power cut; wait; restart",
+    "power cut; wait; restart; wait; choose follower; restart",
 )
 
 
@@ -115,6 +117,7 @@ class Experiment:
             "kill majority": lambda: cluster.kill(*random.sample(ledger.names, len(ledger.names) - 1)),
             "lossy links": lambda: [setattr(cluster.link(*pair), "loss", 0.3) for pair in ("ab", "bc")],
             "power cut": lambda: cluster.kill(*ledger.names),
+            "restart": lambda: cluster.restart(peer),
             "wipe": self.wipe,
             "slow disk": lambda: cluster.slow_disk(peer, 0.2),
             "failing disk": lambda: cluster.fail_disk(peer),

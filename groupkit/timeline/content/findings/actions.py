@@ -1,7 +1,8 @@
 """Lists the *actions* in a window: the faults, repairs and administrative changes that a headline can name.
 
 A fault and its repair are one action. So are simultaneous faults of one kind, and the simultaneous repairs of faults
-that began before the window.
+that began before the window. If simultaneous faults are repaired in steps, as when one of three killed peers restarts,
+each step is an action of its own.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ class ActionKind(Enum):
     """What was done."""
 
     FAULT = auto()  # A fault with a duration began.
-    REPAIR = auto()  # Faults from before the window ended.
+    REPAIR = auto()  # Faults ended that began before the window, or that were repaired in steps.
     WIPE = auto()  # Peers restarted with empty disks at ``end``. For one follower, this includes its crash.
     MOMENTARY = auto()  # A fault without a duration, such as ``align_timers``.
     VOTERS = auto()  # The set of voters changed.
@@ -55,6 +56,11 @@ class Action(NamedTuple):
     is_self_stop: bool = False  # For ``FAULT``: a peer went down because of its own error.
     verb: str = ""  # For ``MOMENTARY``; for ``CLIENT``, "started" or "stopped".
     removed: frozenset[str] = frozenset()  # For ``VOTERS``.
+
+    @property
+    def is_repaired_in_steps(self) -> bool:
+        """Whether its faults ended at different times, or only some of them have ended."""
+        return len(set(map(_repair_time, self.bars))) > 1
 
 
 class Experiment(NamedTuple):
@@ -79,7 +85,9 @@ def experiment_in(window: Window) -> Experiment | None:
     begun = [bar for bar in faults if bar.start >= window.start]
     leaders = [bar for bar in bars if bar.style == LEADS]
 
-    actions = [*_repairs(window, earlier, begun), *_faults(begun, leaders, rows)]
+    new_faults = list(_faults(begun, leaders, rows))
+    repaired_in_steps = [bar for action in new_faults if action.is_repaired_in_steps for bar in action.bars]
+    actions = [*_repairs(window, earlier + repaired_in_steps, begun), *new_faults]
     for instant in _of_rows(rows):
         implied = [action for action in actions if instant.kind is ActionKind.WIPE and _is_implied_by(instant, action)]
         actions = [action for action in actions if action not in implied]
@@ -110,7 +118,8 @@ def affected_by(fault: Bar) -> frozenset[str]:
     if not fault.sides:
         return frozenset(filter(None, fault.members))
     *smaller, largest = sorted(fault.sides, key=len)
-    return frozenset(smaller[0]) if len(smaller) == 1 and len(smaller[0]) < len(largest) else frozenset()
+    has_two_unequal_sides = len(smaller) == 1 and len(smaller[0]) < len(largest)
+    return frozenset(smaller[0] if has_two_unequal_sides else ())
 
 
 def _fault_rows(window: Window) -> list[Row] | None:
@@ -151,7 +160,7 @@ def _faults(faults: Sequence[Bar], leaders: Sequence[Bar], rows: Sequence[Row]) 
         yield Action(
             ActionKind.FAULT,
             start,
-            end=max(math.inf if fault.lasts else fault.end for fault in alike),
+            end=max(map(_repair_time, alike)),
             bars=alike,
             peers=frozenset().union(*map(affected_by, alike)),
             leader=next((bar.leader for bar in leaders if bar.start <= start <= bar.end), ""),
@@ -159,17 +168,21 @@ def _faults(faults: Sequence[Bar], leaders: Sequence[Bar], rows: Sequence[Row]) 
         )
 
 
-def _repairs(window: Window, earlier: Sequence[Bar], begun: Sequence[Bar]) -> Iterator[Action]:
-    """Yields the repairs of the ``earlier`` faults. A bar also ends if its fault is replaced, or its peer removed."""
+def _repair_time(fault: Bar) -> float:
+    return math.inf if fault.lasts else fault.end
+
+
+def _repairs(window: Window, faults: Sequence[Bar], begun: Sequence[Bar]) -> Iterator[Action]:
+    """Yields the repairs of ``faults``. A bar also ends if its fault is replaced, or its peer removed."""
     periods, groups = periods_of(window.run.recorder), defaultdict(list)
-    for fault in earlier:
+    for fault in faults:
         successors = [bar for bar in begun if bar.start == fault.end]
         is_replaced = any(bar.members == fault.members and bar.subject in (fault.subject, DOWN) for bar in successors)
         is_removed = periods.voters_at(fault.end) != periods.voters_at(fault.end - TIME_TOLERANCE)
         if not (fault.lasts or is_replaced or is_removed):
             groups[fault.end].append(fault)
-    for time, faults in groups.items():
-        yield Action(ActionKind.REPAIR, time, time, faults, frozenset().union(*map(affected_by, faults)))
+    for time, repaired in groups.items():
+        yield Action(ActionKind.REPAIR, time, time, repaired, frozenset().union(*map(affected_by, repaired)))
 
 
 def _of_rows(rows: Sequence[Row]) -> Iterator[Action]:

@@ -64,9 +64,25 @@ def _last_change(action: Action, until: float) -> float:
 def first_lines(run: Recording, experiment: Experiment, actions: Sequence[Action], result: Result) -> list[str]:
     """Returns the alternatives for the first line, the longest first. The shortest ones name only the result."""
     detailed, short = _openings(run, experiment, actions, result)
-    pairs = [*product(detailed, result.phrases[:1]), *product([*short, ""], result.phrases)]
+    if _was_ended_by_repair(actions, result):
+        # A short opening can omit the repair, and "3 peers killed: e elected" suggests that a minority can elect.
+        pairs = [
+            *product(detailed[:1], result.phrases[:2]),
+            *product(short, result.phrases[-1:]),
+            *product([""], result.phrases),
+        ]
+    else:
+        pairs = [*product(detailed, result.phrases[:1]), *product([*short, ""], result.phrases)]
     texts = [f"{opening}: {phrase}" if opening else phrase for opening, phrase in pairs]
     return [_capitalised(text, run) for text in dict.fromkeys(texts)]
+
+
+def _was_ended_by_repair(actions: Sequence[Action], result: Result) -> bool:
+    """Whether the result is an outage that ended only after one of the named faults had been repaired."""
+    if result.outage is None or result.outage.open:
+        return False
+    faults = [bar for action in actions if action.kind is ActionKind.FAULT for bar in action.bars]
+    return any(not fault.lasts and result.start < fault.end <= result.end for fault in faults)
 
 
 def _openings(
@@ -95,9 +111,10 @@ def _short_text(run: Recording, actions: Sequence[Action], result: Result) -> st
         is_over = action.kind is ActionKind.FAULT and action.start < action.end <= result.start + SIMULTANEOUS
         if is_over and (action.end, action.bars[0].subject) in remainders:
             continue  # It was not repaired in full, and another action names what remains.
-        named.append(
-            Action(ActionKind.REPAIR, action.end, action.end, action.bars, action.peers) if is_over else action
-        )
+        if is_over and not action.is_repaired_in_steps:
+            named.append(Action(ActionKind.REPAIR, action.end, action.end, action.bars, action.peers))
+        else:
+            named.append(action)
     return actions_text(run, sorted(named, key=attrgetter("start")), is_short=True)
 
 
