@@ -18,7 +18,7 @@ from random import Random
 import numpy as np
 import pytest
 
-from groupkit import Cluster, Node, PeerId, Register, check, run
+from groupkit import Cluster, Node, NodeFailed, PeerId, Register, check, run
 from groupkit.check.models import RegisterSwap
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.script import Code
@@ -73,7 +73,7 @@ def test_acknowledged_change_to_a_durable_attribute_survives_a_restart(disk):
                 await cluster["a"].request(("keep", after))
                 assert disk != "slow" or cluster.clock.now - began > 0.09, (before, after)
                 if disk == "handler raises":
-                    with pytest.raises(Exception, match="ZeroDivisionError"):
+                    with pytest.raises(NodeFailed, match="ZeroDivisionError"):
                         await cluster["a"].request(("crash",))
                 else:
                     cluster.kill("a")

@@ -13,7 +13,18 @@ from random import Random
 
 import pytest
 
-from groupkit import AppFailed, ConsensusConfig, KeyValue, Node, Rules, StateMachine, VirtualTime, run, storm
+from groupkit import (
+    AppFailed,
+    ApplyFailed,
+    ConsensusConfig,
+    KeyValue,
+    Node,
+    Rules,
+    StateMachine,
+    VirtualTime,
+    run,
+    storm,
+)
 from groupkit.cluster.errors import QueryError
 from groupkit.experiments.storm.hash_seeds import HashSeed
 from groupkit.experiments.storm.plan import TIMINGS, draw_plan
@@ -151,7 +162,7 @@ def test_storm_cell_raises_the_error_of_the_state_machine(setup, shrunk):
 
     found = storm(0, machine=Sums, commands=wrong, peers=1, seconds=6, faults=["freeze"], setup=setup, shrink=shrunk)
     names = {}
-    with pytest.raises(Exception, match="unsupported operand"):
+    with pytest.raises(ApplyFailed, match="unsupported operand"):
         run(run_cell, found.cell, "cell", names)
     if shrunk:
         assert names["c"].clock.now == pytest.approx(found.shown.time, abs=0.001)

@@ -141,7 +141,7 @@ def divide(cluster):
 def test_storm_and_its_generated_script_fail_if_an_applications_command_crashes_the_state_machine():
     found = storm(0, setup=divide, machine=Divides, peers=3, seconds=3)
     assert "ZeroDivisionError" in found.harm
-    with pytest.raises(Exception, match="ZeroDivisionError"):
+    with pytest.raises(AppFailed, match="ZeroDivisionError"):
         exec(found.script, {})
 
 
