@@ -187,6 +187,7 @@ def test_drawn_linearization_points_lie_within_their_calls_and_follow_the_order(
     history = busy("register", 200, 6)
     result = linearizable(history, RegisterModel)
     effects = {bar.text: bar for bar in drawing(result, 1_000).bars}
+    assert result and len(result.order) == len(history)
     last = 0.0
     for operation in result.order:
         bar = effects[str(operation)]

@@ -130,7 +130,9 @@ def test_plot_rejects_a_string_as_headline_and_suggests_set_title():
 def test_commit_line_is_grey_and_flat_during_an_outage():
     timeline, _ = long_run(1)
     shapes = figure_shapes(timeline)
-    for left, right in spans(shapes, "band"):
+    bands = spans(shapes, "band")
+    assert len(bands) == len(timeline.outages()) > 0
+    for left, right in bands:
         middle = (left + right) / 2
         lines = [
             one for one in shapes if getattr(one, "width", 0) > 2 and one.points[0][0] < middle < one.points[-1][0]

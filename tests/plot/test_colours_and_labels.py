@@ -95,8 +95,9 @@ async def test_label_of_grouped_faults_counts_the_injected_faults(seed):
         await cluster.clock.advance(30)
     bars, verbs = content_of(cluster.timeline, 0, 30).faults, cluster.timeline.faults().verb
     for subject, verb in {"down": "kill", "frozen": "freeze", "isolated": "isolate"}.items():
-        if own := [bar for bar in bars if bar.subject == subject]:
-            assert int(shared_labels(own, "fault")[-1].split()[0]) == sum(verbs == verb)
+        own = [bar for bar in bars if bar.subject == subject]
+        shown = int(shared_labels(own, "fault")[-1].split()[0]) if own else 0
+        assert shown == sum(verbs == verb), verb
 
 
 @pytest.mark.slow

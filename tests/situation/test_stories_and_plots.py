@@ -33,9 +33,10 @@ def test_overwrite_analysis_states_its_assumption_that_peers_that_are_down_come_
 
 def test_explanation_of_how_logs_arose_mentions_the_final_term_exactly_if_no_log_contains_it():
     for logs in product(["1", "1 1", "2"], repeat=3):
-        if answer := Situation(logs).past():
-            last = int(answer.story[-1].split(":")[0].removeprefix("term "))
-            assert ("by term" in answer.why) == (last > int(max("".join(logs)))), logs
+        answer = Situation(logs).past()
+        assert answer, logs
+        last = int(answer.story[-1].split(":")[0].removeprefix("term "))
+        assert ("by term" in answer.why) == (last > int(max("".join(logs)))), logs
 
 
 @pytest.mark.parametrize("entry", [(), (1,), (1, "x", "y")])

@@ -73,7 +73,9 @@ async def won(seed, config=None, timeouts=(1, 2)):
 
 
 def test_cdf_of_a_single_run_is_a_vertical_line_from_zero_to_one():
-    for line in plot.cdf(quiet(won, {"timeouts": [1, 2]}, [3]), "time", by="timeouts").get_lines():
+    lines = plot.cdf(quiet(won, {"timeouts": [1, 2]}, [3]), "time", by="timeouts").get_lines()
+    assert len(lines) == 2
+    for line in lines:
         assert line.get_xdata().tolist() == [3.0, 3.0] and line.get_ydata().tolist() == [0.0, 1.0]
 
 
