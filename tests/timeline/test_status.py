@@ -70,12 +70,13 @@ def test_status_dataframe_equals_the_status_of_the_live_peers(kind, seed):
         lags = {name: row.pop("lag") for name, row in found[time].items()}
         assert found[time] == said, time
         if kind != "bonded":  # Under bonded quorum, a commit index can decrease.
-            highest = timeline.until(time).committed(corners=False).max().max() if time % 2 == 0 else None
+            reached = timeline.until(time).committed(corners=False).max() if time % 2 == 0 else None
             for name, peer in said.items():
                 best[name] = max(best.get(name, 0), peer["committed"])
-                if highest is not None:
+                if reached is not None:
+                    highest = reached.max()
                     assert lags[name] <= highest - best[name]  # a restart adds nothing
-                    assert lags[name] == highest - peer["committed"] or peer["committed"] < highest - lags[name]
+                    assert lags[name] == highest - reached[name]
         assert all(lag >= 0 for lag in lags.values())
     changes = timeline.status(every=None)
     assert changes.index.is_unique

@@ -92,4 +92,4 @@ def test_sweep_warns_if_the_executor_has_no_workers(monkeypatch):
         SweepWarning, match="Dask has no workers at the moment, so the sweep is waiting for one"
     ) as reported:
         assert len(quiet(drawn, {}, 4, Waiting())) == 4
-    assert reported[0].filename.endswith("functools.py") or reported[0].filename == __file__
+    assert [warning.filename for warning in reported] == [__file__]
