@@ -150,8 +150,13 @@ async def test_violation_of_a_node_invariant_has_its_time_text_timeline_and_even
     assert (violation.property, violation.time) == ("below_three", 3.0)
     assert violation.text == "below_three does not hold"
     assert str(violation) == "below_three violated at 3.000 s: below_three does not hold"
-    assert violation.timeline.end == 3.0 and violation.plot() is not None
-    assert [event.peer for event in violation.events]
+    assert violation.timeline.end == 3.0
+    assert "below_three violated" in [text.get_text() for text in violation.plot().texts]
+    assert [(event.time, event.peer, event.text) for event in violation.events[-3:]] == [
+        (2.0, "a", "a has seconds=2"),
+        (2.0, "b", "b has seconds=2"),
+        (3.0, "a", "a has seconds=3"),
+    ]
 
 
 @virtual

@@ -92,8 +92,10 @@ def test_each_plot_draws_into_the_axes_that_are_passed_and_returns_them(run: Mak
 @pytest.mark.parametrize("peers", [[], ["a"]])
 def test_each_plot_renders_a_run_without_events(story: Make, name: str, peers: list[str]) -> None:
     s = story(peers)
-    getattr(plot, name)(s.timeline).figure.canvas.draw()
-    getattr(plot, name)(s.at(2.0).timeline).figure.canvas.draw()
+    titles = {"elections": "Elections: 0 held, 0 won", "logs": "Logs at", "spacetime": "Messages: 0 from"}
+    title = titles.get(name, "No leader")
+    assert title in "\n".join(texts(getattr(plot, name)(s.timeline)))
+    assert title in "\n".join(texts(getattr(plot, name)(s.at(2.0).timeline)))
 
 
 @pytest.mark.parametrize("name", [n for n in TIMELINE_PLOTS if n != "logs"])

@@ -104,7 +104,10 @@ def test_different_states_have_different_fingerprints(name: str) -> None:
 
 
 def test_state_that_contains_iterators_and_lambdas_can_be_fingerprinted() -> None:
+    first, same, different = ([iter([1]), lambda: 1, value] for value in "xxy")
     assert fingerprint([iter([1]), lambda: 1])[1] > 0
+    assert fingerprint(first)[0] == fingerprint(same)[0] != fingerprint(different)[0]
+    assert list(first[0]) == [1], "fingerprinting must not consume the iterator"
 
 
 def test_fingerprinting_a_dense_object_graph_scales_with_its_references() -> None:

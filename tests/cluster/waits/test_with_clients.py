@@ -129,6 +129,7 @@ async def test_wait_is_not_failed_as_stuck_while_the_group_reacts_to_a_fault_tha
     cluster.client(rate=100, peer=leader)
     cluster.at(12, "freeze", follower)
     await cluster[leader].group.bonds().changed()  # resolves after some seconds without heartbeats
+    assert cluster[follower].frozen and follower not in cluster[leader].group.bonds()
 
 
 @script
