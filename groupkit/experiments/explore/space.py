@@ -599,6 +599,13 @@ class Space:
         """Returns the part of ``state`` that depends on the path to it."""
         return self._past.values[state >> self._past_shift & MASK]  # type: ignore[no-any-return]
 
+    def without_raft_past(self, states: Sequence[State]) -> list[State]:
+        """Returns ``states`` with an empty record of earlier leaders and commits."""
+        mask = self.past_mask
+        pasts = {state & mask for state in states}
+        changes = {bits: self._encode_past(self.past(bits)._replace(raft=0)) - bits for bits in pasts}
+        return [state + changes[state & mask] for state in states]
+
     def remembering(self, state: State, memory: int) -> State:
         """Returns ``state`` with the invariants' memory replaced by ``memory``."""
         past = self.past(state)

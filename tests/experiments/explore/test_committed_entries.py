@@ -99,7 +99,7 @@ def test_cluster_and_stepping_report_the_first_change_to_a_committed_entry():
     assert 8 < found.count(None) < 24
 
 
-def test_explore_finds_the_shortest_change_to_a_committed_entry():
+def test_explore_finds_the_shortest_change_to_a_committed_entry_without_adding_states():
     random, verdicts = Random(2), []
     for _ in range(25):
         edits = random.sample(EDITS, 3)
@@ -111,10 +111,7 @@ def test_explore_finds_the_shortest_change_to_a_committed_entry():
             assert (result.verdict, len(result.steps)) == ("broken", min(steps)), edits
         else:
             without = explore(Editor, 1, invariants=[one_leader_a_term], **given, progress=False)
-            assert result.verdict == "holds", edits
-            # States are added only to tell apart the paths on which a commit has since been forgotten.
-            can_forget = not {"restart", "go back", "discard"}.isdisjoint(edits)
-            assert result.states >= without.states if can_forget else result.states == without.states, edits
+            assert (result.verdict, result.states) == ("holds", without.states), edits
     assert 5 < verdicts.count("holds") < 20
 
 

@@ -194,3 +194,24 @@ def test_explore_finds_successive_leaders_of_one_term_in_the_built_in_raft():
     crashed = explore(start=elected, invariants=[has_a_leader], crashes=1, timers=0, progress=False)
     result = explore(start=crashed, losses=1, timers=0, progress=False)
     assert (result.verdict, result.why) == ("broken", "one_leader_a_term does not hold: c leads in term 1, as a did")
+
+
+def terms_are_not_negative(nodes):
+    return all(node.term >= 0 for node in nodes)
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+def test_remembering_leaders_and_commits_does_not_use_up_the_limit_of_states(seed):
+    random = Random(seed)
+    limits = {"timers": random.randint(2, 3), "crashes": random.randint(1, 2), "progress": False}
+    limits["requests"] = random.choice([{}, {"a": "x"}])
+    without_past = explore(Raft, 2, invariants=[terms_are_not_negative], **limits)
+    result = explore(Raft, 2, invariants=RAFT_SAFETY, most_states=without_past.states + 1, **limits)
+    assert (result.verdict, result.states) == ("holds", without_past.states)
+
+
+def test_report_on_the_builtin_raft_names_the_properties_that_were_not_checked():
+    result = explore(peers=2, timers=1, progress=False)
+    assert "Append-Only" in str(result) and "Append-Only" in result._repr_html_()
+    assert "Append-Only" not in " ".join(result.assumptions), "programs compare this attribute"
+    assert "Append-Only" not in str(explore(Raft, 2, timers=1, progress=False))

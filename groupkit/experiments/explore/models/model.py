@@ -284,6 +284,10 @@ class ProtocolModel(Protocol):
     def assumptions(self) -> Iterable[str]:
         """Returns sentences that describe what the search assumed about this protocol."""
 
+    def unchecked_properties(self) -> Sequence[str]:
+        """Returns the names of the safety properties that a cluster checks for this protocol, but a search does not."""
+        return ()
+
     def samples(self) -> Iterable[str]:
         """Returns a sentence for each kind of draw for which only some of the results were tried."""
         return ()
