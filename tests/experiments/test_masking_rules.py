@@ -99,6 +99,8 @@ def test_truncated_secret_is_masked_but_the_end_of_another_word_is_not():
     [
         (("set_password", "carol", "hunter2"), {"hunter2"}),
         ({"op": "set_password", "user": "carol", "new": "hunter2"}, {"hunter2"}),
+        (("set_password", "carol", "hunter2", 7), {"hunter2"}),
+        ({"op": "set_password", "value": "hunter2", "id": 3, "expires": None}, {"hunter2"}),
         (("put", ("carol", "password"), "hunter2"), {"hunter2"}),
         (("put", ("password", "carol"), "hunter2"), {"hunter2"}),
         (("cas", "password", "hunter1", "hunter2"), {"hunter1", "hunter2"}),

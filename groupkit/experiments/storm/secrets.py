@@ -114,7 +114,8 @@ def _beside_keys(text: str, *, to_collect: bool = False) -> Iterator[_Span]:
         if not to_collect or not (_follows(_FIRST_ITEM, text, start) or _follows(_OPERATION_FIELD, text, start)):
             yield from arguments
         elif start - 1 not in tuple_keys:  # It names the operation, rather than beginning a key.
-            yield from arguments[-1:]
+            with_strings = [span for span in arguments if _STRING.search(text, *span)]  # A request's id may follow.
+            yield from with_strings[-1:]
 
     for end in tuple_keys.values():
         if separator := _AFTER_KEY.match(text, end):
