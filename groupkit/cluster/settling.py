@@ -99,6 +99,10 @@ class _Changes:
         """Takes a new sample, and returns whether it differs from the previous one."""
         run = self._run
         hosts = _running_hosts(run.world)
+        for host in hosts:
+            if isinstance(host, NodeHost) and host.recorder is None and host.listener is None:
+                host.recording.record_changes()  # To save time, such a host does not do this after each handler.
+
         roles = _last_fault_at(run.world), len(run.scheduled_times), [_role_of(host) for host in hosts]
         indexes = [index for host in hosts for index in _indexes_of(host)]
         if roles != self._roles:

@@ -261,3 +261,16 @@ async def test_settling_does_not_wait_for_bonds_that_are_meant_never_to_time_out
     assert await seconds_to_settle(cluster) < 10
     cluster.set_loss(0.01)
     assert await seconds_to_settle(cluster) == pytest.approx(30)
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+@virtual
+async def test_own_protocol_settles_at_the_same_time_without_a_recording(seed):
+    outcomes = []
+    for record in True, False:
+        async with Cluster(5, node=textbook.Raft, seed=seed, record=record) as cluster:
+            await cluster.clock.settle()
+            cluster.kill(cluster.leader())
+            await cluster.clock.settle()
+            outcomes.append((cluster.clock.now, cluster.leader()))
+    assert outcomes[0] == outcomes[1]
