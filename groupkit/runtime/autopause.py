@@ -105,7 +105,8 @@ class AutoPause:
 
     def stop(self) -> None:
         """Ends any play-out, and stops following cells. Also called when the simulation shuts down."""
-        _active.pop(self._pump, None)
+        if (pump := self._pump_ref()) is not None:  # It is None if a finalizer closes the cluster.
+            _active.pop(pump, None)
         self.is_active = self.is_waiting = self._cell_has_acted = False
         self.skipped_seconds = 0.0
         self._last_actor = 0

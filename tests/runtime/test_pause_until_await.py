@@ -1,10 +1,12 @@
 """Tests ``clock.pause(until="await")`` and the ``autopause`` argument in scripts."""
 
 import asyncio
+import gc
 
 import pytest
 
 from groupkit import Cluster, Counter, Network
+from groupkit.cluster.network import run_of
 from tests.fake_time import in_wall_time
 from tests.helpers import virtual
 
@@ -105,3 +107,23 @@ async def test_invalid_arguments_are_refused():
         with pytest.raises(TypeError, match="autopause is True or False, not 'no'"):
             call()
     assert not clock.paused and not clock.autopause
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("autopause", [False, True])
+@virtual
+async def test_finalizer_can_close_a_cluster_whose_weak_references_are_already_cleared(autopause):
+    closed = []
+
+    class Owner:
+        def __init__(self):
+            self.cluster, self.cycle = Cluster(3, autopause=autopause), self
+
+        def __del__(self):
+            self.cluster.close()
+            closed.append(run_of(self.cluster).pump.closed)
+
+    Owner()
+    await asyncio.sleep(0)
+    gc.collect()
+    assert closed == [True]
