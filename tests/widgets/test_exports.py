@@ -162,6 +162,17 @@ def test_quarto_can_clean_up_and_render_again_in_the_same_kernel(client):
 
 
 @pytest.mark.slow
+def test_quarto_can_clean_up_while_the_last_cell_is_playing_out(client):
+    run(client, SETUP)
+    dashboard = run(client, "waiting = Cluster(3, autopause=True, pace=0.01)\nDashboard(waiting)")
+    saved = dict(image_output(dashboard))
+
+    client.nb.cells.pop(0)
+    assert not run(client, "pass", store_history=False).outputs
+    assert image_output(dashboard) == saved and "image/png" in saved
+
+
+@pytest.mark.slow
 def test_voila_gets_updated_images_without_a_png(client):
     run(client, SETUP, store_history=False)
     dashboard = run(client, "Dashboard(cluster)", store_history=False)

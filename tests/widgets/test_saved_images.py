@@ -19,6 +19,7 @@ from groupkit.cluster.replays import fork_description
 from groupkit_widgets import Dashboard, Logs, Replay, TimelinePlot, saved
 from groupkit_widgets.dashboard import saved_moment, timeline_plot
 from groupkit_widgets.dashboard.explanation import Explanation
+from tests.fake_time import in_wall_time
 
 
 @pytest.fixture
@@ -191,6 +192,25 @@ def test_rewind_is_drawn_only_once_the_user_has_stayed_there_or_a_cell_ends(shel
             assert copies == [4, 5]
 
     asyncio.run(main())
+
+
+def test_delayed_redraw_does_not_put_later_cells_into_the_image_of_an_earlier_plot(shell):
+    async def main(_):
+        async with Cluster(3, seed=1) as cluster:
+            cluster.clock.pause()
+            await cluster.clock.advance(9)
+            earlier = shown(shell, TimelinePlot(cluster))
+            earlier.title = "Before the crash"
+            end_cell(shell)
+            later = shown(shell, TimelinePlot(cluster))
+            cluster.kill("a")
+            await cluster.clock.advance(3)
+            end_cell(shell)
+            await asyncio.sleep(2 * timeline_plot.SETTLED)
+            assert "at 9.00 s" in saved_text(shell, earlier) and "at 12.00 s" in saved_text(shell, later)
+            assert "Before the crash" in str(earlier._drawn)
+
+    in_wall_time(main)
 
 
 def test_image_follows_a_rewind_within_seconds_in_a_run_of_a_minute():

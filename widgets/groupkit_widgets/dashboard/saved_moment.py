@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook.cells import before_each_cell
+from groupkit_widgets.exports import in_tool_cell
 from groupkit_widgets.saved import SavedWidget
 
 if TYPE_CHECKING:
@@ -104,8 +105,14 @@ class SavedClusterWidget(SavedWidget):
         return network is not None and run_of(network).pump.runs_on_other_thread()
 
     def _cell_ended(self) -> None:
-        self._calls_at_click = None
-        self._update_still()
+        if self._next_still is None:
+            self._calls_at_click = None
+            self._update_still()
+        else:  # If the timer drew the new view later, the image could include the effects of further cells.
+            self._next_still.cancel()
+            self._show_view_in_still()
+            self._calls_at_click = None
+
         network = self._network_ref()
         if self._in_its_cell and network is not None and run_of(network).pump.autopause.is_playing_out:
             before_each_cell[self._end_own_moment] = None
@@ -115,7 +122,7 @@ class SavedClusterWidget(SavedWidget):
     def _end_own_moment(self) -> None:
         """Draws the outcome of the play-out that followed this widget's cell, just before the next cell begins."""
         del before_each_cell[self._end_own_moment]
-        if self.comm is not None:
+        if self.comm is not None and not in_tool_cell():  # An update during its clean-up would crash Quarto.
             self._update_still()
         self._in_its_cell = False
 
