@@ -4,6 +4,7 @@ The expected leaders were noted while the cluster was running.
 """
 
 import asyncio
+import gc
 from math import inf
 from random import Random
 
@@ -166,5 +167,49 @@ def test_reloaded_page_shows_the_present_of_a_fork():
         tab.settle()
         shown = Tab(dashboard=dashboard).shown["dashboard"]
         assert (shown["state"], shown["ring_leader"]) == ("present", leaders[9])
+
+    in_wall_time(main)
+
+
+def test_assigning_the_window_of_a_plot_keeps_the_zoom_of_the_dashboard(shell):
+    async def main(_):
+        cluster, _ = await two_failovers()
+        plot = TimelinePlot(cluster)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        tab.do("dashboard", close_up={"span": 6, "end": 14})
+        for window in (70, 90), None, (0, None):
+            plot.window = window
+            tab.settle()
+            assert tab.shown["dashboard"]["framing"] == "close-up", window
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("is_gone", [False, True])
+def test_dashboard_of_a_closed_cluster_can_be_browsed_without_an_error(shell, is_gone):
+    async def main(_):
+        cluster, leaders = await two_failovers()
+        tab = Tab(dashboard=Dashboard(cluster))
+        cluster.close()
+        await asyncio.sleep(0.1)
+        tab.settle()
+        if is_gone:
+            del cluster
+            gc.collect()
+
+        headlines = []
+        for gesture in {"pick": 11}, {"close_up": {"span": 6, "end": 14}}:
+            tab.do("dashboard", **gesture, chart=[])
+            while tab.to_kernel:
+                tab.deliver_to_kernel()
+            assert "error" not in [message["k"] for _, message in tab.to_page]
+            tab.deliver()
+            tab.do("dashboard", chart=[])
+            headlines.append(tab.shown["dashboard"]["chart"]["headline"])
+
+        of_incident, of_zoom = headlines
+        assert f"{leaders[14]} elected" in of_incident
+        assert of_zoom is None if is_gone else f"{leaders[14]} elected" in of_zoom
 
     in_wall_time(main)

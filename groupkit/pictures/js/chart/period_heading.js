@@ -20,7 +20,7 @@ const TOLERANCE = 1e-6;
 export class PeriodHeading {
   /** @type {Question | null} */
   #asked = null;
-  /** @type {{question: Question, headline: Headline} | null} */
+  /** @type {{question: Question, headline: Headline | null} | null} The headline is null if the cluster is gone. */
   #answer = null;
 
   /** @param {Store} store */
@@ -43,16 +43,15 @@ export class PeriodHeading {
     if (this.#isDue(question)) this.#ask(question, incident?.start);
 
     const answer = this.#answer;
-    if (!answer || !isSamePeriod(answer.question, question)) return sent;
+    if (!answer?.headline || !isSamePeriod(answer.question, question)) return sent;
     const isOld = question.wallTime - answer.question.wallTime > PATIENCE;
     return isOld && high - answer.question.high > meta.election ? sent : answer.headline;
   }
 
   /** @param {Question} question */
   #isDue(question) {
-    const { model, ended, view } = this.store;
     const asked = this.#asked;
-    if (!model || (ended && !view)) return false; // Only a TimelinePlot keeps a cluster alive after it has ended.
+    if (!this.store.model) return false;
     if (!asked) return true;
 
     const waited = question.wallTime - asked.wallTime;
@@ -64,7 +63,7 @@ export class PeriodHeading {
   #ask(question, since) {
     const request = { do: "headline", time: question.low, until: question.isMoving ? null : question.high, since };
     this.#asked = question;
-    this.store.queryInBackground(request, (/** @type {{headline: Headline}} */ { headline }) => {
+    this.store.queryInBackground(request, (/** @type {{headline: Headline | null}} */ { headline }) => {
       this.#answer = { question, headline };
     });
   }
