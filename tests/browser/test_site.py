@@ -21,9 +21,10 @@ LESSON = "01_first_group.ipynb"
 LOADING = 180_000  # milliseconds; a busy computer needs long to start Python in a browser
 LED = ".gk[data-leader]:not([data-leader=''])"
 CELLS = [
-    "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7, pace=4)\nDashboard(cluster)",
+    "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, TimelinePlot\n"
+    "cluster = Cluster(5, machine=Counter, seed=7, pace=4, autopause=True)\nDashboard(cluster)",
     "first = await cluster.when().leader_elected()\nprint(first, 'then', await cluster.when().leader_changed())",
+    "await cluster.clock.sleep(1)\nTimelinePlot(cluster)",
 ]
 
 
@@ -86,7 +87,7 @@ def check_first_page(page, address):
 
 
 def check_jupyterlite(page, address, site):
-    """A click kills the leader while a cell awaits the next one."""
+    """A click kills the leader while a cell awaits the next one. Afterwards, the widgets wait in the present."""
     cells = [{"cell_type": "code", "id": f"cell-{n}", "source": text} for n, text in enumerate(CELLS)]
     cells = [{**cell, "metadata": {}, "outputs": [], "execution_count": None} for cell in cells]
     lesson = site / "lite" / "files" / LESSON
@@ -102,3 +103,7 @@ def check_jupyterlite(page, address, site):
     name = leader.get_attribute("data-leader")
     page.locator(f".gk-side .gk [data-peer={name}]").first.click()
     page.locator(".jp-OutputArea pre", has_text=f"{name} then ").wait_for(timeout=LOADING)
+    plot = page.locator(".jp-CodeCell").nth(2).locator(".gk")
+    plot.get_by_text("Download PNG").wait_for(timeout=LOADING)
+    page.locator(".gk-side").get_by_text("Run 5 s").wait_for(timeout=LOADING)
+    assert "Back to now" not in plot.inner_text()

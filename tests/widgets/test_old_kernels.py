@@ -4,13 +4,14 @@ Affected versions of ipykernel get a note, and JupyterLite uses a ``BroadcastCha
 Pyodide with stubs.
 """
 
+import json
 import sys
 import types
 
 import pytest
 
 from groupkit import Cluster, run
-from groupkit_widgets import Dashboard, old_kernels
+from groupkit_widgets import Dashboard, Stepper, old_kernels
 
 
 @pytest.mark.parametrize("version", [(6, 17, 1), (6, 31, 0), (7, 4, 0), (8, 0, 0)])
@@ -27,6 +28,16 @@ def test_kernel_note_suggests_an_upgrade_if_ipykernel_delays_clicks(monkeypatch)
     )
 
 
+class JsObject:
+    """A stub of a JavaScript object, which Python can read only through ``JSON.stringify``."""
+
+    def __init__(self, text):
+        self.text = text
+
+
+JSON = types.SimpleNamespace(parse=JsObject, stringify=lambda value: value.text)
+
+
 class BroadcastChannel:
     """A stub of the browser's ``BroadcastChannel``, as Pyodide exposes it."""
 
@@ -41,15 +52,29 @@ class BroadcastChannel:
         self.onmessage = None
 
     def post(self, **content):
-        self.onmessage(types.SimpleNamespace(data=types.SimpleNamespace(to_py=lambda: content)))
+        self.onmessage(types.SimpleNamespace(data=JsObject(json.dumps(content))))
 
 
-def test_dashboard_in_jupyterlite_receives_clicks_through_a_broadcast_channel(monkeypatch):
+@pytest.fixture
+def jupyterlite(monkeypatch):
     monkeypatch.setattr(old_kernels, "needs_channel", lambda: True)
-    monkeypatch.setitem(sys.modules, "js", types.SimpleNamespace(BroadcastChannel=BroadcastChannel))
+    monkeypatch.setitem(sys.modules, "js", types.SimpleNamespace(BroadcastChannel=BroadcastChannel, JSON=JSON))
     monkeypatch.setitem(sys.modules, "pyodide", types.ModuleType("pyodide"))
     monkeypatch.setitem(sys.modules, "pyodide.ffi", types.SimpleNamespace(create_proxy=lambda function: function))
 
+
+@pytest.mark.parametrize("create", [lambda: Dashboard(Cluster(3)), Stepper])
+def test_widget_in_jupyterlite_sends_none_as_null(jupyterlite, create):
+    async def cell():
+        widget, sent = create(), []
+        widget.comm.send = lambda data, buffers: sent.append(data["content"])
+        widget.send({"view": {"time": None}})
+        assert [content.text for content in sent] == ['{"view": {"time": null}}']
+
+    run(cell)
+
+
+def test_dashboard_in_jupyterlite_receives_clicks_through_a_broadcast_channel(jupyterlite):
     async def cell():
         cluster = Cluster(3)
         dashboard = Dashboard(cluster)

@@ -6,10 +6,14 @@ and each needs a different workaround:
 - In JupyterLite, the widgets' JavaScript sends its messages through a ``BroadcastChannel`` instead.
 - On ipykernel 6, ``groupkit.runtime.notebook.kernels`` makes widget messages bypass the kernel's queue.
 - For ipykernel 7.0 to 7.3 there is no known workaround, so the dashboard shows a note.
+
+In JupyterLite, messages also pass through JSON in both directions. Pyodide's own conversion would drop each key whose
+value is None, and would turn ``null`` into an object that is not None.
 """
 
 from __future__ import annotations
 
+import json
 import sys
 import weakref
 from collections.abc import Callable
@@ -37,6 +41,15 @@ def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
         _open_channel(widget, uid, receive)
 
 
+def for_browser(content: Any) -> Any:
+    """Returns the content of a message in a form that this kernel delivers unchanged."""
+    if not needs_channel():
+        return content
+    from js import JSON
+
+    return JSON.parse(json.dumps(content))
+
+
 def holds_messages() -> bool:
     """Whether this kernel holds ordinary widget messages until the running cell has finished."""
     # ``is_adapted`` means that groupkit has patched the kernel, so that widget messages bypass its queue.
@@ -61,7 +74,7 @@ def _version() -> tuple[int, ...]:
 
 
 def _open_channel(widget: AnyWidget, uid: str, receive: Receive) -> None:
-    from js import BroadcastChannel
+    from js import JSON, BroadcastChannel
     from pyodide.ffi import create_proxy
 
     widget_ref, channel = weakref.ref(widget), BroadcastChannel.new(uid)
@@ -69,7 +82,7 @@ def _open_channel(widget: AnyWidget, uid: str, receive: Receive) -> None:
     def on_message(event: Any) -> None:
         live_widget = widget_ref()
         if live_widget is not None:
-            receive(live_widget, event.data.to_py(), None)
+            receive(live_widget, json.loads(JSON.stringify(event.data)), None)
 
     channel.onmessage = create_proxy(on_message)
     weakref.finalize(widget, channel.close)

@@ -26,7 +26,7 @@ import traitlets
 from ipywidgets import Layout
 
 from groupkit.runtime.notebook.interrupts import jupyter_shell
-from groupkit_widgets import exports
+from groupkit_widgets import exports, old_kernels
 
 LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 
@@ -75,6 +75,10 @@ class SavedWidget(anywidget.AnyWidget):
     def __init__(self, **options: Any) -> None:
         uid = uuid4().hex
         super().__init__(model_id=uid, _uid=uid, **options)  # ``revive.js`` uses this id to find the comm.
+
+    def send(self, content: Any, buffers: Any = None) -> None:
+        """Sends a custom message to the browser."""
+        super().send(old_kernels.for_browser(content), buffers)
 
     def _still(self) -> tuple[str, str] | None:
         """Returns the current image as ``(text, svg)``, or None if there is no longer anything to draw."""
