@@ -73,9 +73,16 @@ def test_wait_on_a_paused_clock_continues_if_another_thread_resumes_it(monkeypat
     async def main() -> None:
         cluster, _ = await led()
         cluster.clock.pause()
-        thread = threading.Timer(0.01, lambda: cluster.post(cluster.clock.resume))
+        paused_at, resumed_at = cluster.clock.now, []
+
+        def resume() -> None:
+            resumed_at.append(cluster.clock.now)
+            cluster.clock.resume()
+
+        thread = threading.Timer(0.01, lambda: cluster.post(resume))
         thread.start()
         await cluster.clock.sleep(1)
+        assert resumed_at == [paused_at] and cluster.clock.now == pytest.approx(paused_at + 1)
         thread.join()
 
     run(main)
