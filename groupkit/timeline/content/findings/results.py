@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 from weakref import WeakKeyDictionary
@@ -21,7 +21,7 @@ from groupkit.timeline.analysis.stored_outages import cut_to
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import DOWN
 from groupkit.timeline.content.bars.run_bars import run_bars_of
-from groupkit.timeline.content.findings.actions import ActionKind, Experiment, affected_by
+from groupkit.timeline.content.findings.actions import Action, ActionKind, Experiment, affected_by
 from groupkit.timeline.content.findings.ending import peers_in_period
 from groupkit.timeline.content.findings.window import Window, duration_of
 from groupkit.timeline.schema import TIME
@@ -54,6 +54,13 @@ def last_elected(window: Window) -> LeaderSpan | None:
     """Returns the last leadership that began in a window, if any."""
     spans = periods_of(window.run.recorder).leaderships(window.run.end, window.start)
     return next((span for span in reversed(spans) if window.start < span.start <= window.end), None)
+
+
+def ended_after_repair(outage: Outage, actions: Sequence[Action]) -> bool:
+    """Whether an outage is over, and a fault that one of the ``actions`` began was repaired during it."""
+    faults = [bar for action in actions if action.kind is ActionKind.FAULT for bar in action.bars]
+    repair_times = [fault.end for fault in faults if not fault.lasts]
+    return not outage.open and any(outage.start < time <= outage.end for time in repair_times)
 
 
 def failed_election(window: Window, outage: Outage, *, is_live: bool) -> str:

@@ -19,6 +19,7 @@ from typing import Final
 from groupkit.timeline.analysis.outage_causes import with_large_sides_counted
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.findings.actions import Action, ActionKind, Experiment, last_client_action
+from groupkit.timeline.content.findings.results import ended_after_repair
 from groupkit.timeline.content.headline.actions import actions_text, standing_text, trigger_text
 from groupkit.timeline.content.headline.results import Result
 from groupkit.timeline.recording import Recording
@@ -64,7 +65,7 @@ def _last_change(action: Action, until: float) -> float:
 def first_lines(run: Recording, experiment: Experiment, actions: Sequence[Action], result: Result) -> list[str]:
     """Returns the alternatives for the first line, the longest first. The shortest ones name only the result."""
     detailed, short = _openings(run, experiment, actions, result)
-    if _was_ended_by_repair(actions, result):
+    if result.outage and ended_after_repair(result.outage, actions):
         # A short opening can omit the repair, and "3 peers killed: e elected" suggests that a minority can elect.
         pairs = [
             *product(detailed[:1], result.phrases[:2]),
@@ -75,14 +76,6 @@ def first_lines(run: Recording, experiment: Experiment, actions: Sequence[Action
         pairs = [*product(detailed, result.phrases[:1]), *product([*short, ""], result.phrases)]
     texts = [f"{opening}: {phrase}" if opening else phrase for opening, phrase in pairs]
     return [_capitalised(text, run) for text in dict.fromkeys(texts)]
-
-
-def _was_ended_by_repair(actions: Sequence[Action], result: Result) -> bool:
-    """Whether the result is an outage that ended only after one of the named faults had been repaired."""
-    if result.outage is None or result.outage.open:
-        return False
-    faults = [bar for action in actions if action.kind is ActionKind.FAULT for bar in action.bars]
-    return any(not fault.lasts and result.start < fault.end <= result.end for fault in faults)
 
 
 def _openings(

@@ -107,7 +107,9 @@ class Results:
         reasons = [results.failed_election(self._window, one, is_live=self._is_live) for one in self._outages]
         reason = next(filter(None, reversed(reasons)), "")
         *earlier, last = self._outages
-        names_split_vote = reason == "split_vote" and not earlier and not last.open
+        # If the outage lasted until a repair, naming a split vote first would hide the main cause.
+        is_one_failover = not (earlier or last.open or results.ended_after_repair(last, self._experiment.actions))
+        names_split_vote = reason == "split_vote" and is_one_failover
 
         if last.open:
             length = service.outage_length(last, self._is_live)
