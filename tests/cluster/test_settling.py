@@ -264,11 +264,12 @@ async def test_settling_does_not_wait_for_bonds_that_are_meant_never_to_time_out
 
 
 @pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}], ids=["built-in", "own"])
 @virtual
-async def test_own_protocol_settles_at_the_same_time_without_a_recording(seed):
+async def test_cluster_settles_at_the_same_time_without_a_recording(protocol, seed):
     outcomes = []
     for record in True, False:
-        async with Cluster(5, node=textbook.Raft, seed=seed, record=record) as cluster:
+        async with Cluster(5, seed=seed, record=record, **protocol) as cluster:
             await cluster.clock.settle()
             cluster.kill(cluster.leader())
             await cluster.clock.settle()

@@ -109,7 +109,7 @@ def _settings(result: Exploration) -> list[str]:
     assumptions = result.assumptions[1:] if result else ()  # the first one states the limits
     assumed = [f"assumed: {line}" for line in assumptions if line not in result.notes]
     if result and (unchecked := result._model.unchecked_properties()):
-        assumed.append(f"assumed: the properties that only a cluster or a storm checks hold ({', '.join(unchecked)})")
+        assumed.append(f"assumed: {', '.join(unchecked)}. Only a cluster or a storm checks these properties")
     searched = f"searched: {counted(result.states, 'state', ',')}"
     facts = result._facts
     if facts.walks is not None:

@@ -214,4 +214,5 @@ def test_report_on_the_builtin_raft_names_the_properties_that_were_not_checked()
     result = explore(peers=2, timers=1, progress=False)
     assert "Append-Only" in str(result) and "Append-Only" in result._repr_html_()
     assert "Append-Only" not in " ".join(result.assumptions), "programs compare this attribute"
+    assert "assumed" not in str(explore(peers=2, timers=1, most_states=1, progress=False)), "it has no verdict"
     assert "Append-Only" not in str(explore(Raft, 2, timers=1, progress=False))
