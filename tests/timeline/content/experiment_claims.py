@@ -154,8 +154,8 @@ class ExperimentReader(Reader):
 
     def was_repaired(self, who, how):
         if how == "reconnected":  # Some of the links may have been healed earlier.
-            changes = [(old, new) for old, new in self.changes() if old.cut and not new.cut]
-            return any(self.peers_of(who) <= {src for src, _ in old.cut} for old, _ in changes)
+            healed = [set().union(*old.cut) - set().union(*new.cut) for old, new in self.changes()]
+            return any(self.peers_of(who) <= peers for peers in healed)
         spans = self.spans(lambda look: self.is_in_state(look, self.peers_of(who), how))
         return any(end <= self.end for _, _, end in spans)
 
