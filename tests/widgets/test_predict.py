@@ -5,6 +5,7 @@ import re
 
 import numpy as np
 import pytest
+from IPython.core.formatters import DisplayFormatter
 
 from groupkit_widgets import Predict, predict
 from tests.front_end import front_end
@@ -144,9 +145,10 @@ def test_bad_argument_is_refused(arguments, error, message):
 def test_saved_question_has_its_choices_but_no_answers_and_no_buttons_in_a_batch_run(is_batch, monkeypatch):
     monkeypatch.setattr(predict, "in_document_cell", lambda: is_batch)
     guess = Predict("Who?", PEERS, WHY, multiple=True)
-    output = guess._repr_mimebundle_()
+    output, _ = DisplayFormatter().format(guess)
     assert output["text/plain"] == repr(guess) == "Predict: Who?\nChoose all that apply: “c”, “a”, “b”."
     assert "reply" not in str(output) and (VIEW in output) != is_batch
+    assert is_batch or output[VIEW]["model_id"] == guess.model_id
 
 
 @pytest.mark.slow

@@ -210,10 +210,14 @@ class Predict(VBox):
     def __repr__(self) -> str:
         return self._static_output()["text/plain"]
 
+    # ipywidgets 7, which Colab has, would display only the buttons with this method. It has no ``_repr_mimebundle_``.
+    _ipython_display_ = None
+
     def _repr_mimebundle_(self, **kwargs: Any) -> dict[str, Any]:
         """Adds the question as HTML, for saved notebooks. A batch run gets no buttons, as they would not work."""
-        live = {} if in_document_cell() else super()._repr_mimebundle_(**kwargs)
-        return {**live, **self._static_output()}
+        if in_document_cell():
+            return self._static_output()
+        return {"application/vnd.jupyter.widget-view+json": self.get_view_spec(), **self._static_output()}
 
 
 def _label(value: object) -> str:
