@@ -43,3 +43,25 @@ def test_tables_and_the_default_figure_fit_beside_the_dashboard(notebook):
 
     nb.page.set_viewport_size({"width": 2200, "height": 768})
     expect(image).not_to_have_class("groupkit-narrow")
+
+
+LATE_OUTAGE = """
+from groupkit import Cluster
+from groupkit_widgets import TimelinePlot
+cluster = Cluster(3, seed=1)
+cluster.clock.pause()
+await cluster.clock.advance(200)
+cluster.kill("a", "b")
+await cluster.clock.advance(5)
+cluster.restart("a")
+await cluster.clock.advance(8)
+TimelinePlot(cluster, layout={"width": "490px"})
+"""
+
+
+def test_headline_of_the_last_change_is_shortened_rather_than_cut_off(notebook):
+    nb = notebook([LATE_OUTAGE], shared=True)
+    nb.run_cell(0)
+    headline = nb.page.locator("[data-shows=latest] .gk-heading strong")
+    expect(headline).to_contain_text("killed")
+    assert headline.evaluate_all(CLIPPED) == []
