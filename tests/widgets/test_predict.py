@@ -2,6 +2,7 @@
 
 import random
 import re
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -24,8 +25,8 @@ def reveal(monkeypatch):
     monkeypatch.setattr(predict, "_guesses", {})
     monkeypatch.setattr("IPython.display.display", lambda output, raw: outputs.append(output))
 
-    def reveal(guess, result, kind="plain"):
-        guess.reveal(result)
+    def reveal(guess, result, kind="plain", **options):
+        guess.reveal(result, **options)
         return outputs.pop()[f"text/{kind}"]
 
     return reveal
@@ -68,13 +69,83 @@ def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):
     hint = guess.children[2]
     assert "Choose one" in hint.value
     buttons(guess)["a"].click()
-    assert "Shift+Enter twice" in hint.value
+    assert "next code cell" in hint.value and "Enter" not in hint.value
     for _ in range(2):
         assert reveal(guess, "b") == "✗ You chose “a”; the result was “b”.\nWho?\nWhy not “a”? reply-a\nreply-b"
         buttons(guess)["b"].click()
     assert "locked" in hint.value
     assert reveal(guess, "a") == "✓ You chose “a”; the result was “a”.\nWho?\nreply-a"
     assert selected(Predict("Who?", PEERS, WHY)) == set()
+
+
+@pytest.mark.parametrize("seed", seeds(6))
+def test_only_a_display_in_a_later_cell_clears_a_revealed_choice(seed, reveal, monkeypatch):
+    shell = SimpleNamespace(execution_count=0)
+    monkeypatch.setattr("IPython.get_ipython", lambda: shell)
+    monkeypatch.setattr(predict, "in_document_cell", lambda: False)
+    rng, guess = random.Random(seed), Predict("Who?", PEERS)
+    chosen, state = set(), "open"
+    for action in rng.choices(["click", "reveal", "display", "repr", "next cell"], k=40):
+        if action == "click":
+            buttons(guess)[peer := rng.choice(PEERS)].click()
+            chosen = {peer} if state == "open" else chosen
+        elif action == "reveal":
+            reveal(guess, "a")
+            state = "just revealed" if chosen else state
+        elif action == "display":
+            guess._repr_mimebundle_()
+            chosen, state = (set(), "open") if state == "revealed" else (chosen, state)
+        elif action == "repr":
+            repr(guess)
+        else:
+            shell.execution_count += 1
+            state = state.removeprefix("just ")
+        assert (selected(guess), buttons(guess)["a"].disabled) == (chosen, state != "open")
+
+
+@pytest.mark.parametrize("result", ["a", "b", "not a choice"])
+@pytest.mark.parametrize("measured", ["weak 0, <strong> 10", 0, "a: 1\nb: 2"])
+def test_measurement_is_shown_as_text_whatever_the_result(result, measured, reveal):
+    guess = Predict("Who?", PEERS, explain={"a": "The main idea."})
+    assert f"\nWho?\nIn this run: {measured}\n" in reveal(guess, result, measured=measured)
+    assert "<strong>" not in reveal(guess, result, "html", measured=measured)
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+@pytest.mark.parametrize("has_chosen", [False, True])
+def test_answer_is_folded_without_a_choice_except_in_a_batch_run(is_batch, has_chosen, reveal, monkeypatch):
+    monkeypatch.setattr(predict, "in_document_cell", lambda: is_batch)
+    guess = Predict("Who?", PEERS, WHY)
+    if has_chosen:
+        buttons(guess)["a"].click()
+    page = reveal(guess, "b", "html", measured="7 votes")
+    visible = re.sub("</summary>.*</details>", "", page)
+    for spoiler in ("“b”", "reply-b", "7 votes"):
+        assert spoiler in page and (spoiler in visible) == (is_batch or has_chosen)
+    assert "<details" not in reveal(guess, "not a choice", "html")
+
+
+def test_question_keeps_its_lines_without_the_indentation_of_the_source(reveal):
+    guess = Predict("Who?\n    a: 1  2\n    b: 1\n    ", PEERS)
+    for page in (guess.children[0].value, guess._repr_mimebundle_()["text/html"], reveal(guess, "a", "html")):
+        assert 'pre-wrap">Who?<br>a: 1  2<br>b: 1</span>' in page
+    assert repr(guess).startswith("Predict: Who?\na: 1  2\nb: 1\nChoose")
+
+
+@pytest.mark.parametrize(
+    "choices, result, shown",
+    [
+        (["yes", "no"], True, "yes"),
+        (["Yes", "No", "Maybe"], np.False_, "No"),
+        (["yes", "no", True], True, "True"),
+        (["yes", "no"], 1, "1"),
+        (["yes", "no"], "True", "True"),
+        (PEERS, False, "False"),
+    ],
+)
+def test_bool_matches_yes_or_no_unless_it_is_a_choice(choices, result, shown, reveal):
+    text = reveal(Predict("Well?", choices), result)
+    assert text.startswith(f"The result was “{shown}”.") and "click" not in text
 
 
 def test_different_questions_do_not_share_a_choice():
@@ -159,6 +230,10 @@ def test_click_in_a_kernel_survives_rerunning_the_cell_that_creates_the_question
         page.finish(page.click(page.id_of("guess.children[1].children[1]")))
         page.run(cell)
         assert page.run("guess.reveal('b')") == "✓ You chose “b”; the result was “b”.\nWho?"
+        page.run("guess.reveal('b'); guess")
+        assert "locked" in page.run("repr(guess); guess.children[2].value")
+        page.run("guess")
+        assert page.run("guess.reveal('b')") == "The result was “b”.\nWho?"
 
 
 @pytest.mark.slow

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import html
+import inspect
 import re
+import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
@@ -27,9 +29,10 @@ STYLE: Final = f"""<style>
 .gk-predict button.jupyter-button:focus-visible:enabled {{ outline: 2px solid {BLUE}; outline-offset: 2px; }}
 </style>"""
 MARKUP: Final = re.compile(r"`(?P<code>.+?)`|\*\*(?P<bold>.+?)\*\*")
-START_AGAIN: Final = "To start again, rerun this section from its first cell, without clicking in the dashboard."
+START_AGAIN: Final = "To start again, undo any changes and rerun this section from its first cell."
 NOT_A_CHOICE: Final = f"This is not among the choices, so nothing is marked. {START_AGAIN}"
 NOT_EXPLAINED: Final = f"The explanation was written for a run with a different result. {START_AGAIN}"
+FOLDED: Final = "You have not chosen an answer. Make your prediction, then click here to see the result."
 
 
 @dataclass
@@ -38,6 +41,7 @@ class _Guess:
 
     chosen: frozenset[str] = frozenset()
     locked: bool = False
+    revealed_in: int | None = None  # the execution count of the cell that last marked the choice
     widgets: list[Predict] = field(default_factory=list)
 
 
@@ -56,10 +60,11 @@ class Predict(VBox):
     ----------
     question : str
         The question. Here, and in the texts of ``why`` and ``explain``, you can mark code with backticks and bold text
-        with double asterisks. HTML is shown as text.
+        with double asterisks. HTML is shown as text. The question keeps its line breaks, so it can list logs.
     choices : iterable
         At least two possible results, such as strings or numbers. They are shown, and compared with the result, as
-        text. ``2.0`` is treated as ``2``.
+        text. ``2.0`` is treated as ``2``. ``True`` and ``False`` match "yes" and "no", unless they are choices
+        themselves.
     why : dict, optional
         Maps a choice to the reply for a student who chose it wrongly or, with ``multiple=True``, wrongly left it out.
         If you do not pass ``explain``, the entry for the correct choice is shown as the explanation.
@@ -74,7 +79,8 @@ class Predict(VBox):
     Notes
     -----
     Questions with identical arguments share their choice until it is revealed, so the choice survives rerunning the
-    cell that creates the question. After the reveal, create the question again to make a new prediction.
+    cell that creates the question. After the reveal, displaying the question in a later cell execution clears and
+    unlocks the choice, and so does creating the question again.
 
     Examples
     --------
@@ -99,7 +105,7 @@ class Predict(VBox):
         if not isinstance(question, str):
             raise TypeError(f"question must be a string, not {question!r}")
         self._question, self._choices, self._multiple = question, _checked_choices(choices), multiple
-        self._replies = {_label(choice): text for choice, text in _checked_texts("why", why).items()}
+        self._replies = {self._choice_for(choice): text for choice, text in _checked_texts("why", why).items()}
         self._explanations = {self._labels(result): text for result, text in _checked_texts("explain", explain).items()}
         if unknown := set(self._replies).union(*self._explanations).difference(self._choices):
             raise ValueError(f"the keys of why= and explain= must be among {self._choices}, not {sorted(unknown)}")
@@ -120,12 +126,20 @@ class Predict(VBox):
         self.add_class("gk-predict")
         self._draw_guess()
 
-    def reveal(self, result: object) -> None:
+    def reveal(self, result: object, *, measured: object = None) -> None:
         """Shows the experiment's result and its explanation, and marks and locks the student's choice.
 
         This is ordinary output, so it is saved and exported with the notebook. If the student has not chosen, or if
-        ``result`` is not among the choices, nothing is marked or locked. With ``multiple=True``, pass a collection of
-        choices in any order.
+        ``result`` is not among the choices, nothing is marked or locked. Without a choice, the answer is folded so
+        that *Run All* does not give it away. It is not folded if a tool such as nbconvert executes the notebook.
+
+        Parameters
+        ----------
+        result : object
+            The correct choice. With ``multiple=True``, pass a collection of choices in any order.
+        measured : object, optional
+            What this run measured, such as ``f"{wins} wins out of 30"``. It is shown above the explanation, and
+            formatted like the question. Use it for any number that changes if a student varies the experiment.
         """
         actual, chosen = self._labels(result), self._guess.chosen
         is_choice = actual.issubset(self._choices)
@@ -136,10 +150,17 @@ class Predict(VBox):
                 f'<b><span style="color: {colour}; font-size: 1.3em">{symbol}</span> '
                 f"You chose {self._quote(chosen)}; the result was {self._quote(actual)}.</b>"
             )
-            self._guess.locked = True
+            self._guess.locked, self._guess.revealed_in = True, _execution_count()
             self._draw_guess()
-        feedback = self._feedback(actual) if is_choice else [NOT_A_CHOICE]
-        self._display_answer(_output([heading, f"<i>{_markup(self._question)}</i>", *feedback], colour))
+        paragraphs = [heading, f"<i>{_markup_lines(self._question)}</i>"]
+        if measured is not None:
+            paragraphs.append(f"<b>In this run:</b> {_markup_lines(str(measured))}")
+        paragraphs += self._feedback(actual) if is_choice else [NOT_A_CHOICE]
+        output = _output(paragraphs, colour)
+        if is_choice and not chosen and not in_document_cell():
+            summary = f'<summary style="cursor: pointer">{FOLDED}</summary>'
+            output["text/html"] = f"<details>{summary}{output['text/html']}</details>"
+        self._display_answer(output)
 
     def _feedback(self, actual: frozenset[str]) -> list[str]:
         """Returns the replies to the student's mistakes and then the explanation, as paragraphs of HTML."""
@@ -176,11 +197,12 @@ class Predict(VBox):
         guess = self._guess
         selected, unselected = "☑☐" if self._multiple else "●○"
         if guess.locked:
-            hint = f"You chose {self._quote(guess.chosen)}. Your choice is now locked."
+            hint = f"You chose {self._quote(guess.chosen)}. Your choice is locked until you rerun this cell."
         else:
             hint = "Choose all that apply." if self._multiple else "Choose one."
             if guess.chosen:
-                hint += " Then press Shift+Enter twice, to run the next cell."
+                # In VS Code, Shift+Enter would also press the focused button, which can undo the choice.
+                hint += " Then click the next code cell, and run it."
         for widget in guess.widgets:
             widget._hint.value = _paragraph(hint)
             for choice, button in widget._buttons.items():
@@ -191,8 +213,16 @@ class Predict(VBox):
     def _labels(self, result: object) -> frozenset[str]:
         """Returns the label of each value in a result."""
         if self._multiple and isinstance(result, Iterable) and not isinstance(result, str):
-            return frozenset(map(_label, result))
-        return frozenset([_label(result)])
+            return frozenset(map(self._choice_for, result))
+        return frozenset([self._choice_for(result)])
+
+    def _choice_for(self, value: object) -> str:
+        """Returns the label of a value, or the choice "yes" or "no" for a bool of Python or NumPy."""
+        label = _label(value)
+        if isinstance(value, str) or label in self._choices:
+            return label
+        word = {"True": "yes", "False": "no"}.get(label)
+        return next((choice for choice in self._choices if choice.lower() == word), label)
 
     def _quote(self, labels: Iterable[str]) -> str:
         """Returns the labels as HTML, in quotation marks and in the order of the choices."""
@@ -201,7 +231,7 @@ class Predict(VBox):
         return ", ".join(f"“{html.escape(label)}”" for label in ordered) or "none of the choices"
 
     def _title(self) -> str:
-        return f"<b>Predict:</b> {_markup(self._question)}"
+        return f"<b>Predict:</b> {_markup_lines(self._question)}"
 
     def _static_output(self) -> dict[str, str]:
         instruction = "Choose all that apply" if self._multiple else "Choose one"
@@ -215,9 +245,19 @@ class Predict(VBox):
 
     def _repr_mimebundle_(self, **kwargs: Any) -> dict[str, Any]:
         """Adds the question as HTML, for saved notebooks. A batch run gets no buttons, as they would not work."""
+        guess = self._guess
+        if guess.locked and guess.revealed_in != _execution_count():  # The student is repeating the experiment.
+            guess.chosen, guess.locked = frozenset(), False
+            self._draw_guess()
         if in_document_cell():
             return self._static_output()
         return {"application/vnd.jupyter.widget-view+json": self.get_view_spec(), **self._static_output()}
+
+
+def _execution_count() -> int | None:
+    """Returns a number that identifies the current cell execution, or None outside IPython."""
+    ipython = sys.modules.get("IPython")
+    return getattr(ipython and ipython.get_ipython(), "execution_count", None)
 
 
 def _label(value: object) -> str:
@@ -251,6 +291,12 @@ def _markup(text: str) -> str:
     return MARKUP.sub(convert, html.escape(text))
 
 
+def _markup_lines(text: str) -> str:
+    """Like ``_markup``, but keeps line breaks and spaces. The indentation of a triple-quoted string is removed."""
+    lines = _markup(inspect.cleandoc(text)).replace("\n", "<br>")
+    return f'<span style="white-space: pre-wrap">{lines}</span>'
+
+
 def _paragraph(content: str) -> str:
     return f'<p style="margin: 6px 0; font-size: 14px; line-height: 1.5">{content}</p>'
 
@@ -262,5 +308,5 @@ def _output(paragraphs: list[str], colour: str) -> dict[str, str]:
     return {
         # The classes keep MathJax from treating the text between two dollar signs as a formula.
         "text/html": f'<div class="tex2jax_ignore mathjax_ignore" style="{style}">{content}</div>',
-        "text/plain": html.unescape(re.sub(r"<[^>]*>", "", "\n".join(paragraphs))),
+        "text/plain": html.unescape(re.sub(r"<[^>]*>", "", "\n".join(paragraphs).replace("<br>", "\n"))),
     }
