@@ -30,6 +30,23 @@ def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
     return frame
 
 
+def with_commit_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) -> pd.DataFrame:
+    """Makes a DataFrame of commit indexes explain its resets and its paired rows below the table. Returns it."""
+    sentences = []
+    if has_reset:
+        sentences.append("A restart resets an index; `resets=False` keeps it.")
+    if has_pairs:
+        sentences.append("Rows are paired, 2 ns apart, to plot as steps; `corners=False` or `every=1` avoids that.")
+    if sentences:
+        vars(frame)["_repr_html_"] = partial(_html_with_footer, frame, " ".join(sentences))
+    return frame
+
+
+def _html_with_footer(frame: pd.DataFrame, footer: str) -> str | None:
+    table = _usual_html(frame)
+    return None if table is None else table + note_html(footer)
+
+
 def _usual_html(frame: Any) -> str | None:
     """Returns pandas' own HTML, which is None if the user has turned HTML tables off."""
     html: str | None = type(frame)._repr_html_(frame)

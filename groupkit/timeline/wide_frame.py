@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
+from functools import cache
 
 import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
 from groupkit.internal.arguments import is_number, is_whole, seconds
+from groupkit.internal.notes import hint
 from groupkit.plain import short_repr
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.steps import Steps
@@ -83,6 +86,19 @@ def check_switch(value: object, name: str) -> None:
         raise TypeError(
             f"{name} must be True or False, not {text}; to set the interval between rows, pass every={text}"
         )
+
+
+def hint_if_peers(value: object, peers: Sequence[str], method: str) -> None:
+    """Explains how to select columns if the boolean first parameter of ``method`` was passed the names of peers."""
+    names = list(value) if isinstance(value, list | tuple) else [value]
+    if names and all(isinstance(name, str) and name in peers for name in names):
+        columns = value if isinstance(value, str) else names
+        _hint_once(f"`{method}({value!r})` returns all peers. To select peers, write `{method}()[{columns!r}]`.")
+
+
+@cache
+def _hint_once(text: str) -> None:
+    hint(text)
 
 
 def _in_seconds(every: Every) -> float:
