@@ -8,6 +8,7 @@ lists the fields of each kind of row. Then read ``timeline.py``, which defines t
 - ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas DataFrames.
 - ``frame_display.py``: how a notebook displays the DataFrames with long sentences or with stalls.
 - ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
+- ``command_labels.py``: shortens users' commands and their results for widgets.
 - ``violation.py``: ``Violation``, which describes a violated safety property.
 - ``violation_report.py``: what a notebook displays for a violation.
 - ``compare.py``: the digest (hash) of a run, and the first difference between two runs.
