@@ -62,9 +62,10 @@ class AutoPause:
         self.is_waiting = False  # Whether the last turn found no reason for time to pass.
         self.skipped_seconds = 0.0  # The virtual time that was skipped for the latest cell. A click resets it.
 
-        # The pump knows nothing about protocols, so ``Run`` sets these two.
+        # The pump knows nothing about protocols, so ``Run`` sets these three.
         self.until_settled: Callable[[], Iterator[float]] = lambda: iter(())
         self.on_cell_play_out: Callable[[], None] = lambda: None
+        self.on_rest: Callable[[], None] = lambda: None  # Called when a play-out or ``clock.settle()`` ends.
 
         self._play_out: PlayOut | None = None
         self._skip: asyncio.Future[None] | None = None  # Set while the next cell is being delayed.
@@ -179,6 +180,7 @@ class AutoPause:
     def note_settled(self) -> None:
         """Called when ``clock.settle()`` ends. The running cell then needs no play-out, unless it acts again."""
         self._cell_has_acted = False
+        self.on_rest()
 
     def play_out(self, seconds: float | None = None) -> None:
         """Runs the clock for a click: for ``seconds`` of virtual time or, by default, until the simulation settles."""
@@ -209,6 +211,7 @@ class AutoPause:
 
     def _on_played_out(self) -> None:
         self._play_out = None
+        self.on_rest()
         if not self._pump.paused:  # Otherwise this would cut a ``step`` short.
             self._pump.yield_to_tasks()  # Ends the turn at exactly this time.
 

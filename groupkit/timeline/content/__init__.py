@@ -13,6 +13,7 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.
 - ``changes.py``: the events that a live chart follows. ``incidents.py`` groups them, and ``user_calls.py`` supplies
   those that came from cells and clicks. ``incident_views.py`` gives each incident a period and a headline.
+  ``rests.py`` remembers when each play-out ended, because that also ends an incident.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: decides which peers share a row of the role chart.
