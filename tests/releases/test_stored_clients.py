@@ -29,3 +29,15 @@ async def test_stored_run_with_several_clients_replays_and_forks_unchanged(relea
         other = fork(timeline, 1.0, node=node)
         await other.clock.advance(stored.end - 1)
         assert not other.timeline.diff(stored) and other.timeline.commands().client.ne("").all()
+
+
+@virtual
+async def test_stored_client_in_format_11_continues_to_send_its_commands_in_turn():
+    stored = Timeline.load(DATA / "format-11" / "commands.jsonl.gz")  # written by ``write_commands.py``
+    assert (len(stored.commands()), len(stored.queries())) == (7, 2)
+    assert replay(stored).timeline.digest() == stored.digest()
+
+    other = fork(stored, 6.0)
+    await other.clock.advance(5)
+    names = [command.partition("(")[0] for command in other.timeline.commands().command]
+    assert names[:15] == ["KeyValue.Put", "KeyValue.Append", "KeyValue.Delete"] * 5
