@@ -20,6 +20,7 @@ from typing import Any
 
 from packaging.utils import canonicalize_name, parse_wheel_filename
 
+from groupkit import lesson_files
 from groupkit_widgets.bundles import bundle
 
 ROOT = Path(__file__).parents[2]
@@ -119,13 +120,17 @@ def build_lite(site: Path, wheel: Path) -> None:
     shutil.rmtree(source, ignore_errors=True)
     shutil.rmtree(site, ignore_errors=True)
     shutil.copytree(PYODIDE, source / "static" / "pyodide")
+    for name, content in lesson_files.contents(ROOT, teacher=False).items():
+        copy = source / "files" / lesson_files.place_of_copy(name)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        copy.write_bytes(content)
     settings = {"@jupyterlite/pyodide-kernel-extension:kernel": {"loadPyodideOptions": {"packages": KERNEL}}}
     config = {"jupyter-lite-schema-version": 0, "jupyter-config-data": {"litePluginSettings": settings}}
     (source / "jupyter-lite.json").write_text(json.dumps(config), encoding="utf-8")
     packages = [f"jupyterlite-pyodide-kernel=={LITE_VERSION}", "jupyter-server", "anywidget", "ipywidgets"]
     tool = [sys.executable, "-m", "uv", "tool", "run", "--from", f"jupyterlite-core=={LITE_VERSION}"]
     build = ["jupyter-lite", "build", "--no-sourcemaps", "--apps=lab", "--lite-dir", source, "--output-dir", site]
-    run(*tool, *(f"--with={name}" for name in packages), *build, "--contents", ROOT / "notebooks", cwd=source)
+    run(*tool, *(f"--with={name}" for name in packages), *build, cwd=source)
     add_packages(site / "static" / "pyodide", [wheel, *sorted((site / "extensions").rglob("*.whl"))])
 
 
@@ -145,7 +150,7 @@ def add_packages(pyodide: Path, wheels: list[Path]) -> None:
         facts["sha256"] = hashlib.sha256(wheel.read_bytes()).hexdigest()
         packages[name] = packages.get(name, new) | facts
         shutil.copy(wheel, pyodide)
-    packages["groupkit"]["imports"] = ["groupkit", "groupkit_widgets"]
+    packages["groupkit"]["imports"] = ["groupkit", "groupkit_lessons", "groupkit_widgets"]
     (pyodide / "pyodide-lock.json").write_text(json.dumps({**listed, "packages": packages}), encoding="utf-8")
 
 

@@ -1,16 +1,24 @@
-"""Runs in the kernel of each lesson while the site is built: a replay takes the place of each live widget.
+"""Runs in the kernel of each lesson while the site is built, and replaces the widgets with snapshots and replays.
+
+In JupyterLab, the dashboard stays beside the text, which describes it as it is after the previous cell has played out.
+So ``conf.py`` adds a call of ``show_snapshots`` after each cell. A replay of a whole run would answer later questions,
+so ``show_replays`` adds the replays at the end of the lesson.
 
 Nobody can click a choice on the site, so the answer to each ``Predict`` question is folded.
 """
 
+import json
+from html import escape
+
 import comm
+import ipywidgets
 from comm.base_comm import BaseComm
 from IPython.display import HTML, display
 from tqdm.notebook import TqdmHBox
 
-from groupkit_widgets import Predict, Replay
-from groupkit_widgets.dashboard import static_image
+from groupkit_widgets import Dashboard, Predict, Replay, Stepper
 from groupkit_widgets.dashboard.live_widget import LiveWidget
+from groupkit_widgets.saved import SavedWidget
 
 
 class NoComm(BaseComm):
@@ -21,36 +29,78 @@ class NoComm(BaseComm):
 
 
 comm.create_comm = NoComm
-places = []  # the first place of each run: its timeline, and the display that gets the replay
+displayed = []  # the widgets that the current cell has displayed
+watched = {}  # at most one item: the latest dashboard or stepper, and the text of its last snapshot
+timelines = {}  # each run that a widget has shown, by its recorder
 
 
-def show_live(widget):
-    """The replay needs the whole run, so it comes at the end. Further widgets of the same run are still pictures."""
+def show_snapshots():
+    """Shows the widgets that the previous cell displayed, or else the watched widget if that cell changed it."""
+    changed = [widget for widget, text in watched.items() if not has_ended(widget) and widget._still()[0] != text]
+    # Only the newest dashboard is in JupyterLab's side panel.
+    replaced = [widget for widget in displayed if isinstance(widget, Dashboard)][:-1]
+    for widget in displayed or changed:
+        still = widget._still()
+        if still is None or widget in replaced:
+            continue
+        text, image = still
+        display(snapshot(widget, text, image) if isinstance(widget, LiveWidget) else HTML(image))
+        if isinstance(widget, Dashboard | Stepper):
+            watched.clear()
+            watched[widget] = text
+    displayed.clear()
+
+
+def has_ended(widget):
+    if not isinstance(widget, LiveWidget):
+        return False
     network = widget._network_ref()
-    timeline = network.timeline
-    if any(timeline.recorder is known.recorder for known, _ in places):
-        display(HTML(static_image.picture(network, widget.parts)))
-    else:
-        places.append((timeline, display(HTML(""), display_id=True)))
+    return network is None or bool(network.view(wires=False)["ended"])
+
+
+def snapshot(widget, text, image):
+    """Returns the static image, with the update from which ``static/replays.js`` draws the widget itself."""
+    network = widget._network_ref()
+    timelines[network.timeline.recorder] = network.timeline
+    messages = []
+    widget.send = messages.append
+    widget._restart_picture()
+    del widget.send
+    data = json.dumps({"_parts": widget._parts, "_show": widget._show, "update": messages[0]}).replace("<", r"\u003c")
+    script = f'<script type="application/json">{data}</script>'
+    return HTML(f'<div class="gk-snapshot" role="img" aria-label="{escape(text)}">{image}{script}</div>')
 
 
 def page(replay):
-    """As HTML, which ``static/replays.js`` makes move."""
+    """Returns a replay as HTML, which ``static/replays.js`` plays."""
     _, picture = replay._still()
     return HTML(f'<div class="gk-run">{picture}<script type="application/json">{replay._run}</script></div>')
+
+
+def show_replays():
+    """Shows a folded replay of each run. This is called after the last cell."""
+    for number, timeline in enumerate(timelines.values(), start=1):
+        title = f"Replay cluster {number} of this lesson ({len(timeline.peers)} peers, {timeline.end:.0f} s)"
+        display(HTML(f"<details><summary>{title}</summary>{page(Replay(timeline)).data}</details>"))
+
+
+def show_control(widget):
+    """Shows a standard ipywidget as its label and value, because it cannot work without a kernel."""
+    if isinstance(widget, ipywidgets.Box):
+        display(*widget.children)
+    elif isinstance(widget, ipywidgets.HTML):
+        display(HTML(widget.value))
+    elif not isinstance(widget, ipywidgets.Output):
+        text = f"{getattr(widget, 'description', '')} {getattr(widget, 'value', '')}".strip()
+        display(HTML(f"<p><kbd>{escape(text)}</kbd> (this widget works only in a running notebook)</p>"))
 
 
 def show_folded(question, output):
     display(HTML(f"<details><summary>Answer</summary>{output['text/html']}</details>"))
 
 
-def show():
-    """Called after the last cell."""
-    for timeline, place in places:
-        place.update(page(Replay(timeline)))
-
-
+ipywidgets.Widget._ipython_display_ = show_control
 TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
 Predict._display_answer = show_folded
-LiveWidget._ipython_display_ = show_live
+SavedWidget._ipython_display_ = lambda widget: displayed.append(widget)
 Replay._ipython_display_ = lambda replay: display(page(replay))

@@ -56,6 +56,7 @@ def test_documentation_site_builds_is_searchable_and_runs_groupkit_in_the_browse
         threading.Thread(target=server.serve_forever, daemon=True).start()
         address = f"http://127.0.0.1:{server.server_port}"
         check_search(page, address)
+        check_lesson(page, address, site)
         check_first_page(page, address)
         check_jupyterlite(page, address, site)
         server.shutdown()
@@ -63,7 +64,8 @@ def test_documentation_site_builds_is_searchable_and_runs_groupkit_in_the_browse
 
 def check_pages(site):
     lesson = (site / "notebooks" / "01_first_group.html").read_text(encoding="utf-8")
-    assert '<div class="gk-run">' in lesson, "a replay stands where the dashboard would be"
+    assert lesson.index('<div class="gk-run">') > lesson.rindex("<summary>Answer"), "a replay would answer questions"
+    assert "IntSlider(value" not in lesson and "VBox(children" not in lesson
     for path in site.rglob("*.html"):
         loaded = re.findall(r'<(?:script|link|img)[^>]+(?:src|href)="(https?:[^"]+)', path.read_text(encoding="utf-8"))
         assert not loaded, f"{path.name} loads {loaded} from elsewhere"
@@ -73,6 +75,18 @@ def check_search(page, address):
     for words, where in {"leader_changed": "reference", "network partition": "guide", "split brain": "09_"}.items():
         page.goto(f"{address}/search.html?q={words}")
         page.locator(f"#search-results a[href*='{where}']").first.wait_for()
+
+
+def check_lesson(page, address, site):
+    """The first two snapshots show the cluster before and after its election."""
+    page.goto(f"{address}/notebooks/01_first_group.html")
+    before, after = page.locator(".gk-snapshot").all()[:2]
+    for snapshot in (before, after):
+        snapshot.scroll_into_view_if_needed()
+        snapshot.locator(".gk [data-peer=a]").first.wait_for()
+    assert after.locator(LED).count() and not before.locator(LED).count()
+    assert page.locator(f"a[href='../lite/lab/index.html?path={LESSON}']").count() == 1
+    assert not {"answers.md", "groupkit_lessons"} & {path.name for path in (site / "lite" / "files").iterdir()}
 
 
 def check_first_page(page, address):
