@@ -11,9 +11,11 @@ from __future__ import annotations
 import logging
 import re
 import sys
+from collections.abc import Hashable
 from html import escape
 from importlib import import_module
 from typing import Final
+from weakref import WeakKeyDictionary
 
 from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silenced
@@ -22,6 +24,7 @@ from groupkit.internal.printing import silenced
 STYLE: Final = "border-left:3px solid #8888;padding:2px 8px;margin:2px 0;opacity:.72;overflow-wrap:anywhere"
 CODE_STYLE: Final = "background:none;padding:0;font-size:92%"
 _log = logging.getLogger("groupkit")
+_hinted_topics: WeakKeyDictionary[type, set[Hashable]] = WeakKeyDictionary()
 
 
 def hint(text: str) -> None:
@@ -36,6 +39,14 @@ def hint(text: str) -> None:
         import_module("IPython.display").display(_output(text), raw=True)
     else:
         _log.warning("%s", text)
+
+
+def hint_once(cls: type, topic: Hashable, text: str) -> None:
+    """Shows a hint about a user's class, unless one on the same ``topic`` has been shown for that class."""
+    topics = _hinted_topics.setdefault(cls, set())
+    if topic not in topics and not silenced():
+        topics.add(topic)
+        hint(text)
 
 
 def in_kernel() -> bool:

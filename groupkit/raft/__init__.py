@@ -22,6 +22,7 @@ Running a peer in the simulated world:
 - ``requests.py``: tracks, forwards and retries the commands and queries that clients submit to a peer
 - ``bonds.py``: connections between peers (*bonds*), with their handshake and failure detector
 - ``machine.py``: ``StateMachine``, and how a peer applies commands to one, snapshots it and restores it
+- ``shown.py``: records the attributes that a state machine lists in ``shows``
 - ``shared_objects.py``: finds objects that several state machines share, so that a restart does not copy them
 - ``faults.py``: the faults that are specific to Raft
 

@@ -5,7 +5,8 @@ lists the fields of each kind of row. Then read ``timeline.py``, which defines t
 
 - ``recording.py``: the base class of ``Timeline``, which provides the peers, start and end of a run.
 - ``excerpt_keys.py``: the keys under which an excerpt stores its own data in ``meta``.
-- ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas DataFrames.
+- ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``value_frame.py``, ``frame_classes.py``: the DataFrames.
+- ``shown_values.py``: the limits on the values in ``shows``, and which of them are numbers.
 - ``frame_display.py``: how a notebook displays the DataFrames with long sentences or with stalls.
 - ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
 - ``command_labels.py``: shortens users' commands and their results for widgets.

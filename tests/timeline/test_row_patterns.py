@@ -160,9 +160,13 @@ def test_match_pattern_checker_reports_patterns_that_do_not_fit_the_schema_of_re
 # Rows of every kind
 
 
+class ShownCounter(Counter):
+    shows = ("value",)
+
+
 async def raft_run() -> Timeline:
     """Clients, a snapshot, a lost election, changes of the voters, and the notebook's clock."""
-    async with Cluster(3, machine=Counter, seed=1, config=ConsensusConfig(snapshot_every=2)) as cluster:
+    async with Cluster(3, machine=ShownCounter, seed=1, config=ConsensusConfig(snapshot_every=2)) as cluster:
 
         @cluster.on_leader
         async def greet(group: Any) -> None:
@@ -270,7 +274,7 @@ def check_readers(timeline: Timeline) -> None:
     assert len(frames["elections"]) == kinds.count("election")
     assert len(frames["votes"]) == kinds.count("vote") + kinds.count("election")
     assert len(frames["faults"]) == kinds.count("fault") + kinds.count("stall")
-    assert len(frames["states"]) == kinds.count("values")
+    assert len(frames["states"]) == kinds.count("values") + kinds.count("shown")
     assert len(timeline.violations) == kinds.count("violation")
     assert all(violation.events for violation in timeline.violations)
 
@@ -284,7 +288,8 @@ def check_readers(timeline: Timeline) -> None:
 
     sent = [kind for _, kind, *_ in whole_run(timeline)["rows"]]
     for kind in ("state", "log", "committed", "bond", "fault", "violation", "values", "voters"):
-        assert sent.count(kind) == kinds.count(kind) + (kind == "state") * kinds.count("leave"), kind
+        sent_as_this_kind = {"state": "leave", "values": "shown"}.get(kind)
+        assert sent.count(kind) == kinds.count(kind) + kinds.count(sent_as_this_kind), kind
     assert "<svg" in html_page.page(timeline) and "<rect x=" in static.still(timeline, ring=True, plot=False)
 
     history, committed = operations(rows), frames["commands"].query("outcome == 'committed'")

@@ -1,0 +1,268 @@
+"""Tests the recording of a state machine's ``shows``, and ``Timeline.values`` for machines and nodes."""
+
+import collections
+import gzip
+import json
+import random
+from dataclasses import dataclass, field
+from decimal import Decimal
+from fractions import Fraction
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Node, StateMachine, Timeline, replay
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.timeline.shown_values import TOO_LARGE, numbers_in
+from tests.helpers import virtual
+from tests.seeds import seeds
+
+
+class Bank(StateMachine):
+    def __init__(self):
+        self.balances = collections.defaultdict(Decimal)
+
+    @property
+    def total(self):
+        return sum(self.balances.values())
+
+    def apply(self, command, ctx):
+        account, cents = command
+        self.balances[account] += Decimal(cents) / 100
+
+
+class ShownBank(Bank):
+    shows = ("total", "balances")
+
+
+class Gossip(Node):
+    shows = ("total", "balances")
+
+    def __init__(self):
+        self.balances = collections.Counter()
+
+    @property
+    def total(self):
+        return Decimal(self.balances.total()) / 10
+
+    def on_start(self):
+        self.after(0.4, self.tick)
+
+    def tick(self):
+        self.after(0.4, self.tick)
+        self.balances[str(self.id)] += 1
+        self.broadcast("merge", balances=dict(self.balances))
+
+    def on_merge(self, sender, balances):
+        self.balances |= collections.Counter(balances)
+
+
+def deposit(number):
+    return "abc"[number % 3], number * 37 % 201 - 120
+
+
+def machine_that_shows(names, **members):
+    """Returns a new class, whose ``last`` attribute is the latest command."""
+    members = {"shows": names, "apply": lambda self, command, ctx: setattr(self, "last", command), **members}
+    return type("Machine", (StateMachine,), members)
+
+
+async def run_of(machine, *commands):
+    async with Cluster(3, machine=machine) as cluster:
+        for command in commands:
+            await cluster["a"].group.execute(command)
+            await cluster.clock.advance(1)
+    return cluster.timeline
+
+
+def reloaded(timeline, folder):
+    timeline.save(folder / "run.jsonl.gz")
+    return Timeline.load(folder / "run.jsonl.gz")
+
+
+def format_of(timeline, folder):
+    timeline.save(folder / "run.jsonl.gz")
+    with gzip.open(folder / "run.jsonl.gz") as file:
+        return json.loads(file.readline())["version"]
+
+
+def cause_random_fault(cluster, down, rng):
+    peer = rng.choice("abc")
+    if peer in down:
+        down.remove(peer)
+        cluster.restart(peer)
+    elif (choice := rng.random()) < 0.15:
+        down.add(peer)
+        cluster.kill(peer)
+    elif choice < 0.25:
+        cluster.isolate(peer)
+    elif choice < 0.6:
+        cluster.heal()
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("is_raft", [True, False])
+@virtual
+async def test_values_equal_the_live_objects_under_random_faults(is_raft, seed, tmp_path):
+    if is_raft:
+        cluster = Cluster(3, machine=ShownBank, seed=seed, config=ConsensusConfig(snapshot_every=7))
+        cluster.client(every=0.2, commands=[deposit(number) for number in range(20)])
+    else:
+        cluster = Cluster(3, node=Gossip, seed=seed)
+
+    rng, down, applied = random.Random(seed), set(), collections.Counter()
+    totals, balances = (pd.DataFrame(index=range(1, 41), columns=list("abc"), dtype=float) for _ in range(2))
+    for second in totals.index:
+        await cluster.clock.advance(0.5)
+        cause_random_fault(cluster, down, rng)
+        await cluster.clock.advance(0.5)
+        for peer in set("abc") - down:
+            live = cluster[peer].node
+            if is_raft:
+                if live.committed < applied[peer]:
+                    continue  # It has restarted, and has not applied its log again.
+                applied[peer], live = live.committed, live.machine
+            totals.loc[second, peer] = float(live.total)
+            balances.loc[second, peer] = float(live.balances.get("b", "nan"))
+
+    assert totals.isna().any(axis=None) and totals.stack().nunique() > 3
+    whole = cluster.timeline
+    for timeline in whole, reloaded(whole, tmp_path), whole.between(rng.randrange(5, 30), 40):
+        for expected, arguments in (totals, ["total"]), (balances, ["balances", "b"]):
+            found = timeline.values(*arguments, every=1).loc[1:]
+            assert found.to_numpy() == pytest.approx(expected.loc[timeline.start :].to_numpy(), nan_ok=True)
+
+
+@virtual
+async def test_restarted_peer_has_a_gap_until_it_has_applied_its_log_again():
+    cluster = Cluster(3, machine=ShownBank)
+    await cluster["a"].group.execute(("ann", 500))
+    for verb in "isolate", "kill", "restart":
+        await cluster.clock.advance(1)
+        getattr(cluster, verb)("c")
+    await cluster.clock.advance(1)
+    assert cluster.timeline.last(0.5).values("total")["c"].isna().all()
+
+    cluster.heal()
+    await cluster.clock.advance(10)
+    line = cluster.timeline.values("total")["c"].fillna(-1)
+    assert list(line[line.diff() != 0]) == [0, 5, -1, 5]
+    assert list(cluster.timeline.states().query("peer == 'c'")["total"]) == [0, 5, 0, 5]
+
+
+@virtual
+async def test_replay_with_shows_adds_the_values_and_changes_nothing_else(tmp_path):
+    old = await run_of(Bank, ("ann", 150), ("bob", -25))
+    new = replay(reloaded(old, tmp_path), machine=ShownBank).timeline
+
+    assert list(new.values("total")["b"].unique()) == [0, 1.5, 1.25]
+    assert new.digest() == old.digest()
+    pd.testing.assert_frame_equal(new.events(), replay(old).timeline.events())
+    assert whole_run(new)["says"] == whole_run(old)["says"]
+    assert (format_of(old, tmp_path), format_of(new, tmp_path)) == (9, 11)
+
+
+@pytest.mark.parametrize("value", [Decimal("-0.10"), Fraction(-1, 3), {"ann": [Decimal(2)]}, 2**70 + 1, True, "42"])
+@virtual
+async def test_values_keep_their_types_in_a_saved_excerpt(value, tmp_path):
+    timeline = reloaded((await run_of(machine_that_shows("last"), value)).last(0.1), tmp_path)
+
+    assert repr(timeline.states()["last"].tolist()) == repr([value] * 3)
+    expected = float(value) if isinstance(value, Decimal | Fraction) else value
+    assert repr(timeline.values("last")["a"].tolist()[-1]) == repr(expected)
+
+
+@pytest.mark.parametrize("slots", [False, True])
+@virtual
+async def test_shows_can_be_the_machines_own_data(slots, tmp_path, caplog):
+    @dataclass(slots=slots)
+    class Theatre(StateMachine):
+        shows: list
+        seats: dict = field(default_factory=dict)
+
+        def apply(self, command, ctx):
+            self.shows.append(command)
+
+    timeline = await run_of(lambda: Theatre(["Hamlet", "Cats"]), "seats")
+    assert timeline.states().empty and format_of(timeline, tmp_path) == 9 and not caplog.messages
+
+
+@pytest.mark.parametrize(
+    ("names", "members", "text"),
+    [
+        (["prize"], {"price": 0}, "lists 'prize', which is not an attribute. Did you mean 'price'?"),
+        ("price, bids", {"price": 0, "bids": 0}, "Did you mean ('price', 'bids')?"),
+        (["mean"], {"mean": property(lambda self: self.last / 0)}, "`Machine.mean` raised ZeroDivisionError"),
+        (["mean"], {"mean": lambda self: 1}, "add `@property`"),
+    ],
+)
+@virtual
+async def test_problem_with_shows_is_logged_once_and_stops_no_peer(names, members, text, caplog):
+    timeline = await run_of(machine_that_shows(names, **members), 1, 2)
+    (message,) = caplog.messages
+    assert text in message and timeline.faults().empty
+
+
+@pytest.mark.parametrize(
+    ("largest", "too_large"), [([0] * 100, [0] * 101), ({1: [0] * 99}, {1: [0] * 100}), ("x" * 1000, "x" * 1001)]
+)
+@virtual
+async def test_large_value_is_a_placeholder_until_it_shrinks(largest, too_large, caplog, tmp_path):
+    timeline = reloaded(await run_of(machine_that_shows({"last"}), largest, too_large, too_large, 1), tmp_path)
+
+    assert list(timeline.states().query("peer == 'a'")["last"]) == [largest, TOO_LARGE, 1]
+    (message,) = caplog.messages
+    assert "more than 100 items" in message
+    timeline.values("last", key=1)
+    assert "has gaps where it was too large" in caplog.messages[-1]
+
+
+@virtual
+async def test_large_container_of_a_node_is_recorded_whole_with_one_hint(caplog):
+    class Hoarder(Node):
+        shows = ("items",)
+
+        def on_start(self):
+            self.items = [0] * 1999
+            self.after(1, self.grow)
+
+        def grow(self):
+            self.items.append(1)
+            self.after(1, self.grow)
+
+    cluster = Cluster(2, node=Hoarder)
+    await cluster.clock.advance(1.5)
+    assert not caplog.messages
+    await cluster.clock.advance(2)
+    (message,) = caplog.messages
+    assert "`Hoarder.items` has more than 2,000 items" in message
+    assert cluster.timeline.values("items", key=2001)["a"].iloc[-1] == 1
+
+
+@virtual
+async def test_unknown_names_and_keys_are_explained(caplog):
+    timeline = await run_of(ShownBank, ("ann", 1))
+    with pytest.raises(ValueError, match="The recorded attributes are 'total', 'balances'"):
+        timeline.values("sum")
+    with pytest.raises(ValueError, match="pass 'balances' and key='ann'"):
+        timeline.values("balances[ann]")
+    with pytest.raises(TypeError, match=r"one attribute in shows, not \['total'\]"):
+        timeline.values(["total"])
+    with pytest.raises(TypeError, match="one key of the dict balances"):
+        timeline.values("balances", key=["ann"])
+    with pytest.raises(ValueError, match=r"write shows = \('total',\) in the class of your state machine"):
+        (await run_of(Bank)).values("total")
+
+    assert timeline.values("balances", key="anne").isna().all(axis=None)
+    timeline.values("total", 0.5)
+    assert caplog.messages == [
+        "`balances` has not had the key 'anne', only 'ann'.",
+        "`total` is a number, so it has no key 0.5. For an interval, pass `every=`.",
+    ]
+
+
+def test_only_finite_numbers_and_those_in_small_dicts_are_drawn():
+    values = {"on": True, "text": "42", "nan": float("nan"), "huge": 10**400, "large": dict.fromkeys(range(9), 1)}
+    values |= {"debt": Decimal("-1.5"), "small": {"ann": 2, "bob": None}}
+    assert numbers_in(values.items()) == {"debt": -1.5, "small[ann]": 2}
