@@ -2,6 +2,7 @@
 
 import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js";
 import { roleTexts } from "../../groupkit/pictures/js/run/peer_roles.js";
+import { stuckSince } from "../../groupkit/pictures/js/tall/client_lanes.js";
 import { commitChart, leadershipChart } from "../../groupkit/pictures/js/tall/roomy_charts.js";
 import { nothingSeen } from "../../groupkit/pictures/js/tall/tall_chart.js";
 import { commitSummary, leadershipSummary, timelineSummary } from "../../groupkit/pictures/js/tall/tall_summary.js";
@@ -25,6 +26,8 @@ export const tallOf = (store, [low, high, width, crowdedFrom = null, isZoomed = 
   const content = contentOf(store, store.time);
   const isCrowded = crowdedFrom !== null && !isZoomed;
   const setting = { content, bands, low, high, election, width, measure, isCrowded, isZoomed, seen: nothingSeen() };
+  setting.stuckSince = stuckSince(store.latest.clients);
+  setting.focus = options?.focus;
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
   const chartOfTimeline = crowdedFrom === low ? timelineSummary : timelineChart;

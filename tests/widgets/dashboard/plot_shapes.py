@@ -53,9 +53,9 @@ def check_labels(shapes):
     for shape in (shape for shape in shapes if "text" in shape):
         width = 0.6 * shape["size"] * len(shape["text"])
         left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
-        boxes.append((left, left + width, shape["y"], shape["text"]))
+        boxes.append((left, left + width, shape["y"], shape["size"], shape["text"]))
     for a, b in combinations(boxes, 2):
-        assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
+        assert abs(a[2] - b[2]) >= min(11, a[3], b[3]) or a[1] <= b[0] or b[1] <= a[0], (a, b)
 
 
 class Restless(Node):

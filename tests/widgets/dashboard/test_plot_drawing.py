@@ -82,7 +82,7 @@ def test_commit_total_states_its_time_if_the_plot_does_not_show_the_present():
     then, now, frame = run(main, seed=7)
     assert f"{then} committed by 8.00 s" in texts_of(drawn(frame, 4, 8, 500).commit_plot)
     assert {str(then), "by 8.00 s"} <= set(texts_of(drawn(frame, 4, 8, 900).commit_plot))
-    assert f"{now} committed in all" in texts_of(drawn(frame, 4, 12, 500).commit_plot)
+    assert str(now) in texts_of(drawn(frame, 4, 12, 500).commit_plot)
 
     rewound = Page({**frame, "tall": [4, 10, 900, None, True, {"show": "both", "height": 350, "shownTime": 8}]})
     assert f"{then} committed by 8.00 s" in texts_of(rewound.combined["shapes"])
@@ -176,9 +176,8 @@ def test_plot_window_that_ends_during_an_outage_does_not_describe_later_events()
 
     early, between, late = words(outage.end - 0.5), words(wait.end - 0.5), words(wait.end + 5)
     assert f"outage {outage.duration:.1f} s in all" in early
-    assert not re.search("elected|no client write|then|ready", early)
-    assert "is elected" in between and "stuck" in between and not re.search("no client write|at peer|then", between)
-    assert "no client write" in late and "then it" in late
+    assert f"{wait.duration:.1f} s in all" in between and "at peer" not in early + between
+    assert f"{wait.duration:.1f} s at peer" in late and "in all" not in late
 
 
 def test_crash_with_an_immediate_restart_is_drawn_as_a_bar_in_the_row_of_the_peer():

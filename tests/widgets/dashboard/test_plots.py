@@ -118,9 +118,8 @@ def test_peers_with_the_same_role_history_share_a_leadership_row():
             assert [row["names"] for row in page.rows] == [others[:4], [leader], [dead], [deaf], others[4:]]
             assert "4 peers" in static_image_texts(cluster, "leadership")
             assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.leadership)
-            assert {"4 were", "other 10", "cut off from the majority"} <= set(texts_of(page.leadership))
-            assert "cut off, candidate" not in texts_of(page.leadership)
-            assert "cut off, candidate" in texts_of(page_of(cluster, is_zoomed=True).leadership)
+            assert {"4 were", "other 10", "cut off", "candidate"} <= set(texts_of(page.leadership))
+            assert page_of(cluster, is_zoomed=True).leadership == page.leadership, "a zoom follows the same rules"
 
     run(main, seed=1)
 
@@ -151,18 +150,17 @@ def test_commit_plot_labels_a_lagging_peer_with_its_lag_before_and_after_it_catc
             await cluster.clock.advance(10)
             assert size <= lag("fell") <= size + 5
             assert len({lag("fell", start) for start in range(6)}) == 1, "the scale does not change it"
-            assert f"peer {slow} catches up" in texts_of(page_of(cluster).commit_plot)
 
     run(main, seed=2)
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_commit_plot_says_that_the_client_is_stuck_if_nothing_is_committed_after_an_outage_ends(seed):
+def test_commit_plot_says_once_that_the_client_is_stuck_if_nothing_is_committed_after_an_outage_ends(seed):
     async def main():
         async with Cluster(5, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)
             await cluster.clock.advance(8)
-            assert not [text for text in texts_of(page_of(cluster).commit_plot) if "client" in text]
+            assert not [text for text in texts_of(page_of(cluster).commit_plot) if "client" in text.lower()]
 
             cut_off(cluster, {"a", cluster.leader()})  # The client begins at a.
             await cluster.clock.advance(8)
@@ -170,16 +168,10 @@ def test_commit_plot_says_that_the_client_is_stuck_if_nothing_is_committed_after
             answered = min(call.ret for call in cluster.history() if call.ret and call.ret > served_again)
             assert answered - served_again > 1
             texts = texts_of(page_of(cluster).commit_plot)
-            assert {"the leader is ready, but the client is stuck", "client stuck", "the client is stuck"} & set(texts)
+            assert [text for text in texts if "client" in text.lower()] == ["Client stuck"]
             outage, wait = cluster.timeline.outages().iloc[-1], cluster.timeline.outages(clients=True).iloc[-1]
-            assert f"no client write for {wait['end'] - min(outage['start'], wait['start']):.1f} s" in texts
-            assert f"outage for the first {outage['duration']:.1f} s" in texts
+            assert f"outage {outage['duration']:.1f} s" in texts
             assert any(re.match(rf"{wait['duration']:.1f} s at peers? a", text) for text in texts)
-
-            shapes = page_of(cluster).commit_plot
-            outage = next(shape for shape in shapes if shape["colour"] == "band")
-            hatching = [shape for shape in shapes if shape["colour"] == "slate" and shape.get("opacity") == 0.35]
-            assert hatching[0]["points"][0][0] >= max(x for x, _ in outage["points"]) - 1, "it begins after the outage"
 
     run(main)
 
@@ -200,9 +192,8 @@ def test_label_of_a_client_wait_lists_the_peers_that_the_client_tried(seed):
             assert unanswered["origin"].tolist() == ["a", "b"]
             page = page_of(cluster, width=1000)
             for shapes in page.commit_plot, page.leadership:
-                wait, sequel = (text for text in texts_of(shapes) if re.search("at peer|^then", text))
-                assert wait.endswith(" s at peers a, b") and sequel.endswith("peer c")
-                assert ("leader" in sequel) == (cluster.leader() == "c")
+                (wait,) = (text for text in texts_of(shapes) if "at peer" in text)
+                assert wait.endswith(" s at peers a, b")
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
             cause = summary_of(Recording(cluster.recorder), is_live=True).cause
             assert "tried several peers, and its first peer a was frozen" in cause
@@ -331,7 +322,7 @@ def test_leadership_plot_of_a_large_group_shows_who_follows_the_minority_leader(
             cut_off(cluster, few)
             await cluster.clock.advance(40)
             (rival,) = (name for name in few if cluster.view()["peers"][name]["role"] == "leader")
-            assert f"cut off, follows {rival}" in texts_of(page_of(cluster).leadership)
+            assert any(text.endswith(f"follows {rival}") for text in texts_of(page_of(cluster).leadership))
 
     run(main, seed=3)
 
@@ -359,7 +350,7 @@ def test_plot_summary_marks_writes_lost_in_a_split_brain():
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
-def test_leadership_plot_labels_only_the_winner_as_timing_out_unless_the_vote_was_split(seed):
+def test_leadership_plot_labels_only_the_winner_as_timing_out(seed):
     async def main():
         async with Cluster(5) as cluster:
             await cluster.clock.advance(6)
@@ -371,10 +362,7 @@ def test_leadership_plot_labels_only_the_winner_as_timing_out_unless_the_vote_wa
             shapes = page_of(cluster, start=5).leadership
             names = {shape["y"]: shape["text"] for shape in shapes if shape.get("text") in set("abcde")}
             timed_out = {names[shape["y"]] for shape in shapes if "times out" in shape.get("text", "")}
-            if cluster.view()["peers"][cluster.leader()]["term"] == 2:
-                assert timed_out == {cluster.leader()}
-            else:
-                assert len(timed_out) > 1
+            assert timed_out == {cluster.leader()}
 
     run(main, seed=seed)
 

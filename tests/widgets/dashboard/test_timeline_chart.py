@@ -81,13 +81,13 @@ def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_lab
     check_layout(chart, WIDTH)
 
     in_rows = [shape for shape, names in zip(chart["shapes"], chart["named"]) if names]
-    assert labels_between(in_rows, 0, HEIGHT) == labels_between(page.leadership, 42, 42 + 5 * 32)
-    assert {"stepped", "down"} <= set(texts_of(in_rows))
+    assert labels_between(in_rows, 0, HEIGHT) == labels_between(page.leadership, 22, 22 + 5 * 26)
+    assert {"times", "out", "cut off"} <= set(texts_of(in_rows))
     assert [names for shape, names in zip(chart["shapes"], chart["named"]) if shape.get("size") == 12] == [
         [name] for name in "abcde"
     ]
     assert min(y for _, y in curve_of(chart)) > max(shape["y"] for shape in in_rows)
-    assert {"committed", "outage", "wins an election", "client stuck"} <= set(texts_of(chart["shapes"]))
+    assert {"Commits", "elected", "Client stuck"} <= set(texts_of(chart["shapes"]))
     assert texts_of(chart["shapes"]).count("20 s") == 1
 
 
@@ -119,13 +119,13 @@ def test_timeline_chart_keeps_its_axis_in_place_when_lanes_and_symbols_leave_the
     before = page.combined
     page.take({**failover(), "tall": [28, 30, WIDTH, None, True, {"show": "both", "height": HEIGHT}]})
     assert (page.combined["bottom"], page.combined["axis"]) == (before["bottom"], before["axis"])
-    assert drawn(failover(), 28, 30).combined["axis"] > before["axis"], "a new chart has a shorter key"
+    assert drawn(failover(), 28, 30).combined["bottom"] > before["bottom"], "a new chart has fewer lanes"
 
 
 @pytest.mark.further
 def test_timeline_chart_of_a_future_window_shows_only_the_axes_and_the_peer_names():
     shapes = drawn(failover(), 60, 70).combined["shapes"]
-    assert set(texts_of(shapes)) == {*"abcde", "Index", *(f"{time} s" for time in range(60, 71, 2))}
+    assert set(texts_of(shapes)) == {*"abcde", "Commits", *(f"{time} s" for time in range(60, 71, 2))}
     assert not [shape for shape in shapes if shape["kind"] == "area"]
 
 
@@ -146,7 +146,7 @@ def test_timeline_chart_omits_the_commit_curve_for_a_protocol_without_commits():
 
     chart = drawn(run(main, seed=1)).combined
     assert chart["height"] == HEIGHT and "busy" in texts_of(chart["shapes"])
-    assert not {"Index", "committed"} & set(texts_of(chart["shapes"]))
+    assert not {"Commits", "committed"} & set(texts_of(chart["shapes"]))
 
 
 @pytest.mark.slow
@@ -181,7 +181,7 @@ def test_timeline_chart_summarises_a_crowded_run_but_draws_the_curve_in_a_short_
     frame = run(main, seed=1)
     page = drawn(frame, overview=0, height=420)
     words = {text for shapes in page.summaries for text in texts_of(shapes) if not text.isdigit()}
-    assert words - set(texts_of(page.combined["shapes"])) == {"Committed", "index"}
+    assert words <= set(texts_of(page.combined["shapes"]))
     assert page.combined["height"] == 420
     check_layout(page.combined, WIDTH)
 

@@ -2,21 +2,19 @@
 // tall_chart.js explains what a tall chart is, and describes its other parts. Lengths are in pixels.
 
 import { clientLanes } from "./client_lanes.js";
-import { curveShapes, curveSign, lagSign } from "./curve.js";
+import { curveShapes } from "./curve.js";
 import { clamp } from "../base/drawing.js";
-import { indexTitle, shortIndexTitle } from "./index_axis.js";
-import { gapsBetweenLeaders, leaderLanes, originalLanes } from "./leader_lanes.js";
+import { indexTitle } from "./index_axis.js";
+import { leaderLanes, originalLanes } from "./leader_lanes.js";
 import { layOutRows, rowShapes } from "./peer_rows.js";
-import { visibleStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
-import { ROOMY, laneStrip } from "./tall_chart.js";
+import { SPACING } from "./tall_chart.js";
 import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./tall_faults.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
-/** @import {Band, Places} from "../chart/chart_layout.js" */
+/** @import {Places} from "../chart/chart_layout.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape} from "../base/shapes.js" */
-/** @import {Standstill} from "./standstills.js" */
 /** @import {RowStrip} from "./tall_chart.js" */
 /** @import {TallView} from "./tall_view.js" */
 /**
@@ -27,21 +25,18 @@ import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./t
  * @property {number} usualHeight the height to use if the chart does not have to fit a given height
  * @property {Lane[]} lanes lanes for the information that the body does not show itself
  * @property {Sign[]} signs its entries in the legend
- * @property {Standstill[]} standstills
- * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip, lagSign?: Sign}} draw
+ * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip}} draw
  */
 
 const LEAST_CURVE = 64;
 const USUAL_CURVE = 224;
-const GAP = 4; // The gap between the rows and the curve.
+const GAP = 6; // The gap between the rows and the curve.
 // The rows' share of the chart's height. If it were a share of the body, the rows would move whenever a lane appeared.
-const ROWS_SHARE = 0.35;
+const ROWS_SHARE = 0.25;
 
 /** @type {(view: TallView, options: {rows: PeerRow[], height: number, shownTime: number}) => Body} */
 export function rowsAboveCurve(view, options) {
   const rows = layOutRows(view, options.rows);
-  const waits = waitsOnCurve(view);
-  const standstills = visibleStandstills(view, waits);
   const marks = view.marks.filter(({ look }) => look !== "violation"); // Violations are drawn on the curve.
 
   /** @param {Places} places */
@@ -52,8 +47,8 @@ export function rowsAboveCurve(view, options) {
     const rowStrip = { top, bottom: top + rowHeight * count, rows: rows.rows };
     const curveStrip = { top: rowStrip.bottom + GAP, bottom };
 
-    const curve = curveShapes(view, curveStrip, { standstills, shownTime: options.shownTime });
-    const shapes = [...rowShapes(view, rowStrip, rows), shortIndexTitle(view.time, curveStrip.top), ...curve.shapes];
+    const curve = curveShapes(view, curveStrip, options.shownTime);
+    const shapes = [...rowShapes(view, rowStrip, rows), indexTitle(view.time, curveStrip.top), ...curve.shapes];
     return { tints: curve.tints, shapes, rowStrip };
   }
 
@@ -62,12 +57,11 @@ export function rowsAboveCurve(view, options) {
     usualHeight: rows.usualHeight + GAP + USUAL_CURVE,
     lanes: [
       ...originalLanes(view),
-      ...lanesOfOtherFaults(view),
-      ...clientLanes(waits, view),
+      ...lanesOfOtherFaults(view, rows.rows),
+      ...clientLanes(view),
       ...lanesOfEvents(marks, view),
     ],
-    signs: [...rows.signs, curveSign(view, "committed"), standstillSign(standstills)],
-    standstills,
+    signs: rows.signs,
     draw,
   };
 }
@@ -78,9 +72,8 @@ export function rowsAlone(view, peerRows) {
   return {
     leastHeight: rows.leastHeight,
     usualHeight: rows.usualHeight,
-    lanes: lanesBelowRows(view),
+    lanes: lanesBelowRows(view, rows.rows),
     signs: rows.signs,
-    standstills: [],
     draw: ({ top, bottom }) => ({
       shapes: rowShapes(view, { top, bottom }, rows),
       rowStrip: { top, bottom, rows: rows.rows },
@@ -93,49 +86,44 @@ export function rowsAlone(view, peerRows) {
  * @type {(view: TallView, shownTime: number) => Body}
  */
 export function curveAlone(view, shownTime) {
-  const waits = waitsOnCurve(view);
-  const standstills = visibleStandstills(view, waits);
-
   /** @param {Places} places */
   function draw(places) {
-    const curve = curveShapes(view, places, { standstills, shownTime });
-    const title = view.content.commits ? indexTitle(view.time, places.top) : [];
-    const gaps = gapsBetweenLeaders(view, places.lanes.at(0), laneStrip(places, 0));
-    return { tints: curve.tints, shapes: [...gaps, ...title, ...curve.shapes], lagSign: lagSign(curve) };
+    const curve = curveShapes(view, places, shownTime);
+    const title = view.content.commits ? [indexTitle(view.time, places.top)] : [];
+    return { tints: curve.tints, shapes: [...title, ...curve.shapes] };
   }
 
   return {
     leastHeight: LEAST_CURVE,
-    usualHeight: view.content.commits ? USUAL_CURVE : ROOMY.lane,
-    lanes: lanesBelowCurve(view, waits),
-    signs: [curveSign(view, "committed, in the leader's colour"), standstillSign(standstills)],
-    standstills,
+    usualHeight: view.content.commits ? USUAL_CURVE : SPACING.lane,
+    lanes: lanesBelowCurve(view),
+    signs: [],
     draw,
   };
 }
 
-/** @type {(view: TallView) => Lane[]} */
-function lanesBelowRows(view) {
+/** @type {(view: TallView, rows: PeerRow[]) => Lane[]} */
+function lanesBelowRows(view, rows) {
   // Discarded entries concern the logs rather than the roles, so they are shown only when zoomed in.
   const marks = view.marks.filter(({ subject }) => subject !== "discard" || view.isZoomed);
   return [
     ...originalLanes(view),
-    ...lanesOfOtherFaults(view),
-    ...clientLanes(view.waits, view),
+    ...lanesOfOtherFaults(view, rows),
+    ...clientLanes(view),
     ...lanesOfEvents(marks, view),
     ...lossLanes(view),
   ];
 }
 
-/** @type {(view: TallView, waits: Band[]) => Lane[]} */
-function lanesBelowCurve(view, waits) {
+/** @type {(view: TallView) => Lane[]} */
+function lanesBelowCurve(view) {
   const { commits, faults } = view.content;
   // Violations are drawn on the curve, if there is one.
   const marks = view.marks.filter(({ look }) => look !== "violation" || !commits);
   return [
     ...leaderLanes(view),
     ...lanesOfFaults(faults, view, "Faults"),
-    ...clientLanes(waits, view),
+    ...clientLanes(view),
     ...lanesOfEvents(marks, view),
   ];
 }

@@ -1,7 +1,7 @@
 // Lays out the legend (the *key*) below a tall chart. Each entry is a `Sign`: a small sample of a symbol, followed by a
 // short description. Lengths are in pixels.
 
-import { SIZE, horizontal, label } from "../base/shapes.js";
+import { SIZE, label } from "../base/shapes.js";
 
 /** @import {Measure, Shape} from "../base/shapes.js" */
 /**
@@ -14,7 +14,7 @@ import { SIZE, horizontal, label } from "../base/shapes.js";
  */
 
 const SAMPLE = 16;
-const [BEFORE_TEXT, AFTER_TEXT] = [5, 16];
+const [BEFORE_TEXT, AFTER_TEXT] = [4, 12];
 const LINE = 18;
 
 /**
@@ -28,21 +28,10 @@ export function layOutKey(signs, { left, right, top }, measure) {
     const width = SAMPLE + BEFORE_TEXT + measure(text, SIZE);
     if (x > left && x + width > right) [x, y] = [left, y + LINE];
     shapes.push(
-      ...draw({ left: x, right: x + SAMPLE, y, half: 5 }),
+      ...draw({ left: x, right: x + SAMPLE, y, half: 6 }),
       label(text, x + SAMPLE + BEFORE_TEXT, y, "quiet", "left"),
     );
     x += Math.round(width + AFTER_TEXT);
   }
   return { shapes, bottom: y + LINE / 2 };
-}
-
-/**
- * Returns a sample of a line for the legend, with one segment in each colour.
- * @type {(box: Box, colours: string[], width: number) => Shape[]}
- */
-export function stroke({ left, right, y }, colours, width) {
-  const length = (right - left) / colours.length;
-  return colours.map((colour, place) =>
-    horizontal(left + place * length, left + (place + 1) * length, y, colour, width),
-  );
 }

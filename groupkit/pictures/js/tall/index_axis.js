@@ -14,17 +14,8 @@ const TOTAL_SIZE = 17;
 /** @param {number} index */
 export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
 
-/** @type {(time: Scale, top: number) => Shape[]} Returns the title of the axis, placed above `top`. */
-export const indexTitle = (time, top) => [
-  label("Committed", time.first - 10, top - 18, "soft", "right"),
-  label("index", time.first - 10, top - 6, "soft", "right"),
-];
-
-/**
- * Returns a short title placed below `top`, for a curve that has rows above it.
- * @type {(time: Scale, top: number) => Shape}
- */
-export const shortIndexTitle = (time, top) => label("Index", time.first - 10, top + 4, "soft", "right");
+/** @type {(time: Scale, top: number) => Shape} Returns the title of the axis, placed below `top`. */
+export const indexTitle = (time, top) => label("Commits", time.first - 10, top + 4, "soft", "right");
 
 /**
  * Yields the tick labels and the grid lines. The lines leave a gap for each of `labels`.
@@ -53,7 +44,7 @@ function* gridLine(time, y, labels) {
  * Returns the total for the right margin, with `lines` below the number.
  * @type {(time: Scale, count: number, y: number, lines?: string[], isSmall?: boolean) => Shape[]}
  */
-export const totalInMargin = (time, count, y, lines = ["committed"], isSmall = false) => [
+export const totalInMargin = (time, count, y, lines = [], isSmall = false) => [
   boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 && !isSmall ? TOTAL_SIZE : SIZE),
   ...lines.map((text, place) => label(text, time.last + 9, y + 15 + 12 * place, "quiet", "left")),
 ];

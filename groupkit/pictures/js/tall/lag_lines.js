@@ -12,17 +12,15 @@ import { SIZE, area, dot } from "../base/shapes.js";
 /** @import {View} from "../chart/chart_view.js" */
 /** @import {SizedLag} from "./lags.js" */
 /** @import {Point, Shape} from "../base/shapes.js" */
-/** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
 
 const COLOUR = "amber_text";
 // How much wider than its line a long label may be. A wider one would seem to belong to the next line.
 const OVERHANG = 16;
-const LEAST_LABELLED_RISE = 32; // The minimum height of a rise that is labelled "catches up".
 const FEW_LAGS = 3;
 
-/** @type {(view: TallView, plot: Plot, lags: SizedLag[], standstills: Standstill[]) => {drawn: SizedLag[], shapes: Shape[]}} */
-export function drawLags(view, plot, lags, standstills) {
+/** @type {(view: TallView, plot: Plot, lags: SizedLag[]) => {drawn: SizedLag[], shapes: Shape[]}} */
+export function drawLags(view, plot, lags) {
   /** @type {SizedLag[]} */
   const drawn = [];
   const shapes = [];
@@ -33,14 +31,11 @@ export function drawLags(view, plot, lags, standstills) {
     if (!lag.lasts && (isTooSmall || isOneTooMany || (areMany && crosses(plot, lag, drawn)))) continue;
 
     const points = plot.path(lag.indexes, lag.first);
-    const name = placeName(plot, lag, points, standstills);
+    const name = placeName(plot, lag, points);
     if (!name.length) continue;
     drawn.push(lag);
     shapes.push(...lineShapes(plot, lag), ...name);
   }
-
-  const hasRoomForMore = drawn.length <= FEW_LAGS && !view.isCrowded;
-  if (hasRoomForMore) shapes.push(...drawn.flatMap((lag) => catchUpLabel(plot, lag)));
   return { drawn, shapes };
 }
 
@@ -78,18 +73,16 @@ function lineShapes(plot, { first, end, indexes, lasts, catchesUp }) {
   return [...line, ...(lasts && onAxis.length ? dot(x, y, 2.5, COLOUR) : [])];
 }
 
-/** @type {(plot: Plot, lag: SizedLag, points: Point[], standstills: Standstill[]) => Shape[]} */
-function placeName(plot, lag, points, standstills) {
-  const { time, measure } = plot.view;
+/** @type {(plot: Plot, lag: SizedLag, points: Point[]) => Shape[]} */
+function placeName(plot, lag, points) {
+  const { measure } = plot.view;
   const { first, indexes } = lag;
   const [[left], [right, y]] = [points[0], points[points.length - 1]];
 
-  // During a standstill the peers barely fall behind, so centre the label below the part that follows it.
-  const deepFrom = Math.max(left, ...standstills.map(({ end }) => time.pixel(end)).filter((x) => x < right));
   const middle = plot.index.clipped(indexes[indexes.length >> 1]);
   /** @type {Place[]} */
   const places = [
-    [(deepFrom + right) / 2, middle + 11, "center"],
+    [(left + right) / 2, middle + 11, "center"],
     ...plot.placesAlong(first, indexes, true),
     [right - 6, y - 9, "right"],
     [right + 6, y, "left"],
@@ -122,20 +115,4 @@ function lagTexts({ names, sizes, lasts }, { isHeld, time }) {
     ],
     short: [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`],
   };
-}
-
-/** @type {(plot: Plot, lag: SizedLag) => Shape[]} */
-function catchUpLabel(plot, { names, size, end, catchesUp }) {
-  if (!catchesUp || plot.index.apart(0, size) < LEAST_LABELLED_RISE) return [];
-  const { time, measure, outages } = plot.view;
-  const [x, top] = plot.point(end, plot.own[end]);
-  const who = listNames(names, 3);
-  const texts =
-    names.length > 1 ? [`${who} catch up`, "they catch up"] : [`peer ${who} catches up`, `${who} catches up`];
-
-  // A label that extended into an outage would suggest that the peers caught up during the outage.
-  const outage = outages.find(({ start }) => time.pixel(start) > x);
-  const room = outage ? time.pixel(outage.start) - x - 5 : Infinity;
-  const clear = texts.filter((text) => measure(text, SIZE) < room);
-  return plot.labels.place(clear, [[x + 5, top + LEAST_LABELLED_RISE / 2, "left"]], COLOUR);
 }

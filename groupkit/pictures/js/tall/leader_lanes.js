@@ -2,16 +2,14 @@
 // and with the same colours as in the rows of the peers.
 
 import { leaderLane } from "../chart/chart_lanes.js";
-import { durationText, fitting, label, pill } from "../base/shapes.js";
+import { durationText } from "../base/shapes.js";
 
 /** @import {Lane, Piece} from "../chart/chart_lanes.js" */
 /** @import {Bar} from "../chart/chart_layout.js" */
 /** @import {View} from "../chart/chart_view.js" */
-/** @import {Period, Scale, Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
 const LEAST_NAMED = 12; // In pixels. A leader's bar that is narrower than this has its name next to it.
-const ROOM_FOR_NAME = 24; // The space for the name next to such a narrow bar, in pixels.
 // How far an old leader's bar must extend beyond a freeze or an outage to count as a rival, in pixels.
 const LEAST_RIVALRY = 6;
 
@@ -71,38 +69,6 @@ function boldPiece({ time, shortNames }, { look, leader, term, lasts }, piece) {
     texts = [`peer ${leader} leads term ${term}`, `${leader} leads term ${term}`, `${leader} leads`, leader];
   }
   return { ...piece, tone: [colour, opacity, ink], texts: short === leader ? texts : [...texts, short] };
-}
-
-/**
- * Labels the gaps in the lane of the leaders. The time before the first leader does not normally count as an outage and
- * has no band, so it is added separately.
- * @type {(view: View, topLane: Lane | undefined, strip: Strip) => Iterable<Shape>}
- */
-export function* gapsBetweenLeaders({ time, measure, outages, content }, topLane, { top, bottom }) {
-  if (topLane?.look !== "leaders") return;
-  const gaps = outages.map(({ start, end }) => ({ start, end, texts: ["no working leader", "none"] }));
-  const firstStart = content.leaders?.find(({ look }) => look === "leads")?.start ?? 0;
-  if (!content.first && !outages.some(({ start }) => start < firstStart))
-    gaps.push({ start: 0, end: firstStart, texts: ["no leader yet", "none yet"] });
-
-  for (const gap of gaps) {
-    const [left, right] = [time.clipped(gap.start), time.clipped(gap.end)];
-    const text = fitting(gap.texts, right - left - 4, measure);
-    if (!text || !topLane.pieces.every((piece) => leavesFree(piece, gap, time))) continue;
-    yield pill(left, top, right - 1, bottom, "paper");
-    yield label(text, (left + right) / 2, (top + bottom) / 2, "quiet");
-  }
-}
-
-/**
- * Whether a leader's bar leaves space for a label in `gap`. A narrow bar needs extra space, because its name is drawn
- * next to it.
- * @type {(piece: Piece, gap: Period, time: Scale) => boolean}
- */
-function leavesFree({ start, end, tone: [, , , inkBeside] }, gap, time) {
-  if (inkBeside) return time.apart(end, gap.start) > ROOM_FOR_NAME || time.apart(gap.end, start) > ROOM_FOR_NAME;
-  const middle = (gap.start + gap.end) / 2;
-  return end <= middle || middle <= start;
 }
 
 /** @type {(view: View) => Lane[]} Returns the lane for the leaders of a fork's original run, if there is one. */

@@ -2,12 +2,10 @@
 // the chart of a TimelinePlot, they take as much height as they need. See tall_chart.js for the parts of a chart.
 
 import { curveAlone, rowsAlone } from "./chart_bodies.js";
-import { TallChart, arrangeLanes, frameShapes, keyBelow, stack } from "./tall_chart.js";
-import { outageSign } from "./tall_outages.js";
+import { TallChart, arrangeLanes, frameShapes, frameSigns, keyBelow, stack } from "./tall_chart.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Body} from "./chart_bodies.js" */
-/** @import {Sign} from "./chart_key.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Setting} from "./tall_view.js" */
 
@@ -17,24 +15,22 @@ import { TallView } from "./tall_view.js";
  */
 export function commitChart(setting, shownTime) {
   const view = new TallView(setting);
-  return roomyChart(view, setting, curveAlone(view, shownTime), [outageSign(view)]);
+  return roomyChart(view, setting, curveAlone(view, shownTime));
 }
 
 /** @type {(setting: Setting, peerRows: PeerRow[]) => TallChart} */
 export function leadershipChart(setting, peerRows) {
   const view = new TallView(setting, peerRows);
-  return roomyChart(view, setting, rowsAlone(view, peerRows), []);
+  return roomyChart(view, setting, rowsAlone(view, peerRows));
 }
 
-/** @type {(view: TallView, setting: Setting, body: Body, furtherSigns: Sign[]) => TallChart} */
-function roomyChart(view, setting, body, furtherSigns) {
+/** @type {(view: TallView, setting: Setting, body: Body) => TallChart} */
+function roomyChart(view, setting, body) {
   const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
   const places = stack(0, body.usualHeight, shown);
-  const { tints = [], shapes: ofBody, rowStrip, lagSign } = body.draw(places);
+  const { tints = [], shapes: ofBody, rowStrip } = body.draw(places);
 
-  // In the legend, the entry for lags follows the entry for the curve, which is the first in `body.signs`.
-  const ownSigns = lagSign ? body.signs.toSpliced(1, 0, lagSign) : body.signs;
-  const key = keyBelow(view, places, [...ownSigns, ...furtherSigns], { ...setting.seen, lanes: known });
-  const shapes = [...tints, ...frameShapes(view, places, body.standstills), ...key.shapes, ...ofBody];
+  const key = keyBelow(view, places, [...body.signs, ...frameSigns(view)], { ...setting.seen, lanes: known });
+  const shapes = [...frameShapes(view, places, tints), ...key.shapes, ...ofBody];
   return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, rowStrip });
 }

@@ -6,6 +6,9 @@
 // contains the rows of the peers (peer_rows.js), the curve of the commit index (curve.js), or both. In the code, the
 // legend is called the *key*, and its entries are *signs*.
 //
+// All tall charts follow the same rules at every zoom level: label the exceptions, state each fact once, and give the
+// remaining height to the curve.
+//
 // Each chart is built by one function, such as `commitChart`, in three steps:
 // 1. Find what is in the time window: create the view (tall_view.js) and the lanes.
 // 2. Lay it out: give the body a strip, and `stack` the other parts around it.
@@ -14,15 +17,15 @@
 import { layOutKey } from "./chart_key.js";
 import { laneShapes } from "../chart/chart_lanes.js";
 import { AXIS, Chart, GUTTER, SPACE, lateStart, timeAxis } from "../chart/chart_layout.js";
+import { headingMark } from "../chart/heading_mark.js";
 import { SIZE, label, timeTicks, vertical } from "../base/shapes.js";
-import { outageBands, outageLabels } from "./tall_outages.js";
+import { labelShapes, outageBands, outageLabels, outageSign } from "./tall_outages.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
 /** @import {Places} from "../chart/chart_layout.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
-/** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
 /**
  * The lanes (by key) and the legend entries (by text) that have appeared in earlier redraws. Space stays reserved for
@@ -31,8 +34,7 @@ import { outageBands, outageLabels } from "./tall_outages.js";
  */
 /** @typedef {Strip & {rows: PeerRow[]}} RowStrip */
 
-export const ROOMY = { labels: 42, lane: 23 }; // The height of the outage labels, and of one lane.
-export const TIGHT = { labels: 32, lane: 20 }; // The same, for a chart that must fit a given height.
+export const SPACING = { labels: 22, lane: 20 }; // The height of the outage labels, and of one lane.
 const LANE_GAP = 4;
 const LOOKS = ["leaders", "faults", "stuck", undefined]; // The order of the lanes by `look`, from the top.
 
@@ -84,15 +86,15 @@ export function arrangeLanes(view, lanes, seen) {
   return { shown, known };
 }
 
-/** @type {(ceiling: number, bodyHeight: number, lanes: Lane[], spacing?: typeof ROOMY) => Places} */
-export function stack(ceiling, bodyHeight, lanes, spacing = ROOMY) {
-  const top = ceiling + spacing.labels;
+/** @type {(ceiling: number, bodyHeight: number, lanes: Lane[], labelsHeight?: number) => Places} */
+export function stack(ceiling, bodyHeight, lanes, labelsHeight = SPACING.labels) {
+  const top = ceiling + labelsHeight;
   const bottom = top + bodyHeight;
-  return { ceiling, top, bottom, lanes, row: spacing.lane, axis: bottom + SPACE + spacing.lane * lanes.length };
+  return { ceiling, top, bottom, lanes, row: SPACING.lane, axis: bottom + SPACE + SPACING.lane * lanes.length };
 }
 
 /** @type {(places: Places, place: number) => Strip} */
-export function laneStrip({ bottom, row }, place) {
+function laneStrip({ bottom, row }, place) {
   const top = bottom + SPACE + place * row;
   return { top, bottom: top + row - LANE_GAP };
 }
@@ -115,15 +117,30 @@ export function keyBelow({ isWide, width, measure }, { axis, lanes, row }, signs
   };
 }
 
+/** @type {(view: TallView) => Sign[]} Returns the legend entries for the shapes of `frameShapes`. */
+export const frameSigns = (view) => [
+  outageSign(view),
+  {
+    text: "heading's period",
+    isUsed: Boolean(view.focus),
+    draw: ({ left, right, y, half }) => headingMark(left, y - half, right, y + half - 1),
+  },
+];
+
 /**
- * Yields all shapes of the chart except for the body and the legend.
- * @type {(view: TallView, places: Places, standstills: Standstill[]) => Iterable<Shape>}
+ * Yields all shapes of the chart except for the body and the legend. The body's `tints` go behind the outages.
+ * @type {(view: TallView, places: Places, tints: Shape[]) => Iterable<Shape>}
  */
-export function* frameShapes(view, places, standstills) {
-  const { time, measure } = view;
+export function* frameShapes(view, places, tints) {
+  const { time, measure, focus } = view;
+  if (focus) {
+    const [left, right] = view.ends(focus.low, focus.high).map(Math.round);
+    yield* headingMark(left, places.top - 4, right, places.axis);
+  }
+  yield* tints;
   yield* lateStart(view, places.axis);
   yield* outageBands(view, places);
-  yield* outageLabels(view, places.top, standstills);
+  yield* outageLabels(view).flatMap((one) => labelShapes(one, places.top));
 
   // In a crowded run, many lanes separate the body from the time axis, so grid lines connect the two.
   for (const tick of view.isCrowded ? timeTicks(time, measure) : [])

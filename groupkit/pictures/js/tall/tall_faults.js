@@ -10,6 +10,7 @@ import { SIZE } from "../base/shapes.js";
 
 /** @import {Lane, Piece, Tone} from "../chart/chart_lanes.js" */
 /** @import {Bar} from "../chart/chart_layout.js" */
+/** @import {PeerRow, Spell} from "../run/peer_roles.js" */
 /** @import {View} from "../chart/chart_view.js" */
 
 /**
@@ -46,12 +47,40 @@ export function lanesOfFaults(faults, view, name) {
   }));
 }
 
-/** @type {(view: View) => Lane[]} Returns the lanes for the faults that the rows of the peers do not show. */
-export function lanesOfOtherFaults(view) {
+/**
+ * Returns the lanes for the faults that the rows of the peers do not show.
+ * @type {(view: View, rows: PeerRow[]) => Lane[]}
+ */
+export function lanesOfOtherFaults(view, rows) {
   const faults = view.content.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
+  // A lane that showed only some of the partitions would suggest that the network was whole during the others.
+  if (view.visible(faults).every((fault) => isShownByRows(view, fault, rows))) return [];
+
   // The name "Faults" would be misleading, because the faults shown in the rows are missing here.
   const name = faults.every(({ subject }) => NETWORK_FAULTS.has(subject)) ? "Network" : "Other faults";
   return lanesOfFaults(faults, view, name);
+}
+
+/**
+ * Whether the rows say all about a partition or an isolation: exactly the peers of one side are cut off throughout it.
+ *
+ * This is not enough in a split brain, where it does not explain why such a peer leads. Nor is it for a leader that is
+ * cut off alone, because its bar needs the space to say that it believes it leads.
+ * @type {(view: View, fault: Bar, rows: PeerRow[]) => boolean}
+ */
+function isShownByRows({ time }, { subject, start, end, lasts, members, sides, isPartlyHealed }, rows) {
+  const candidates = subject === "isolated" ? [members] : sides?.length === 2 ? sides : [];
+  /** @type {(spell: Spell) => boolean} A fault that has just begun has no length yet. */
+  const isDuring = (spell) =>
+    (spell.start < end || Boolean(lasts)) && (start < spell.end || (spell.start === start && start >= time.high));
+  const cutOff = rows
+    .map(({ names, spells }) => ({ names, roles: spells.filter(isDuring).map(({ role }) => role) }))
+    .filter(({ roles }) => roles.some(({ isCutOff }) => isCutOff));
+
+  const names = cutOff.flatMap((row) => row.names);
+  const isOneSide = candidates.some((side) => side.length === names.length && side.every((one) => names.includes(one)));
+  const isPlain = cutOff.every(({ roles }) => roles.every(({ isCutOff, kind }) => isCutOff && kind !== "leads"));
+  return !isPartlyHealed && isOneSide && isPlain && cutOff.some(({ roles }) => roles[0].kind !== "believes");
 }
 
 /**

@@ -1,18 +1,16 @@
-// Draws the outage bands in a tall chart, and positions the labels above them. outage_texts.js provides the wording of
-// the labels. Lengths are in pixels.
+// Draws the outage bands in a tall chart, and the labels above them. A label gives the length of its outage, and the
+// tooltip gives the cause. Lengths are in pixels.
 
 import { clamp } from "../base/drawing.js";
-import { isWhole, lengthText, outageTexts, stallText, visibleStall } from "./outage_texts.js";
-import { BOLD, SIZE, boldLabel, label, lengthOf, line, pill } from "../base/shapes.js";
+import { BOLD, SIZE, boldLabel, durationText, label, lengthOf, pill } from "../base/shapes.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Band, Span} from "../chart/chart_layout.js" */
-/** @import {Period, Shape, Strip} from "../base/shapes.js" */
-/** @import {Standstill} from "./standstills.js" */
+/** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 /**
- * `bracket` is the period that the label describes, if that is longer than the outage.
- * @typedef {{lines: string[], span: Span, colour: string, bracket?: Period}} OutageLabel
+ * A label `isBare` if it has only a duration, without the word "outage".
+ * @typedef {{lines: string[], span: Span, colour: string, isBare?: boolean}} OutageLabel
  */
 
 const LABELS_APART = 8;
@@ -26,12 +24,15 @@ export function outageBands(view, { top, bottom }) {
   });
 }
 
-/** @type {(view: TallView, text?: string) => Sign} */
-export const outageSign = ({ outages }, text = "outage: no leader has a majority") => ({
-  text,
-  isUsed: outages.length > 0,
-  draw: ({ left, right, y }) => band(left, y - 6, right, y + 6, outages.every(({ open }) => open) ? "red" : "band"),
-});
+/** @type {(view: TallView) => Sign} The legend explains the bands only if no label does. */
+export function outageSign(view) {
+  const { outages } = view;
+  return {
+    text: "outage",
+    isUsed: outages.length > 0 && outageLabels(view).every(({ isBare }) => isBare),
+    draw: ({ left, right, y }) => band(left, y - 6, right, y + 6, outages.every(({ open }) => open) ? "red" : "band"),
+  };
+}
 
 /**
  * Returns an opaque band with a dark cap along its top edge.
@@ -44,45 +45,54 @@ const band = (left, top, right, bottom, colour) => [
 ];
 
 /**
- * Labels each outage with its duration, above `top`, if there is space. An ongoing outage has priority, followed by the
- * longest ones.
- * @type {(view: TallView, top: number, standstills: Standstill[]) => Shape[]}
+ * Returns the labels that fit. An ongoing outage has priority, followed by the longest ones.
+ * @type {(view: TallView) => OutageLabel[]}
  */
-export function outageLabels(view, top, standstills) {
+export function outageLabels(view) {
   const byImportance = view.outages.toSorted(
     (one, other) => Number(other.open) - Number(one.open) || lengthOf(other) - lengthOf(one),
   );
   /** @type {OutageLabel[]} */
   const chosen = [];
   for (const outage of byImportance) {
-    const choices = labelsOf(view, outage, visibleStall(view, outage, standstills));
+    const choices = labelsOf(view, outage);
     const choice = choices.find(({ span }) => chosen.every((other) => areApart(other.span, span)));
     if (choice) chosen.push(choice);
   }
-  return chosen.flatMap((one) => labelShapes(view, one, top));
+  return chosen;
 }
 
 /**
  * Returns the possible labels for an outage, the most detailed first. Only a label that consists of just the duration
  * may extend above another outage.
- * @type {(view: TallView, outage: Band, stall: (Period & {open: boolean}) | undefined) => OutageLabel[]}
+ * @type {(view: TallView, outage: Band) => OutageLabel[]}
  */
-function labelsOf(view, outage, stall) {
+function labelsOf(view, outage) {
   const others = view.outages.filter((other) => other !== outage).map(({ start, end }) => view.ends(start, end));
-  /** @type {(label: OutageLabel, widest: number) => boolean} */
-  const hasRoom = ({ span }, widest) => span[1] - span[0] < widest && others.every((other) => areApart(span, other));
+  /** @type {(label: OutageLabel) => boolean} */
+  const hasRoom = ({ span }) => span[1] - span[0] < view.width / 2 && others.every((other) => areApart(span, other));
 
-  const ofStall = stall ? [{ ...labelAbove(view, stall, stallText(outage, stall)), bracket: stall }] : [];
-  const ofOutage = outageTexts(view, outage).map((lines) => labelAbove(view, outage, lines));
-  const bare = isWhole(view, outage) ? [labelAbove(view, outage, [lengthText(outage)])] : [];
-  return [
-    ...ofStall.filter((one) => hasRoom(one, view.width)),
-    ...ofOutage.filter((one) => hasRoom(one, view.width / 2)),
-    ...bare,
-  ];
+  const isWhole = view.time.low <= outage.start && outage.end <= view.end;
+  const extent = isWhole ? "" : outage.open && view.isHeld ? " so far" : " in all";
+  const title = `outage ${lengthText(outage)}${extent}`;
+  // A split vote explains an unusually long outage. It is omitted if it may lie after the end of the window.
+  const terms = outage.end <= view.end && outage.terms_without_winner;
+  const texts = terms ? [`${title}: ${termsText(...terms)} had no winner`, title] : [title];
+
+  const bare = isWhole ? [{ ...labelAbove(view, outage, [lengthText(outage)]), isBare: true }] : [];
+  return [...texts.map((text) => labelAbove(view, outage, [text])).filter(hasRoom), ...bare];
 }
 
-/** @type {(view: TallView, period: Period & {open: boolean}, lines: string[]) => OutageLabel} */
+/** @param {Band} outage */
+export const lengthText = (outage) => `${outage.began_earlier ? "≥ " : ""}${durationText(lengthOf(outage))}`;
+
+/** @type {(first: number, last: number) => string} */
+function termsText(first, last) {
+  if (first === last) return `term ${first}`;
+  return `terms ${first} ${last > first + 1 ? "to" : "and"} ${last}`;
+}
+
+/** @type {(view: TallView, outage: Band, lines: string[]) => OutageLabel} */
 export function labelAbove({ time, width, measure }, { start, end, open }, lines) {
   const half = Math.max(...lines.map((text, place) => measure(text, SIZE) * (place ? 1 : BOLD))) / 2;
   const x = clamp((time.clipped(start) + time.clipped(end)) / 2, time.first + half, width - half);
@@ -91,32 +101,13 @@ export function labelAbove({ time, width, measure }, { start, end, open }, lines
 
 /**
  * Draws a label above `top`, with its first line in bold.
- * @type {(view: TallView, label: OutageLabel, top: number) => Shape[]}
+ * @type {(label: OutageLabel, top: number) => Shape[]}
  */
-export function labelShapes(view, { lines, span: [left, right], colour, bracket }, top) {
-  const words = lines.map((text, place) => {
+export function labelShapes({ lines, span: [left, right], colour }, top) {
+  return lines.map((text, place) => {
     const write = place ? label : boldLabel;
     return write(text, (left + right) / 2, top - LINE * (lines.length - place), colour);
   });
-  return bracket ? [bracketLine(view, bracket, top), ...words] : words;
-}
-
-/**
- * Returns a line that extends the outage's cap to the end of the period.
- * @type {(view: TallView, period: Period, top: number) => Shape}
- */
-function bracketLine(view, { start, end }, top) {
-  const [left, right] = view.ends(start, end).map(Math.round);
-  const y = top - 1.5;
-  return line(
-    [
-      [left, y],
-      [right - 0.5, y],
-      [right - 0.5, y + 6],
-    ],
-    "band",
-    1,
-  );
 }
 
 /** @type {(one: Span, other: Span) => boolean} */

@@ -8,13 +8,12 @@
 
 import { SPACE, timeAxis } from "../chart/chart_layout.js";
 import { brokenSafety, leadersIn, longestOf } from "./crowded_runs.js";
-import { indexTitle, shortIndexTitle } from "./index_axis.js";
-import { lengthText } from "./outage_texts.js";
+import { indexTitle } from "./index_axis.js";
 import { BOLD, SIZE, boldLabel, fitting, label, pill, vertical } from "../base/shapes.js";
 import { LEADER_SIGN, inMargin, plainBar, rule, summaryCurve, summaryRows } from "./summary_bodies.js";
 import { lanesByCause, summarySentences } from "./summary_facts.js";
-import { ROOMY, TIGHT, TallChart, keyBelow, laneName, stack } from "./tall_chart.js";
-import { labelAbove, labelShapes } from "./tall_outages.js";
+import { TallChart, keyBelow, laneName, stack } from "./tall_chart.js";
+import { labelAbove, labelShapes, lengthText } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Sign} from "./chart_key.js" */
@@ -28,6 +27,7 @@ const LINE = 16;
 const [ROW, LEAST_ROW] = [28, 14];
 const [CURVE, LEAST_CURVE] = [200, 64];
 const [LANES_TITLE, LANE] = [26, 16];
+const TWO_LINE_LABEL = 32; // The label of the longest outage has a second line for its cause.
 const NOTE_GAP = 16;
 
 /** @param {Setting} setting */
@@ -58,7 +58,7 @@ const curveBody = (view) => ({
   usualHeight: CURVE,
   leastHeight: LEAST_CURVE,
   signs: [],
-  draw: (strip) => [...indexTitle(view.time, strip.top), ...summaryCurve(view, strip)],
+  draw: (strip) => [indexTitle(view.time, strip.top), ...summaryCurve(view, strip)],
 });
 
 /** @type {(view: TallView) => Body} */
@@ -80,7 +80,7 @@ function rowsAboveCurve(view) {
   function draw({ top, bottom }) {
     const border = top + Math.min(rows.usualHeight, (rows.leastHeight * (bottom - top)) / leastHeight);
     const curve = { top: border + SPACE, bottom };
-    return [...rows.draw({ top, bottom: border }), shortIndexTitle(view.time, curve.top), ...summaryCurve(view, curve)];
+    return [...rows.draw({ top, bottom: border }), indexTitle(view.time, curve.top), ...summaryCurve(view, curve)];
   }
   return { usualHeight: rows.usualHeight + CURVE, leastHeight, signs: rows.signs, draw };
 }
@@ -97,7 +97,7 @@ function summaryOf(view, { seen }, body, height) {
 
   /** @type {(bodyHeight: number) => Places} */
   function placesFor(bodyHeight) {
-    const above = stack(LINE * lines.length + SPACE, bodyHeight, [], height === null ? ROOMY : TIGHT);
+    const above = stack(LINE * lines.length + SPACE, bodyHeight, [], TWO_LINE_LABEL);
     const lanesHeight = lanes.length ? LANES_TITLE + LANE * lanes.length : 0;
     return { ...above, lanes, row: LANE, axis: above.axis + lanesHeight };
   }
@@ -137,7 +137,7 @@ function longestOutage(view, { top, bottom }) {
   const [left, right] = view.ends(longest.start, longest.end).map(Math.round);
   return [
     pill(left, top - 4, right, bottom, longest.open ? "red" : "band", 0.5, 0),
-    ...labelShapes(view, labelAbove(view, longest, [title, cause].filter(Boolean)), top),
+    ...labelShapes(labelAbove(view, longest, [title, cause].filter(Boolean)), top),
   ];
 }
 

@@ -23,6 +23,8 @@ import { shortNames } from "./short_names.js";
  * @property {boolean} isCrowded whether the window has so many bars that the chart must omit some details
  * @property {boolean} isZoomed
  * @property {boolean} isPaused
+ * @property {{low: number, high: number}} [focus] the period that the heading describes, unless that is the whole window
+ * @property {number} [stuckSince] when the wait began that the ring now calls stuck, if there is one
  * @property {Seen} seen the lanes and legend entries of earlier redraws
  */
 
@@ -45,6 +47,8 @@ export class TallView extends View {
 
     this.end = Math.min(high, content.now); // The run may not have reached the end of the window yet.
     this.isInFuture = low > content.now;
+    this.focus = setting.focus;
+    this.stuckSince = setting.stuckSince;
     this.election = election;
     this.width = width;
     this.isWide = isWide;

@@ -5,8 +5,7 @@
 // that is too little for the labels in the rows or for the curve, the chart grows.
 
 import { curveAlone, rowsAboveCurve, rowsAlone } from "./chart_bodies.js";
-import { TIGHT, TallChart, arrangeLanes, frameShapes, keyBelow, stack } from "./tall_chart.js";
-import { outageSign } from "./tall_outages.js";
+import { TallChart, arrangeLanes, frameShapes, frameSigns, keyBelow, stack } from "./tall_chart.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Body} from "./chart_bodies.js" */
@@ -23,15 +22,15 @@ export function timelineChart(setting, options) {
   const view = new TallView(setting, options.rows);
   const body = bodyOf(view, options);
   const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
-  const signs = [...body.signs, outageSign(view, "outage")];
+  const signs = [...body.signs, ...frameSigns(view)];
   const seen = { ...setting.seen, lanes: known };
 
-  const withoutBody = keyBelow(view, stack(0, 0, shown, TIGHT), signs, seen).bottom;
-  const places = stack(0, Math.max(body.leastHeight, options.height - withoutBody), shown, TIGHT);
+  const withoutBody = keyBelow(view, stack(0, 0, shown), signs, seen).bottom;
+  const places = stack(0, Math.max(body.leastHeight, options.height - withoutBody), shown);
 
   const key = keyBelow(view, places, signs, seen);
   const { tints = [], shapes: ofBody, rowStrip } = body.draw(places);
-  const shapes = [...tints, ...frameShapes(view, places, body.standstills), ...ofBody, ...key.shapes];
+  const shapes = [...frameShapes(view, places, tints), ...ofBody, ...key.shapes];
   return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, rowStrip });
 }
 
