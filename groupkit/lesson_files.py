@@ -33,7 +33,10 @@ def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[st
     """
     names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
     left_out = () if teacher else FOR_TEACHERS
-    names = [name for name in names if not re.search(r"/(\.|__pycache__)", name) and name not in left_out]
+    # groupkit_lessons is installed. A copy beside the notebooks would hide it, and would show the answers.
+    names = [
+        name for name in names if not re.search(r"/(\.|__pycache__|groupkit_lessons/)", name) and name not in left_out
+    ]
     pages = [*FOR_TEACHERS, *sorted(path.relative_to(root).as_posix() for path in root.glob("docs/**/*.md"))]
     names += [name for name in pages if place_of_copy(name) in copied and name not in names and (root / name).is_file()]
 

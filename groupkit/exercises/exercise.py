@@ -44,6 +44,7 @@ from groupkit.exercises.empty_or_copied import is_empty, owner, taken
 from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
 from groupkit.exercises.feedback import CaseFacts, Feedback
 from groupkit.exercises.grade import NOT_GRADED, Grade, Part, with_feedback, with_notes
+from groupkit.exercises.grading.handed_out import is_packaged_answer
 from groupkit.exercises.notebook_stderr import captured_stderr, summary
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
@@ -325,6 +326,9 @@ class Exercise:
 
     def _why_unusable(self, solution: tuple[Any, ...]) -> str:
         """Returns the reason why this solution cannot be run at all, or "" if it can."""
+        answer = next(filter(is_packaged_answer, solution[0].__mro__), None)
+        if answer is not None and self._built_in:
+            return f"{answer.__name__} is an example from a lesson. Write a class that does not inherit from it."
         if why := self.unwritten(solution[0]) or wrong_parameters(solution[0], self._called_methods):
             return why
         try:

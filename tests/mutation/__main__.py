@@ -82,7 +82,10 @@ def main(arguments: list[str] | None = None) -> int:
                 (copy / file).write_text(with_switches(tree, numbered), encoding="utf-8")
         markers = ALSO_OF_CI if options.ci else QUICK
         command = [sys.executable, "-m", "pytest", "-qq", "--tb=line", "-p", "tests.mutation.trial", "-m", markers]
-        environment = {**os.environ, "PYTHONPATH": os.pathsep.join([folder, str(copy / "widgets")])}
+        environment = {
+            **os.environ,
+            "PYTHONPATH": os.pathsep.join([folder, str(copy / "widgets"), str(copy / "notebooks")]),
+        }
         return subprocess.call([*command, *map(os.path.relpath, options.tests)], cwd=copy, env=environment)
 
 

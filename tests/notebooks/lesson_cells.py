@@ -1,6 +1,8 @@
 """Finds the lessons, their tagged cells and the solutions of their tasks."""
 
 import ast
+import importlib
+import inspect
 import re
 from pathlib import Path
 
@@ -9,6 +11,7 @@ from nbformat.v4 import new_code_cell
 HERE = Path(__file__).parent
 LESSONS = sorted((HERE.parents[1] / "notebooks").glob("*.ipynb"))
 SOLUTION = re.compile(r">A solution</summary>.*?```python\n(.*?)```", re.DOTALL)
+REVEAL = re.compile(r"\.reveal\w*\(")
 PASSED = re.compile(r"(?m)^Right\b|^holds: |^<\w+: (\d+) of \1 parts passed")
 
 
@@ -16,10 +19,16 @@ def is_a(tag, cell):
     return tag in cell.metadata.get("tags", ())
 
 
+def module_of(setup):
+    """Returns the module from which a set-up cell imports its ``Lesson``."""
+    return importlib.import_module(re.search(r"from (\S+) import .*\bLesson\b", setup.source)[1])
+
+
 def prose_of(cell):
-    """Returns the text of a Markdown cell, or the strings in the set-up cell, which include the questions' texts."""
+    """Returns the text of a Markdown cell, or the strings in the module that the set-up cell imports."""
     if is_a("setup", cell):
-        return " ".join(str(node.value) for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Constant))
+        source = inspect.getsource(module_of(cell)) if "Lesson()" in cell.source else cell.source
+        return " ".join(str(node.value) for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant))
     return cell.source if cell.cell_type == "markdown" else ""
 
 

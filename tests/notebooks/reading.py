@@ -12,6 +12,7 @@ def captured_output():
     """Captures what a cell prints, including the text of each ``reveal``."""
     with (
         patch.object(Predict, "_display_answer", lambda _, output: print(output["text/plain"])),
+        patch("IPython.display.display", lambda *outputs, **options: None),
         redirect_stdout(io.StringIO()) as printed,
     ):
         yield printed

@@ -11,6 +11,7 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Timeline
+from groupkit_lessons import base
 from groupkit_widgets.dashboard.actions import Actions
 from tests.notebooks.definitions import cells_of
 from tests.notebooks.lesson_cells import LESSONS, prose_of
@@ -25,6 +26,7 @@ def no_wall_time_and_no_pictures(monkeypatch):
         monkeypatch.setattr(f"{module}.checked_pace", lambda pace: math.inf)
     for widget in ("Dashboard", "Replay"):
         monkeypatch.setattr(f"groupkit_widgets.{widget}", lambda *args, **options: None)
+    monkeypatch.setattr(base, "Dashboard", lambda *args, **options: None)
     monkeypatch.setattr(Timeline, "plot", lambda *args, **options: None)
     yield
     plt.close("all")
@@ -52,6 +54,9 @@ class SlowReader:
     async def run(self, fragment):
         """Runs the only code cell that contains ``fragment``, and pauses. Returns the value of the cell's last line."""
         (source,) = [cell.source for cell in self.cells if cell.cell_type == "code" and fragment in cell.source]
+        return await self.run_code(source)
+
+    async def run_code(self, source):
         tree = ast.parse(source)
         if isinstance(tree.body[-1], ast.Expr):
             tree.body[-1] = ast.Assign([ast.Name("cell_value", ast.Store())], tree.body[-1].value)

@@ -14,15 +14,15 @@ from tests.repository import tree
 pytestmark = pytest.mark.further
 
 NEEDED = ["pyproject.toml", "hatch_build.py", "README.md", "LICENSE"]
-PACKAGES = ["groupkit/__init__.py", "widgets/groupkit_widgets/__init__.py"]
+PACKAGES = ["groupkit/__init__.py", "widgets/groupkit_widgets/__init__.py", "notebooks/groupkit_lessons/__init__.py"]
 FIND = """
 import importlib.util, site
 site.addsitedir("site")
-print(ascii([importlib.util.find_spec(name).origin for name in ("groupkit", "groupkit_widgets")]))
+print(ascii([importlib.util.find_spec(name).origin for name in ("groupkit", "groupkit_widgets", "groupkit_lessons")]))
 """
 
 
-def test_editable_install_finds_both_packages_in_a_folder_with_a_non_ascii_name(tmp_path):
+def test_editable_install_finds_all_packages_in_a_folder_with_a_non_ascii_name(tmp_path):
     folder = tmp_path / "José Ñ Łukasz"
     for name in NEEDED + PACKAGES:
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

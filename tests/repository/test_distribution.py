@@ -16,11 +16,15 @@ from hatch_build import description
 from tests.repository import tree
 from tests.repository.environments import PINNED, Environment
 
-PACKAGES = {"groupkit": "groupkit", "groupkit_widgets": "widgets/groupkit_widgets"}
+PACKAGES = {
+    "groupkit": "groupkit",
+    "groupkit_widgets": "widgets/groupkit_widgets",
+    "groupkit_lessons": "notebooks/groupkit_lessons",
+}
 
 
 def expected_files() -> set[str]:
-    """Return the installed path of every file in the two packages."""
+    """Return the installed path of every file in the three packages."""
     found = set()
     for package, folder in PACKAGES.items():
         for path in tree.files():
@@ -41,7 +45,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.in_ci
 @pytest.mark.registry
-def test_wheel_contains_all_files_of_both_packages_the_lessons_and_the_licence(built):
+def test_wheel_contains_all_files_of_all_packages_the_lessons_and_the_licence(built):
     (wheel,) = built.glob("*.whl")
     assert wheel.name == f"groupkit-{__version__}-py3-none-any.whl"
     names = set(zipfile.ZipFile(wheel).namelist())
@@ -64,14 +68,20 @@ def test_sdist_contains_the_development_files_but_no_virtual_environment(built):
     assert not any(name.startswith((".venv", ".screens")) for name in names)
 
 
-def test_both_packages_have_a_py_typed_marker():
+def test_copies_of_the_lessons_omit_the_package_with_their_answers():
+    assert not [name for name in lesson_files.contents(tree.ROOT, teacher=True) if "groupkit_lessons" in name]
+
+
+def test_all_packages_have_a_py_typed_marker():
     for folder in PACKAGES.values():
         assert (tree.ROOT / folder / "py.typed").is_file()
 
 
 FIRST_USE = """
 from groupkit import Cluster, Counter, run
+from groupkit_lessons.first_group import Lesson
 from groupkit_widgets import Dashboard
+Lesson()
 async def main():
     cluster = Cluster(3, machine=Counter, seed=7)
     leader = await cluster.when().leader_elected()

@@ -6,8 +6,10 @@ from pathlib import Path
 
 import nbformat
 import pytest
+from ipywidgets import Widget
 
-from tests.notebooks.lesson_cells import is_a
+from groupkit_widgets import Predict
+from tests.notebooks.lesson_cells import REVEAL, is_a, module_of
 from tests.repository import tree
 from tests.repository.notebook_files import LESSONS, read
 
@@ -110,12 +112,28 @@ def test_lesson_states_the_same_duration_as_the_list_of_lessons(path):
     assert f"| {minutes[1]} |" in row
 
 
-@each_lesson
-def test_first_code_cell_is_the_only_collapsed_one_and_prints_that_it_has_run(path):
+each_packaged_lesson = pytest.mark.parametrize("path", [path for path in LESSONS if b"Lesson()" in path.read_bytes()])
+
+
+@each_packaged_lesson
+def test_first_code_cell_is_short_and_only_imports_names_and_creates_the_lesson(path):
     setup, *others = [cell for cell in read(path).cells if cell.cell_type == "code"]
-    assert is_a("setup", setup) and setup.metadata.jupyter.source_hidden
-    assert setup.source.startswith("# Set-up") and setup.source.endswith('print("The lesson is set up.")')
-    assert not [cell.source for cell in others if "jupyter" in cell.metadata or is_a("setup", cell)]
+    assert is_a("setup", setup) and not any(is_a("setup", cell) for cell in others)
+    assert setup.source.startswith("# Set-up") and len(setup.source.splitlines()) <= 15 and "*" not in setup.source
+    *imports, last = ast.parse(setup.source).body
+    assert all(isinstance(statement, ast.Import | ast.ImportFrom) for statement in imports)
+    assert ast.unparse(last) == "lesson = Lesson()"
+    assert not [cell.source for cell in read(path).cells if "jupyter" in cell.metadata], "VS Code collapses no cell"
+
+
+@each_packaged_lesson
+def test_each_lesson_object_has_its_own_state_and_its_module_has_none(path):
+    module = module_of(read(path).cells[1])
+    mutable = Widget | list | dict | set
+    shared = vars(module) | vars(module.Lesson)
+    assert not [name for name, value in shared.items() if isinstance(value, mutable) and not name.startswith("__")]
+    first, second = vars(module.Lesson()), vars(module.Lesson())
+    assert not [name for name, value in first.items() if isinstance(value, mutable) and value is second[name]]
 
 
 @each_lesson
@@ -123,17 +141,15 @@ def test_each_task_shares_a_cell_with_its_check(path):
     assert not [cell.source for cell in read(path).cells if is_a("task", cell) and not is_a("check", cell)]
 
 
-@each_lesson
+@each_packaged_lesson
 def test_lesson_has_two_to_five_questions_that_are_each_shown_alone_and_revealed_by_the_next_code_cell(path):
-    setup, *others = code_of(path)
-    sources = [ast.unparse(cell) for cell in others]
-    questions = [statement for statement in setup.body if re.match(r"\w+ = Predict\(", ast.unparse(statement))]
+    sources = [ast.unparse(cell) for cell in code_of(path)]
+    lesson = module_of(read(path).cells[1]).Lesson()
+    questions = [name for name, value in vars(lesson).items() if isinstance(value, Predict)]
     assert 2 <= len(questions) <= 5
-    for question in questions:
-        name = question.targets[0].id
-        assert sources.count(name) == 1, f"one cell must contain only {name}"
-        assert f"{name}.reveal(" in sources[sources.index(name) + 1]
-        options = {keyword.arg: keyword.value for keyword in question.value.keywords}
-        assert "why" in options and len(options["explain"].keys) == 1, f"{name} must explain exactly one result"
-    assert "".join(sources).count(".reveal(") == len(questions)
+    for name in questions:
+        assert sources.count(f"lesson.{name}") == 1, f"one cell must contain only lesson.{name}"
+        experiment = sources[sources.index(f"lesson.{name}") + 1]
+        assert f"lesson.{name}.reveal(" in experiment or f"lesson.{name.replace('guess', 'reveal')}(" in experiment
+    assert len(REVEAL.findall("".join(sources))) == len(questions)
     assert not [cell.source for cell in read(path).cells if "**Predict" in cell.source], "a prediction takes an answer"

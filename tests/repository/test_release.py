@@ -17,7 +17,7 @@ def digest_of_the_source() -> str:
     found = hashlib.sha256()
     for path in sorted(tree.files()):
         name = path.relative_to(tree.ROOT).as_posix()
-        if name.startswith(("groupkit/", "widgets/")):
+        if name.startswith(("groupkit/", "widgets/", "notebooks/groupkit_lessons/")):
             found.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n") + b"\0")
     return found.hexdigest()[:16]
 

@@ -34,7 +34,7 @@ from typing import NamedTuple
 from groupkit.cluster.cluster import Cluster
 from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.exercise import Exercise
-from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, lesson_classes
+from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, is_packaged_answer, lesson_classes
 from groupkit.exercises.grading.loading import ClassDefinition, LoadedFile
 from groupkit.exercises.grading.results import Content
 from groupkit.internal.bases import GroupkitError
@@ -227,7 +227,7 @@ class _Candidates:
         # If the exercise provides a base class, only the origin of the methods that the student must write matters.
         bases = [owner(cls, name) for name in exercise.own] if start else cls.__mro__
         for base in bases:
-            if base in self.answers:
+            if base is not None and (base in self.answers or is_packaged_answer(base)):
                 return f"{definition.name} inherits from {base.__name__}, which is an example from a lesson"
         if inherited := exercise.inherited(cls):
             return f"{definition.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"

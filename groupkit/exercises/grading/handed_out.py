@@ -1,7 +1,8 @@
 """Recognises the classes that are handed out to students: starter code, and the examples in the lessons.
 
 A class is recognised by its name and its *fingerprint*, which is a hash of its body. ``RELEASED`` stores fingerprints
-from earlier releases, so the way they are computed must not change.
+from earlier releases, so the way they are computed must not change. The classes that a lesson imports from
+``groupkit_lessons`` are recognised by their module instead.
 """
 
 from __future__ import annotations
@@ -47,6 +48,16 @@ RELEASED: Final = {
     ("Thrifty", "dfe050ede8"), ("Unfaithful", "72efe365a7"), ("Voter", "17375104bd"), ("Willing", "f8258d9700"),
     ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"), ("Worker", "8b4b559cfd"), ("WriteBack", "654900a452"),
 }  # fmt: skip
+
+
+def is_from_lessons(cls: type) -> bool:
+    """Whether a class is defined in the package ``groupkit_lessons``."""
+    return str(cls.__module__).startswith("groupkit_lessons.")
+
+
+def is_packaged_answer(cls: type) -> bool:
+    """Whether this is a class from ``groupkit_lessons`` that a solution must not inherit from."""
+    return is_from_lessons(cls) and cls.__name__ not in SCAFFOLDS
 
 
 def fingerprint(definition: ast.ClassDef) -> str:

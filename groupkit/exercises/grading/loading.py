@@ -34,7 +34,7 @@ from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.file_formats import Block, as_code
-from groupkit.exercises.grading.handed_out import classes_in, fingerprint
+from groupkit.exercises.grading.handed_out import classes_in, fingerprint, is_from_lessons
 from groupkit.exercises.grading.left_out import LeftOut
 from groupkit.nodes.node import Node
 
@@ -230,7 +230,8 @@ class LoadedFile:
             if not isinstance(value, type) or not issubclass(value, Node) or value in self._first_attributes:
                 continue
             self._first_attributes[value] = dict(vars(value))
-            if value.__module__ not in self._modules_before and not str(value.__module__).startswith("groupkit."):
+            is_ours = str(value.__module__).startswith("groupkit.") or is_from_lessons(value)
+            if value.__module__ not in self._modules_before and not is_ours:
                 body_hash = fingerprint(classes[name]) if name in classes else _fingerprint_of(value)
                 self.broken.pop(name, None)
                 if name not in classes:  # imported, for example from a file created by %%writefile

@@ -21,22 +21,22 @@ async def start_lesson():
 
 async def start_last_section():
     reader, _ = await start_lesson()
-    await reader.run('"feed"')
+    await reader.run("start_over")
     return reader, reader["cluster"]
 
 
 @virtual
 async def test_lesson_01_peer_e_is_elected_first_and_the_leader_applies_a_write_before_its_followers():
     reader, cluster = await start_lesson()
-    reader.reads("`e` had the shortest arc", "so no follower starts another election", "rules off: pre_vote")
+    reader.reads("shortest arc asks for votes first", "so no follower starts another election", "rules off: pre_vote")
     assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
     assert "rules off: pre_vote" in repr(cluster.timeline)
-    await reader.run("guess_leader.reveal")
+    await reader.run("reveal_leader")
     assert cluster.timeline.elections()["term"].tolist() == [1]
 
     reader.reads("the other counters have not changed", "The client is still waiting", "Each click adds 1")
     for index, value in [(1, 0), (3, 4), (5, 8)]:
-        await reader.run("guess_replies.reveal")
+        await reader.run("reveal_replies")
         assert reader.printed.startswith("The result was “2”") and not reader["write"].done()
         assert counters(cluster) == [value] * 4 + [value + 3]
         assert await reader["write"] == index
@@ -54,7 +54,7 @@ async def test_lesson_01_outage_has_the_explained_length_whenever_the_leader_cra
         reader, cluster = await start_lesson()
         await reader.run("cluster.client(")
         await cluster.clock.advance(tenths / 10)
-        await reader.run("guess_outage.reveal")
+        await reader.run("reveal_outage")
         assert "The heartbeats stop" in reader.printed
 
 
@@ -65,7 +65,7 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
     for _ in TWICE:
         await reader.run("cluster.client(")
         term, value = cluster[reader["leader"]].group.term(), max(counters(cluster))
-        await reader.run("guess_outage.reveal")
+        await reader.run("reveal_outage")
         crash = cluster.timeline.faults()["time"].max()
         assert cluster[cluster.leader()].group.term() > term
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
@@ -81,7 +81,7 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
         returned, current = cluster[reader["leader"]].node, cluster[cluster.leader()].node
         assert cluster.clock.paused and returned.machine.value == 0
         assert len(returned.log) > 0 and (len(returned.log) < len(current.log)) == has_missed_writes
-        await reader.run("guess_return.reveal")
+        await reader.run("reveal_return")
         assert returned.role == "follower" and counters(cluster) == counters(cluster)[:1] * 5
 
     reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
@@ -98,8 +98,8 @@ async def test_lesson_01_goal_is_reached_once_six_servers_have_failed_and_seven_
     reader, _ = await start_lesson()
     reader.reads("Three of six are only half, so you need seven")
     for size in (4, 9, 5, 8, 7, 6):
-        reader["slider"].value = size
-        await reader.run("size = slider.value")
+        reader["lesson"].slider.value = size
+        await reader.run("stop_three_of")
         assert ("survived" in reader.printed) == (size - 3 > size / 2)
         assert ("✓ You found the smallest cluster: 7" in reader.printed) == (size == 6)
 

@@ -1,0 +1,15 @@
+"""The questions, checks and answers of the lessons. They are kept here so that a notebook does not give them away.
+
+Each lesson has a module with the name of its notebook, without the number: ``01_first_group.ipynb`` imports
+``first_group.py``. Its first cell calls that module's ``Lesson()``, which creates the questions and all other state.
+Nothing here reads the notebook's variables, so a cell passes the student's clusters and classes as arguments.
+
+Students keep their copies of the notebooks. Whatever a released notebook uses must therefore keep working. All other
+names in this package are internal.
+
+The lessons share these modules:
+
+- ``base.py``: the base class of each ``Lesson``, and helpers that display results.
+- ``checks.py``: turns the errors in a student's answer into feedback.
+- ``number.py``: the service that lessons 6 to 10 replicate.
+"""

@@ -1,0 +1,77 @@
+"""The base class of each ``Lesson``, and helpers that display results."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from itertools import combinations
+from typing import Any, Final
+
+import IPython.display
+
+from groupkit import Cluster, CommandError, QueryError
+from groupkit_widgets import Dashboard
+
+RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
+
+
+class BaseLesson:
+    """Keeps a lesson's experiments working if the student has clicked in the dashboard."""
+
+    def __init__(self) -> None:
+        self._shown: Cluster | None = None
+
+    async def repair(self, cluster: Cluster) -> str:
+        """Ends any faults or pause that a click has caused, and returns the leader once all peers agree."""
+        cluster.clock.resume()
+        cluster.recover()
+        await cluster.when().converged()
+        return await cluster.when().leader_elected()
+
+    def revive(self, cluster: Cluster, but: Collection[str] = ()) -> None:
+        """Restarts any peers that you have stopped, and says so. The peers in ``but`` stay down."""
+        if stopped := [peer.id for peer in cluster if not peer.alive and peer.id not in but]:
+            for name in stopped:
+                cluster.restart(name)
+            print(f"This experiment needs {listed(stopped)}, which it has restarted. {RERUN}")
+
+    @contextmanager
+    def catch_failure(self) -> Iterator[None]:
+        """Prints advice instead of a traceback if a request fails, as it can after you have stopped a peer."""
+        try:
+            yield
+        except (CommandError, QueryError) as error:
+            print(f"The request ended with {type(error).__name__}. {RERUN}")
+
+    async def _replace(self, cluster: Cluster, **options: Any) -> None:
+        """Shows a cluster in a dashboard with these options, and closes the one that this method showed before."""
+        previous, self._shown = self._shown, cluster
+        if previous is not None:
+            await previous.close()
+        show_dashboard(cluster, **options)
+
+
+def display(output: object) -> None:
+    """Shows an object below the running cell."""
+    IPython.display.display(output)  # type: ignore[no-untyped-call]
+
+
+def show_dashboard(cluster: Cluster, **options: Any) -> None:
+    """Shows a cluster in a dashboard with these options."""
+    display(Dashboard(cluster, **options))
+
+
+def listed(values: Iterable[object], empty: str = "nobody") -> str:
+    """Returns a list such as "a, b and c", or ``empty`` if there are no values."""
+    *others, last = [str(value) for value in values] or [empty]
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def list_attempts(rows: Mapping[Any, str], latest: object) -> str:
+    """Returns a line for each of a student's attempts at a goal, with an arrow before the latest."""
+    return "\n".join(f"{'→' if attempt == latest else ' '} {row}" for attempt, row in rows.items())
+
+
+def subsets(choices: Sequence[str]) -> list[tuple[str, ...]]:
+    """Returns every possible result of a question with ``multiple=True``, for an explanation that fits them all."""
+    return [subset for size in range(len(choices) + 1) for subset in combinations(choices, size)]
