@@ -151,10 +151,12 @@ def run_sync(awaitable: Awaitable[T]) -> T:
 
     Notes
     -----
-    You do not need to call ``nest_asyncio.apply()`` first. If you do, ipykernel 7 can lose a cell that you start while
-    ``run_sync`` is waiting, so that the cell never runs. On Python 3.14, ``nest_asyncio`` also breaks
-    ``asyncio.current_task`` and ``asyncio.all_tasks``, so groupkit replaces these two functions. Its successor,
-    ``nest_asyncio2``, has neither problem from version 1.7.3. You may apply it before or after you import groupkit.
+    A notebook handles clicks and queued cells only after ``run_sync`` has returned.
+
+    You do not need to call ``nest_asyncio.apply()`` first, but you may. On Python 3.14, call it after you import
+    groupkit, or ipykernel 7 can lose those clicks and cells. The same can happen with ``GROUPKIT_ADAPT_KERNEL=0``.
+    On Python 3.14, ``nest_asyncio`` also breaks ``asyncio.current_task`` and ``asyncio.all_tasks``, so groupkit
+    replaces these two functions. Its successor, ``nest_asyncio2``, has neither problem from version 1.7.3.
 
     In a script, prefer ``run_sync`` to ``loop.run_until_complete``. With the latter, Ctrl-C can kill an app's task.
 
