@@ -8,11 +8,12 @@ import traceback
 
 import pytest
 
-from groupkit import Cluster, CommandError, Counter, GroupTerminated, run
+from groupkit import Cluster, CommandError, Counter, GroupTerminated, QueryError, run
 from groupkit.cluster.notebook.former_leader import why_stepped_down
 from tests.front_end import front_end
 from tests.helpers import led, others, virtual
 from tests.seeds import seeds
+from tests.simulated_notebook import simulated_notebook
 
 ONE = Counter.Increment(1)
 
@@ -97,8 +98,62 @@ async def test_step_down_explanation_names_the_later_term_that_deposed_the_leade
     assert why_stepped_down(cluster.recorder.rows, leader).endswith("because it learned that term 2 had begun.")
 
 
+@pytest.fixture
+def stranded():
+    """A notebook in which ``group`` belongs to ``a``, which was the leader until it was isolated."""
+    with simulated_notebook() as notebook:
+        notebook.run("cluster = Cluster(3, machine=Counter, seed=7, autopause=True); group = cluster['a'].group")
+        notebook.run("cluster.isolate('a')")
+        yield notebook
+
+
+ADVICE = {"execute(ADD)": "put both calls in one cell", "query(Counter.Value())": 'consistency="weak"'}
+
+
+@pytest.mark.parametrize("call", ADVICE)
+def test_request_to_a_stranded_leader_gets_its_advice_immediately_and_once_per_cell(stranded, call):
+    for _ in range(2):
+        with pytest.raises((CommandError, QueryError)):
+            stranded.run(f"group.{call}; await group.{call}")
+        (note,) = [note for note in stranded.notes if note.texts[0].startswith("a was the leader of term 1")]
+        assert note.delay < 0.01
+        assert [advice for advice in ADVICE.values() if advice in note.texts[0]] == [ADVICE[call]]
+
+
+@pytest.mark.parametrize("call", ADVICE)
+def test_request_to_a_stranded_leader_keeps_waiting_and_succeeds_after_a_heal(stranded, call):
+    assert stranded.run(f"cluster.at(1, 'heal'); await group.{call}") > 1
+    assert ADVICE[call] in stranded.notes[0].texts[0]
+
+
+@pytest.mark.parametrize("call", ADVICE)
+def test_advice_follows_the_error_of_an_earlier_cells_request(stranded, call):
+    stranded.run(f"request = group.{call}")
+    with pytest.raises((CommandError, QueryError)):
+        stranded.run("await request")
+    assert ADVICE[call] in stranded.notes[-1].texts[0]
+
+
+@pytest.mark.parametrize(
+    "cell",
+    [
+        "cluster.heal(); await group.execute(ADD)",
+        "await group.query(Counter.Value(), consistency='weak')",
+        "other = replay(cluster.timeline)",
+        "cluster.at(1, lambda: group.execute(ADD) and None); await cluster.clock.sleep(2)",
+        "cluster.random_faults(); group.execute(ADD)",
+        "cluster.freeze('a'); group.execute(ADD)",
+        "other = Cluster(3, machine=Counter); other.isolate('a'); other['a'].group.execute(ADD)",
+    ],
+)
+def test_request_gets_no_advice_about_a_stranded_leader_where_it_would_not_help(stranded, cell):
+    stranded.run("group.execute(ADD)")
+    stranded.run(cell)
+    assert stranded.notes == []
+
+
 @pytest.mark.slow
-def test_notebook_notes_below_an_uncaught_request_error_that_the_leader_stepped_down(tmp_path):
+def test_notebook_notes_at_a_request_or_else_below_its_uncaught_error_that_the_leader_stepped_down(tmp_path):
     with front_end(tmp_path) as front:
         front.run("""
 from groupkit import Cluster, Counter, Offline
@@ -110,10 +165,11 @@ failed_earlier = group.execute(ONE)
 await cluster.clock.advance(60)""")
         for code in ("await group.execute(ONE)", "await group.feed(ONE, timeout=1)", "await failed_earlier"):
             request = front.finish(front.start(code))
-            error, note = front.answers(request, "error", "display_data", "stream")
+            outputs = front.answers(request, "error", "display_data", "stream")
+            error, note = outputs if code == "await failed_earlier" else reversed(outputs)
             assert error["evalue"].endswith("Trying again is safe")
             assert "futures.py" not in "".join(error["traceback"])
             assert "stepped down" not in "".join(error["traceback"])
             assert note["data"]["text/plain"].startswith("a was the leader of term 1, but stepped down at ")
-        assert front.run("try: await group.execute(ONE)\nexcept Offline as error: kept = error") == ""
+        assert front.run("try: await failed_earlier\nexcept Offline as error: kept = error") == ""
         assert front.text(front.finish(front.start("1 / 0"))) == "ZeroDivisionError: division by zero"
