@@ -57,8 +57,8 @@ class FrontEnd:
         self._client.shell_channel.send(message)
         return message["msg_id"]
 
-    def start(self, code, allow_stdin=None, **metadata):
-        content = {"code": code, "silent": False, "stop_on_error": False}
+    def start(self, code, allow_stdin=None, store_history=True, **metadata):
+        content = {"code": code, "silent": False, "stop_on_error": False, "store_history": store_history}
         if allow_stdin is not None:
             content["allow_stdin"] = allow_stdin
         return self._send("execute_request", content, metadata)

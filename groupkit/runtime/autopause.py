@@ -15,6 +15,9 @@ If a cell starts during a play-out, the rest of the play-out is *skipped*, that 
 Background tasks need the event loop for their turns, so the kernel delays the cell for ``skip_play_outs``.
 A kernel that groupkit has not adapted cannot delay a cell, so there a play-out is skipped only if no task is waiting.
 
+Variable inspectors run code after each cell, and would skip every play-out. Such a *tool request* therefore skips only
+a play-out that another tool request started, because a simple front end may send all of its cells in that form.
+
 Invariants
 ----------
 - Unless the user clicks or waits for wall time, the clock stops only at an event or an alarm. Each cell therefore
@@ -27,6 +30,7 @@ from __future__ import annotations
 import asyncio
 import weakref
 from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.notes import hint
@@ -34,7 +38,8 @@ from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.around_turns import run_as_turn
 from groupkit.runtime.event_loop.defaults import in_script
 from groupkit.runtime.notebook import cells, kernels
-from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.runtime.notebook.interrupts import catch_interrupts, jupyter_shell
+from groupkit.runtime.notebook.skip_note import UPDATE_INTERVAL, SkipNote
 from groupkit.runtime.play_out import PlayOut
 
 if TYPE_CHECKING:
@@ -68,6 +73,7 @@ class AutoPause:
         self.on_rest: Callable[[], None] = lambda: None  # Called when a play-out or ``clock.settle()`` ends.
 
         self._play_out: PlayOut | None = None
+        self._started_by_tool = False  # Whether a tool request started ``_play_out``.
         self._skip: asyncio.Future[None] | None = None  # Set while the next cell is being delayed.
         self._conditions: list[Callable[[], bool]] = []  # See ``run_while``.
         self._last_actor = 0  # The number of the latest cell or click that has acted; see ``cells.actor_number``.
@@ -202,6 +208,7 @@ class AutoPause:
     def _start_play_out(self, times: Iterator[float]) -> None:
         self._cancel_play_out()
         self._play_out = PlayOut(self._pump.world, times, self._on_played_out)
+        self._started_by_tool = cells.in_tool_request()
         self._pump.yield_to_tasks()
 
     def _cancel_play_out(self) -> None:
@@ -217,23 +224,24 @@ class AutoPause:
 
     # -- a cell that starts early
 
+    def _may_skip(self) -> bool:
+        """Whether the request that is about to run may skip ahead."""
+        is_users_play_out = self.is_playing_out and not self._started_by_tool
+        return self.is_active and not (is_users_play_out and cells.in_tool_request())
+
     async def skip(self) -> None:
         """Returns once every task is blocked, and the play-out has either ended or been paused."""
-        pump = self._pump
-        if not self.is_active:
+        if not self._may_skip():
             return
-        start = pump.world.now
         self._skip = skip = asyncio.get_running_loop().create_future()
-        pump.yield_to_tasks()
         try:
-            await skip
-        except asyncio.CancelledError:  # The stop button. Give up, or the next cell would be delayed in the same way.
-            self._cancel_play_out()
-            pump.cancel_clock_requests()
-            raise
+            with self._skipping() as note:
+                self._pump.yield_to_tasks()
+                while not skip.done():
+                    note.update()
+                    await asyncio.wait([skip], timeout=UPDATE_INTERVAL)
         finally:
             self._skip = None
-            self.skipped_seconds = pump.world.now - start
 
     def end_skip(self) -> None:
         """Lets the delayed cell start, if there is one."""
@@ -243,15 +251,35 @@ class AutoPause:
     def skip_without_tasks(self) -> None:
         """Skips the rest of the play-out without returning to the event loop, or shows a note if tasks need turns."""
         pump = self._pump
-        if not pump.has_events_to_skip:
+        if not (pump.has_events_to_skip and self._may_skip()):
             return
         if pump.waiters.awaited or pump.waiters.awaited_by_apps:
             hint(NO_SKIP)
             return
+        # IPython runs the cell even if one of its hooks is interrupted, so the stop button ends only the skip.
+        with suppress(KeyboardInterrupt), self._skipping() as note, catch_interrupts() as interrupts:
+            while pump.has_events_to_skip:
+                interrupts.check()
+                note.update()
+                run_as_turn(pump, pump.run_skipped_events)
+
+    @contextmanager
+    def _skipping(self) -> Iterator[SkipNote]:
+        """Measures the skip inside the block, and abandons the play-out if the stop button is pressed."""
+        pump = self._pump
         start = pump.world.now
-        while pump.has_events_to_skip:
-            run_as_turn(pump, pump.run_skipped_events)
-        self.skipped_seconds = pump.world.now - start
+        note = SkipNote(pump.world, pump.bind().time)
+        try:
+            yield note
+        except (asyncio.CancelledError, KeyboardInterrupt):
+            self._cancel_play_out()  # Otherwise, the next cell would be delayed in the same way.
+            pump.cancel_clock_requests()
+            note.end(was_stopped=True)
+            raise
+        else:
+            note.end(was_stopped=False)
+        finally:
+            self.skipped_seconds = pump.world.now - start
 
 
 def skip_play_outs() -> Coroutine[Any, Any, None] | None:

@@ -275,3 +275,11 @@ async def test_cluster_settles_at_the_same_time_without_a_recording(protocol, se
             await cluster.clock.settle()
             outcomes.append((cluster.clock.now, cluster.leader()))
     assert outcomes[0] == outcomes[1]
+
+
+@pytest.mark.parametrize(("rate", "expected"), [(0.25, 12), (0.5, 6), (1.5, 3)])
+@virtual
+async def test_quiet_period_is_measured_on_the_slowest_clock(rate, expected):
+    cluster = await settled_cluster()
+    cluster.drift(next(peer for peer in cluster if peer.id != cluster.leader()), rate)
+    assert await seconds_to_settle(cluster) == pytest.approx(expected)

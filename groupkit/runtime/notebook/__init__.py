@@ -2,6 +2,7 @@
 
 - ``cells.py``: tracks which cell the running code belongs to, what that cell created earlier, and what it is awaiting.
 - ``interrupts.py``: handles Ctrl-C and the stop button during blocking calls, and detects whether this is a notebook.
+- ``skip_note.py``: the grey note below a cell that is delayed by a slow play-out.
 - ``waiting_note.py``: the grey note below a cell whose wait is not finishing.
 - ``kernels.py``: patches ipykernel so that widget callbacks can run while a cell is awaiting.
 """

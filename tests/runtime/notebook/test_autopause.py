@@ -119,6 +119,28 @@ def test_only_a_cell_that_acts_plays_out(notebook, cell, seconds):
     assert notebook.seconds_of(cell) == pytest.approx(seconds)
 
 
+def test_variable_inspector_does_not_skip_a_play_out(kernel):
+    kernel.begin(pace=0.0001)
+    assert kernel.run("print(cluster.leader())", store_history=False, allow_stdin=True) == "None"
+    assert kernel.run("print(cluster.leader())") == "d"
+
+
+def test_flood_of_messages_shows_a_note_below_the_delayed_cell_until_the_stop_button_is_pressed(kernel):
+    kernel.run(
+        "class Gossip(Node):\n"
+        "    def on_start(self): self.broadcast('rumour')\n"
+        "    def on_rumour(self, sender): self.broadcast('rumour')\n"
+        "cluster = Cluster(3, node=Gossip, autopause=True)",
+        cellId="create",
+    )
+    request = kernel.front.start("cluster.close()")
+    kernel.front.wait_text(request, "press the stop button")
+    kernel.front.interrupt()
+    kernel.front.wait_update(request, "Stopped the play-out")
+    kernel.front.finish(request)
+    assert kernel.run("cluster.close()") == ""
+
+
 def test_time_passes_while_a_cell_awaits_something_that_a_task_provides(notebook):
     notebook.run("event = asyncio.Event(); cluster.at(40, lambda: event.set())")
     assert notebook.seconds_of("await event.wait()") == pytest.approx(37)
