@@ -59,10 +59,7 @@ class Pictures:
         self.wait_bands += [band for _, _, band in page.lingering]
 
         calls = timeline.commands()
-        self.served = calls[calls.outcome.isin(["committed", "answered"])]
         self.failed = calls[~calls.outcome.isin(["committed", "answered", "pending"])]
-        highest = timeline.committed().max(axis="columns").cummax()
-        self.rises = list(highest[highest.diff() > 0].index)
 
     def period_of(self, band):
         return band["start"], self.now if band["end"] is None else band["end"]
@@ -169,40 +166,9 @@ class Pictures:
             [since] = [start for name, start, end in self.page.absent if name == peer and end is None]
             assert removed - ROUNDING < since < removed + self.timeout
 
-    def check_standstills_and_stalls(self):
+    def check_each_wait_band_is_in_the_dataframe(self):
         for band in self.wait_bands:
             assert any(abs(self.waits.start - band["start"]) < ROUNDING)
-            for start, until in band["standstill"]:
-                end = until or self.now
-                assert band["start"] - ROUNDING < start < end < self.period_of(band)[1] + ROUNDING
-                assert not [time for time in self.rises if start + ROUNDING < time < end - ROUNDING]
-                assert all(overlap((start, end), self.period_of(outage)) < ROUNDING for outage in self.outage_bands)
-
-        for band in self.outage_bands:
-            if band["stall"]:
-                start, end = band["stall"][0], band["stall"][1] or self.now
-                assert start <= band["start"] and band["end"] < end
-                answered = self.served.submitted + self.served.waited
-                assert not any((self.served.submitted > start + ROUNDING) & (answered < start + 0.9 * (end - start)))
-
-    def check_a_lone_client_has_a_standstill_in_a_long_wait(self):
-        for band in self.wait_bands if self.waits.client.nunique() == 1 else ():
-            start, end = self.period_of(band)
-            inside = [one for one in self.outage_bands if overlap(self.period_of(one), (start, end)) > 0]
-            if len(inside) != 1 or inside[0]["start"] >= start:
-                continue
-            is_long = end - self.period_of(inside[0])[1] > self.timeout
-            commits = sum(start < time < end - 0.3 for time in self.rises)  # One is the new leader's empty entry.
-            assert band["standstill"] or not is_long or commits > 1
-
-    def check_where_a_client_went_on(self):
-        for band in self.wait_bands:
-            if band["next_peer"]:
-                leaders = self.leaders_at(band["end"] - ROUNDING).peer
-                assert band["finds_leader"] == (band["next_peer"] in set(leaders))
-                start, end = self.period_of(band)
-                repairs = self.faults[~self.faults.open & (self.faults.verb == "isolate")]
-                assert not repairs[~repairs.peer.isin(self.removals())].end.between((start + end) / 2, end).any()
 
     def check_long_waits_have_a_band(self):
         for wait in self.waits.itertuples():

@@ -6,7 +6,6 @@ virtual seconds. ``band_facts.py`` builds the bands, and ``js/chart/chart_layout
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -41,8 +40,6 @@ class Band:
     next_leader: str = ""  # The leader that had a majority when the outage ended.
     # The first and last of the leaderless terms that directly precede the new leader's term and began in the outage.
     terms_without_winner: tuple[int, int] | None = None
-    # The outage combined with a wait that outlasted it, if no write got through. The end is inf while this continues.
-    stall: StartAndEnd | None = None
 
     # Only for waits.
     noun: str = ""  # "client" or "request".
@@ -50,12 +47,8 @@ class Band:
     is_failing: bool = False  # Requests fail immediately, rather than hanging.
     grade: Grade = "marked"
     parts: Sequence[StartAndEnd] = ()  # The significant parts of the wait in which the group was available.
-    # The intervals in which the group was available but committed nothing. An end is inf while this continues.
-    standstills: Sequence[StartAndEnd] = ()
     peers: Sequence[str] = ()  # The peers at which the client spent a significant part of its wait.
     is_on_smaller_side: bool = False  # All of ``peers`` are on the smaller side of a partition.
-    next_peer: str = ""  # The peer that the client switched to, if the switch ended the wait.
-    finds_leader: bool = False  # ``next_peer`` was the leader.
 
     @property
     def note(self) -> str:
@@ -89,7 +82,6 @@ class Band:
                 "ending": self.ending,
                 "next_leader": self.next_leader,
                 "terms_without_winner": self.terms_without_winner,
-                "stall": _period_as_json(self.stall),
             }
         if self.style == STUCK:
             data |= {
@@ -97,11 +89,8 @@ class Band:
                 "word": self.word,
                 "is_failing": self.is_failing,
                 "grade": self.grade,
-                "standstill": [_period_as_json(standstill) for standstill in self.standstills],
                 "peers": self.peers,
                 "is_on_smaller_side": self.is_on_smaller_side,
-                "next_peer": self.next_peer,
-                "finds_leader": self.finds_leader,
             }
         return data
 
@@ -116,10 +105,3 @@ class Band:
         for sides in self.splits:
             why = why.replace(sides_text(sides), sides_text(sides, "\N{NO-BREAK SPACE}"))
         return why
-
-
-def _period_as_json(period: StartAndEnd | None) -> list[float | None] | None:
-    if period is None:
-        return None
-    start, end = period
-    return [round(start, 6), None if math.isinf(end) else round(end, 6)]

@@ -3,8 +3,6 @@
 The expected values follow from the times in short scripted runs.
 """
 
-import math
-
 import pytest
 
 from groupkit import Cluster, Counter
@@ -91,37 +89,6 @@ def test_chart_corrects_outages_roles_and_leaders_if_a_new_outage_proves_to_cont
         [20, "waits"],
     ]
     assert [bar.end for bar in content_of(timeline, 0, 21).leaders if bar.style == "leads"] == [10]
-
-
-@pytest.mark.parametrize(("repaired_at", "next_peer"), [(11, "a"), (15.9, "")])
-def test_client_wait_is_said_to_end_by_switching_peers_only_if_no_repair_could_have_ended_it(repaired_at, next_peer):
-    story = call(led().at(10).fault("isolate", "b"), 1, client=1).at(repaired_at).fault("heal")
-    call(story.at(15.95), 2, client=1, peer="a")
-    [wait] = bands_of(answer(story.at(16), 2, peer="a").at(20).timeline)
-    assert (wait.next_peer, wait.finds_leader) == (next_peer, bool(next_peer))
-
-
-@pytest.mark.parametrize("has_other_writer", [False, True])
-@virtual
-async def test_stall_after_a_leader_freeze_lasts_until_a_write_succeeds(has_other_writer):
-    async with Cluster(3, machine=Counter, seed=7) as cluster:
-        leader = await cluster.when().leader_elected()
-        cluster.client(every=0.1, peer=leader, timeout=20)
-        if has_other_writer:
-            cluster.client(every=0.1, peer=follower_of(cluster), timeout=0.5)
-        await cluster.clock.advance(2)
-        cluster.freeze(leader)
-        await cluster.clock.advance(8)
-        bands = bands_of(cluster.timeline)
-
-    [outage], [wait] = [band for band in bands if not band.noun], [band for band in bands if band.open]
-    assert outage.ending == "elected"
-    if has_other_writer:
-        assert outage.stall is None or outage.stall[1] < outage.end + 1
-        assert not wait.standstills
-    else:
-        assert outage.stall == (min(outage.start, wait.start), math.inf)
-        assert wait.standstills == [(pytest.approx(outage.end, abs=0.1), math.inf)]
 
 
 @virtual

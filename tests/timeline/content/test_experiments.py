@@ -186,14 +186,6 @@ async def test_feed_that_has_returned_is_not_the_longest_request():
 
 
 @virtual
-async def test_commit_of_another_client_keeps_the_earlier_hatching_of_a_wait():
-    timeline = (await played("isolate d; write; 30; write; 70")).timeline
-    [wait] = [band for band in bands_of(timeline) if band.noun]
-    edges = [time for standstill in wait.standstills for time in standstill]
-    assert edges == pytest.approx([timeline.outages().end[0], 40, 40, float("inf")], abs=0.1)
-
-
-@virtual
 async def test_summary_dates_a_wait_that_is_not_part_of_the_longest_outage():
     cluster = await played("split ab cd e; 9; heal; 21; isolate a; 1; heal; 4")
     cluster.isolate(leader := cluster.leader())

@@ -7,11 +7,9 @@ from math import inf
 
 import pytest
 
-from groupkit.timeline.content.bands import bands_of
 from groupkit_widgets import TimelinePlot
 from tests.helpers import others
 from tests.page import JS, ask_node, node
-from tests.pictures import scripted_clients as stories
 from tests.widgets.dashboard.plot_pages import busy_cluster, open_pages, settle
 
 DRAGS = """
@@ -60,16 +58,6 @@ def test_plot_heading_adds_up_the_outages_in_the_window():
         assert headline["texts"][0].endswith(f": 3 outages, {round(outages.duration.sum(), 1):g} s in all")
 
     asyncio.run(main())
-
-
-def test_plot_does_not_say_that_a_stuck_client_found_the_leader_if_it_moved_to_a_former_leader():
-    story = stories.call(stories.led().at(10).fault("isolate", "b"), 1, client=1)
-    story.at(11).state("a", "follower", 2, "c").state("c", "leader", 2, "c")
-    stories.call(story.at(15.95), 2, client=1, peer="a")
-    timeline = stories.answer(story.at(16), 2, peer="a").at(20).timeline
-
-    [wait] = [band for band in bands_of(timeline) if band.noun]
-    assert (wait.next_peer, wait.finds_leader) == ("a", False)
 
 
 def test_an_exception_in_javascript_fails_only_its_own_request(tmp_path):

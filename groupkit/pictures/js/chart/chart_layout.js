@@ -13,6 +13,7 @@
 
 import { OLD_LEADER, faultLanes, harmLanes, laneShapes, leaderLane } from "./chart_lanes.js";
 import { View } from "./chart_view.js";
+import { headingMarkIn } from "./heading_mark.js";
 import { clamp, firstAfter } from "../base/drawing.js";
 import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../base/shapes.js";
 
@@ -57,20 +58,15 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string} note
  * @property {string} reason
  * @property {boolean} began_earlier
- * @property {"elected" | "regained" | ""} [ending] This field and the next three are only for outages.
+ * @property {"elected" | "regained" | ""} [ending] This field and the next two are only for outages.
  * @property {string} [next_leader]
  * @property {[first: number, last: number] | null} [terms_without_winner]
- * @property {OpenPeriod | null} [stall]
  * @property {string} [noun] This field and the remaining ones are only for waits.
  * @property {string} [word]
  * @property {boolean} [is_failing]
- * @property {OpenPeriod[]} [standstill]
  * @property {string[]} [peers]
  * @property {boolean} [is_on_smaller_side]
- * @property {string} [next_peer]
- * @property {boolean} [finds_leader]
  */
-/** @typedef {[start: number, end: number | null]} OpenPeriod `end` is null while the period is ongoing. */
 /**
  * The data for the plot of the commit index.
  *
@@ -206,6 +202,7 @@ function compactPlaces(view, height) {
 
 /** @type {(view: View, places: Places) => Iterable<Shape>} */
 function* compactShapes(view, { top, bottom, lanes, row, axis }) {
+  yield* headingMarkIn(view, top, axis);
   for (const { start, end, open } of view.content.commits ? view.outages : []) {
     const [left, right] = view.ends(start, end).map(Math.round);
     yield area(rectangle(left, top, right, bottom), open ? "red" : "band", 0.08);

@@ -8,6 +8,7 @@
 // clock is running; see `Plot.shapes`.
 
 import { indexAt } from "./chart_layout.js";
+import { keptEntries } from "./kept_entries.js";
 import { LabelRoom } from "./label_room.js";
 import { clamp, formatTime, listNames } from "../base/drawing.js";
 import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range, timeText } from "../base/shapes.js";
@@ -470,42 +471,40 @@ export class Plot {
    * @returns {Shape[]}
    */
   lagShapes() {
-    return this.lags().flatMap(({ names, first, indexes }) => {
+    return mergedLags(this.lags()).flatMap(({ names, first, indexes }) => {
       const places = [true, false].flatMap((isBelow) => this.placesAlong(first, indexes, isBelow));
       const name = this.labels.place([`${listNames(names, 3)} behind`], places, "quiet");
       if (!name.length) return [];
-      const points = this.view.isLive ? this.pathOnAxis(indexes, first) : this.path(indexes, first);
+      const paths = this.view.isLive ? this.pathsOnAxis(indexes, first) : [this.path(indexes, first)];
       const isDashed = !this.view.isLive && Math.min(...indexes) < this.index.low;
-      return [...(points.length ? [this.line(points, "idle", 1, isDashed)] : []), ...name];
+      return [...paths.map((points) => this.line(points, "idle", 1, isDashed)), ...name];
     });
   }
 
   /**
-   * Returns the vertices of a lag's line, from where it last enters the range of the axis. A line along the bottom edge
-   * would be read as the peers' index.
-   * @type {(indexes: number[], first: number) => Point[]}
+   * Returns the parts of a lag's line that lie in the range of the axis. A line along the bottom edge would be read as
+   * the peers' index.
+   * @type {(indexes: number[], first: number) => Point[][]}
    */
-  pathOnAxis(indexes, first) {
-    const hidden = indexes.findLastIndex((value) => value < this.index.low) + 1;
-    return hidden < indexes.length ? this.path(indexes.slice(hidden), first + hidden) : [];
+  pathsOnAxis(indexes, first) {
+    const paths = [];
+    for (let start = 0, end = 0; start < indexes.length; start = ++end) {
+      while (end < indexes.length && indexes[end] >= this.index.low) end++;
+      if (end > start) paths.push(this.path(indexes.slice(start, end), first + start));
+    }
+    return paths;
   }
 
-  // Returns the periods in which peers are visibly behind the group, longest first. Peers that fall behind together
-  // share one `Lag`.
+  // Returns the periods in which peers are visibly behind the group, longest first. Each `Lag` is of one peer.
   lags() {
     const { own, times, index, commits } = this;
     if (commits.isApproximate) return []; // Between two samples, a sudden catch-up would look gradual.
 
-    /** @type {Map<string, Lag>} */
-    const lags = new Map();
-    // A mark with the subject "fault" means that a peer restarted with an empty disk.
-    const hasLossyDisk = this.view.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk");
-    const mayLose = hasLossyDisk || commits.falls.length + commits.branches.length > 0;
-    for (const [name, steps] of commits.peers) {
+    /** @type {Lag[]} */
+    const lags = [];
+    for (const name of commits.peers.keys()) {
       const away = commits.absences.filter(({ peer }) => peer === name);
-      // A restarted peer normally still has its entries, even though it does not yet know which of them are committed.
-      // So drops in its commit index are ignored, unless entries may really have been lost.
-      const reached = mayLose ? steps : withoutFalls(steps);
+      const reached = keptEntries(this.view.content, commits, name);
       const indexes = times.map((time) => indexAt(reached, time));
       const isBehind = (/** @type {number} */ column) =>
         indexes[column] < own[column] && !away.some(({ start, end }) => start <= times[column] && times[column] < end);
@@ -516,13 +515,24 @@ export class Plot {
           LAG_LENGTH
         )
           continue;
-        const key = `${Math.round(first / LAG_LENGTH)} ${Math.round(end / LAG_LENGTH)} ${indexes[end - 1]}`;
-        if (!lags.has(key)) lags.set(key, { names: [], first, indexes: indexes.slice(first, end), steps: reached });
-        lags.get(key)?.names.push(name);
+        lags.push({ names: [name], first, indexes: indexes.slice(first, end), steps: reached });
       }
     }
-    return [...lags.values()].sort((one, other) => other.indexes.length - one.indexes.length);
+    return lags.sort((one, other) => other.indexes.length - one.indexes.length);
   }
+}
+
+/** @type {(lags: Lag[]) => Lag[]} Merges the lags of peers that fall behind together. */
+function mergedLags(lags) {
+  /** @type {Map<string, Lag>} */
+  const merged = new Map();
+  for (const lag of lags) {
+    const { first, indexes } = lag;
+    const key = `${Math.round(first / LAG_LENGTH)} ${Math.round((first + indexes.length) / LAG_LENGTH)} ${indexes.at(-1)}`;
+    const twin = merged.get(key);
+    merged.set(key, twin ? { ...twin, names: [...twin.names, ...lag.names].sort() } : lag);
+  }
+  return [...merged.values()];
 }
 
 /**
@@ -575,13 +585,6 @@ function usualStepWidth(indexes) {
   const quarter = Math.floor(widths.length / 4);
   const middle = widths.sort((one, other) => one - other).slice(quarter, widths.length - quarter);
   return middle.reduce((sum, width) => sum + width) / middle.length;
-}
-
-/** @type {(steps: Steps) => Steps} Returns only the steps that reach a new maximum. */
-function withoutFalls(steps) {
-  const rising = steps.slice(0, 1);
-  for (const step of steps) if (step[1] > rising[rising.length - 1][1]) rising.push(step);
-  return rising;
 }
 
 /** @type {(commits: Commits, times: number[]) => History[]} */

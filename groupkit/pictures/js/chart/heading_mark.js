@@ -3,6 +3,7 @@
 
 import { pill } from "../base/shapes.js";
 
+/** @import {View} from "./chart_view.js" */
 /** @import {Shape} from "../base/shapes.js" */
 
 /**
@@ -13,3 +14,10 @@ export const headingMark = (left, top, right, axis) => [
   pill(left, top, right, axis, "accent", 0.07, 0),
   pill(left, axis - 2, right, axis + 1, "accent", 1, 0),
 ];
+
+/** @type {(view: View, top: number, axis: number) => Shape[]} */
+export function headingMarkIn(view, top, axis) {
+  if (!view.focus) return [];
+  const [left, right] = view.ends(view.focus.low, view.focus.high).map(Math.round);
+  return headingMark(left, top, right, axis);
+}

@@ -21,20 +21,23 @@ const FEW_LAGS = 3;
 
 /** @type {(view: TallView, plot: Plot, lags: SizedLag[]) => {drawn: SizedLag[], shapes: Shape[]}} */
 export function drawLags(view, plot, lags) {
+  const visible = lags.filter((lag) => lag.lasts || plot.index.apart(0, lag.size) >= LEAST_DEPTH);
+  const areMany = lags.length > FEW_LAGS || view.isCrowded;
+  // Reserve the space of the lines first, so that no label lies on the line of another peer.
+  for (const lag of visible.filter(({ lasts }) => lasts || !areMany))
+    for (const points of pathsOf(plot, lag)) plot.labels.avoid(points);
+
   /** @type {SizedLag[]} */
   const drawn = [];
   const shapes = [];
-  const areMany = lags.length > FEW_LAGS || view.isCrowded;
-  for (const lag of lags) {
-    const isTooSmall = plot.index.apart(0, lag.size) < LEAST_DEPTH;
+  for (const lag of visible) {
     const isOneTooMany = view.isCrowded && drawn.length >= FEW_LAGS;
-    if (!lag.lasts && (isTooSmall || isOneTooMany || (areMany && crosses(plot, lag, drawn)))) continue;
+    if (!lag.lasts && (isOneTooMany || (areMany && crosses(plot, lag, drawn)))) continue;
 
-    const points = plot.path(lag.indexes, lag.first);
-    const name = placeName(plot, lag, points);
+    const name = placeName(plot, lag);
     if (!name.length) continue;
     drawn.push(lag);
-    shapes.push(...lineShapes(plot, lag), ...name);
+    shapes.push(...pathsOf(plot, lag).map((points) => plot.line(points, COLOUR, 1.3)), ...endDot(plot, lag), ...name);
   }
   return { drawn, shapes };
 }
@@ -59,39 +62,42 @@ function crosses(plot, { first, end, indexes }, others) {
 }
 
 /**
- * Returns the line of a lag. Where the peers are below the axis, only the tint and the label show the lag.
- * @type {(plot: Plot, lag: SizedLag) => Shape[]}
+ * Returns the parts of a lag's line. Where the peers are below the axis, only the tint and the label show the lag.
+ * @type {(plot: Plot, lag: SizedLag) => Point[][]}
  */
-function lineShapes(plot, { first, end, indexes, lasts, catchesUp }) {
+function pathsOf(plot, { first, end, indexes, catchesUp }) {
   const [x, y] = plot.point(end - 1, indexes[indexes.length - 1]);
-  const onAxis = plot.pathOnAxis(indexes, first);
-  /** @type {Point[]} */
-  const points = onAxis.length ? onAxis : [[x, y]];
-  if (catchesUp) points.push([x, plot.index.clipped(plot.own[end])]);
-
-  const line = points.length > 1 ? [plot.line(points, COLOUR, 1.3)] : [];
-  return [...line, ...(lasts && onAxis.length ? dot(x, y, 2.5, COLOUR) : [])];
+  const paths = plot.pathsOnAxis(indexes, first);
+  if (catchesUp) paths.push([[x, y], [x, plot.index.clipped(plot.own[end])]]); // prettier-ignore
+  return paths;
 }
 
-/** @type {(plot: Plot, lag: SizedLag, points: Point[]) => Shape[]} */
-function placeName(plot, lag, points) {
-  const { measure } = plot.view;
-  const { first, indexes } = lag;
-  const [[left], [right, y]] = [points[0], points[points.length - 1]];
+/** @type {(plot: Plot, lag: SizedLag) => Shape[]} */
+function endDot(plot, { end, indexes, lasts }) {
+  const last = indexes[indexes.length - 1];
+  return lasts && last >= plot.index.low ? dot(...plot.point(end - 1, last), 2.5, COLOUR) : [];
+}
 
-  const middle = plot.index.clipped(indexes[indexes.length >> 1]);
+/**
+ * Labels a lag. If its line is below the axis, an arrow says so, or the label would seem to name another line.
+ * @type {(plot: Plot, lag: SizedLag) => Shape[]}
+ */
+function placeName(plot, lag) {
+  const { first, end, indexes, lasts } = lag;
+  const labelledIndex = indexes[lasts ? indexes.length - 1 : indexes.length >> 1];
+  const isBelowAxis = labelledIndex < plot.index.low;
+  const [[left], [right, y]] = [plot.point(first, 0), plot.point(end - 1, labelledIndex)];
+
   /** @type {Place[]} */
-  const places = [
-    [(left + right) / 2, middle + 11, "center"],
-    ...plot.placesAlong(first, indexes, true),
-    [right - 6, y - 9, "right"],
-    [right + 6, y, "left"],
-  ];
-  if (lag.lasts) places.unshift([right, y + 12, "right"], [right, y + 22, "right"]);
+  const below = [[(left + right) / 2, y + 11, "center"], ...plot.placesAlong(first, indexes, true)];
+  if (lasts) below.unshift([right, y + 12, "right"]);
+  /** @type {Place[]} */
+  const places = isBelowAxis ? [[right - 6, y - 1, "right"], [left + 6, y - 1, "left"]] : below; // prettier-ignore
+  places.push([right - 6, y - 9, "right"], [right + 6, y - 1, "left"], [left + 6, y - 9, "left"]);
 
   const { long, short } = lagTexts(lag, plot.view);
-  const texts = [...long.filter((text) => measure(text, SIZE) < right - left + OVERHANG), ...short];
-  return plot.labels.place(texts, places, COLOUR);
+  const texts = [...long.filter((text) => plot.view.measure(text, SIZE) < right - left + OVERHANG), ...short];
+  return plot.labels.place(isBelowAxis ? texts.map((text) => `↓ ${text}`) : texts, places, COLOUR);
 }
 
 /**

@@ -30,6 +30,9 @@ const SAME_HEIGHT = 3; // Two lags are merged if their lines are at most this fa
 const SAME_END = 16; // Up to this many columns may be further apart, since peers do not catch up simultaneously.
 export const LEAST_DEPTH = 8; // A lag that is shallower than this is omitted once it has ended.
 
+const USUAL_DELAY = 0.1; // How long a healthy follower may take to hear of a commit, in election timeouts.
+const INSTANT = 1e-7; // In seconds. The times of the steps are rounded to microseconds.
+
 /**
  * Returns the lags in the plot: ongoing lags first, and then by size, largest first.
  * @type {(plot: Plot, election: number) => SizedLag[]}
@@ -37,7 +40,7 @@ export const LEAST_DEPTH = 8; // A lag that is shallower than this is omitted on
 export function findLags(plot, election) {
   /** @type {SizedLag[]} */
   const found = [];
-  for (const lag of plot.lags().map((one) => sized(plot, one))) {
+  for (const lag of plot.lags().map((one) => sized(plot, one, election))) {
     if (isRoutine(plot, lag, election)) continue;
     const twin = found.find((other) => looksAlike(plot, lag, other));
     if (twin) {
@@ -48,38 +51,58 @@ export function findLags(plot, election) {
   return found.sort((one, other) => Number(other.lasts) - Number(one.lasts) || other.size - one.size);
 }
 
-/** @type {(plot: Plot, lag: Lag) => SizedLag} */
-function sized(plot, lag) {
+/** @type {(plot: Plot, lag: Lag, election: number) => SizedLag} */
+function sized(plot, lag, election) {
   const { own, times } = plot;
   const { names, first, indexes, steps } = lag;
   const end = first + indexes.length;
   const lasts = end === own.length;
   const lastIndex = indexes[indexes.length - 1];
-  const size = lasts ? own[end - 1] - lastIndex : widestGap(plot, lag);
+  const size = lasts ? own[end - 1] - lastIndex : widestGap(plot, lag, election);
 
   const reached = lasts ? lastIndex : indexAt(steps, times[end]);
   const catchesUp = reached > lastIndex && reached >= own[end];
   return { names: names.toSorted(), sizes: [size], size, first, end, indexes, lasts, catchesUp };
 }
 
-/** @type {(plot: Plot, lag: Lag) => number} Returns the largest gap between a lag and the group, in entries. */
-function widestGap({ own, times, commits }, { first, indexes, steps }) {
-  const atColumns = indexes.map((index, column) => own[first + column] - index);
-
-  // The gap is widest just before the peer's index rises, which can be between two columns. Unless we use that exact
-  // time, the size changes with the zoom level. If the next step is a sample, the rise begins at the previous sample.
+/**
+ * Returns the largest gap between a lag that has ended and the group, in entries.
+ *
+ * The gap is widest just before the peer's index rises, which can be between two columns. Unless we use that exact
+ * time, the size changes with the zoom level. If the next step is a sample, the rise begins at the previous sample.
+ * @type {(plot: Plot, lag: Lag, election: number) => number}
+ */
+function widestGap(plot, { first, indexes, steps }, election) {
+  const { own, times, commits } = plot;
   const [start, end] = [times[first], times[first + indexes.length]];
-  const beforeRises = range(Math.max(1, firstAfter(steps, start)), Math.min(steps.length, firstAfter(steps, end) + 1))
-    .map((place) => ({ moment: steps[place][2] ?? steps[place][0], index: steps[place - 1][1] }))
-    .filter(({ moment }) => start <= moment && moment <= end);
+  const rises = range(Math.max(1, firstAfter(steps, start)), Math.min(steps.length, firstAfter(steps, end) + 1))
+    .map((place) => ({ moment: steps[place][2] ?? steps[place][0] - INSTANT, index: steps[place - 1][1] }))
+    .filter(({ moment }) => start - INSTANT <= moment && moment <= end);
   const group = ownIndexes(
     commits,
-    beforeRises.map(({ moment }) => moment),
+    rises.map(({ moment }) => moment),
   );
-  return beforeRises.reduce(
-    (widest, { index }, place) => Math.max(widest, group[place] - index),
-    Math.max(...atColumns),
-  );
+
+  const ceiling = indexBeforeLoneCommit(plot, rises.at(-1)?.moment ?? end, election);
+  const gaps = [
+    ...indexes.map((index, column) => Math.min(ceiling, own[first + column]) - index),
+    ...rises.map(({ index }, place) => Math.min(ceiling, group[place]) - index),
+  ];
+  return gaps.reduce((widest, gap) => Math.max(widest, gap), 1);
+}
+
+/**
+ * Returns the group's earlier index if it committed a single entry just before `time`, after a pause. Otherwise returns
+ * Infinity.
+ *
+ * A new leader's first commit ends the lags that have lasted through the outage. Its followers hear of that entry with
+ * the usual delay, so it is not one that they have missed.
+ * @type {(plot: Plot, time: number, election: number) => number}
+ */
+function indexBeforeLoneCommit({ commits, view }, time, election) {
+  const delay = Math.min(USUAL_DELAY * election, SAME_END * view.time.unit);
+  const [earlier, before, after] = ownIndexes(commits, [time - election / 2, time - delay, time]);
+  return earlier === before && after === before + 1 ? before : Infinity;
 }
 
 /**

@@ -17,7 +17,7 @@
 import { layOutKey } from "./chart_key.js";
 import { laneShapes } from "../chart/chart_lanes.js";
 import { AXIS, Chart, GUTTER, SPACE, lateStart, timeAxis } from "../chart/chart_layout.js";
-import { headingMark } from "../chart/heading_mark.js";
+import { headingMark, headingMarkIn } from "../chart/heading_mark.js";
 import { SIZE, label, timeTicks, vertical } from "../base/shapes.js";
 import { labelShapes, outageBands, outageLabels, outageSign } from "./tall_outages.js";
 
@@ -132,11 +132,8 @@ export const frameSigns = (view) => [
  * @type {(view: TallView, places: Places, tints: Shape[]) => Iterable<Shape>}
  */
 export function* frameShapes(view, places, tints) {
-  const { time, measure, focus } = view;
-  if (focus) {
-    const [left, right] = view.ends(focus.low, focus.high).map(Math.round);
-    yield* headingMark(left, places.top - 4, right, places.axis);
-  }
+  const { time, measure } = view;
+  yield* headingMarkIn(view, places.top - 4, places.axis);
   yield* tints;
   yield* lateStart(view, places.axis);
   yield* outageBands(view, places);

@@ -43,11 +43,19 @@ export class TallView extends View {
     const right = width - (isWide ? WIDE_MARGIN : MARGIN);
     // All tall charts use the same margins, so their time axes line up when they have the same width and window.
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right));
-    super({ content, bands, time, measure, detailed: true, isLive: true, hadOldLeader: seen.lanes.has(OLD_LEADER) });
+    super({
+      content,
+      bands,
+      time,
+      measure,
+      detailed: true,
+      isLive: true,
+      focus: setting.focus,
+      hadOldLeader: seen.lanes.has(OLD_LEADER),
+    });
 
     this.end = Math.min(high, content.now); // The run may not have reached the end of the window yet.
     this.isInFuture = low > content.now;
-    this.focus = setting.focus;
     this.stuckSince = setting.stuckSince;
     this.election = election;
     this.width = width;

@@ -48,9 +48,13 @@ class EventMarks:
             return
 
         style = MARK
+        members: tuple[str, ...] = ()
         match row:
             case (time, "join", *_) if time == self._start:  # Every run begins with the joins of its first peers.
                 return
+
+            case (_, "fault", peer, *_):  # A live plot needs to know whose disk was wiped.
+                members = (peer,)
 
             case (_, "violation", *_):
                 if self._has_violation:  # Later violations mostly follow from the first.
@@ -64,7 +68,7 @@ class EventMarks:
                     return
                 self._shown_voters = shown
 
-        self._board.add(Bar(row[KIND], row[TIME], row[TIME], style, labels=labels))
+        self._board.add(Bar(row[KIND], row[TIME], row[TIME], style, labels=labels, members=members))
 
 
 def _labels(row: Row) -> tuple[str, ...]:

@@ -39,7 +39,7 @@ Grade = Literal[
     "marked",  # Shown in all plots and widgets.
     "brief",  # Drawn only in the static figure. In a live widget, it would make the health line flicker.
     # Ends soon after an outage, while the client looks for the new leader. It gets no bar. The tall chart of a page
-    # marks it on the commit index line, if it is wide enough to see.
+    # can show it in the clients' lane; see ``js/tall/client_lanes.js``.
     "lingering",
     "hidden",  # Lies within one outage, or is just a slow request that the link latency explains.
 ]
@@ -68,14 +68,6 @@ def stuck_peers(wait: Outage) -> list[str]:
     arrivals = [(wait.start, wait.peer), *wait.moves, (wait.end, "")]
     least = SIGNIFICANT_WAIT_FRACTION * (wait.end - wait.start)
     return list(dict.fromkeys(peer for (since, peer), (until, _) in pairwise(arrivals) if until - since >= least))
-
-
-def next_peer(wait: Outage) -> str:
-    """Returns the peer that a client switched to shortly before its wait ended, or "" if there is none."""
-    if wait.open or not wait.moves:
-        return ""
-    time, peer = wait.moves[-1]
-    return peer if wait.end - time < SIGNIFICANT_WAIT_FRACTION * (wait.end - wait.start) else ""
 
 
 def is_on_smaller_side(wait: Outage) -> bool:
