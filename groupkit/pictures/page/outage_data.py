@@ -20,6 +20,7 @@ from groupkit.timeline.content.bars.reverts import lost_labels
 from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import falls_of
+from groupkit.timeline.content.findings.requests import own_requests_of
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.content.incident_views import incidents_as_json
 from groupkit.timeline.content.user_calls import user_calls_of
@@ -41,10 +42,11 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     - ``branches``: the histories that conflict with the group's.
 
     A live widget passes ``most``. Only that many of the newest falls, branches and bands of each kind are then
-    included, plus any bands that are still open. There are also two more keys, with which its chart follows the run:
+    included, plus any bands that are still open. There are also three more keys, with which its chart follows the run:
 
     - ``incidents``: see ``incidents_as_json``.
     - ``user_faults``: how many faults and repairs the user has caused.
+    - ``stale_reads``: ``[time, peer]`` for the newest of the user's reads that were stale.
     """
     newest = slice(-most if most else 0, None)
     found = newest_bands(run, most)
@@ -68,6 +70,7 @@ def _for_live_chart(run: Recording, bands: Sequence[Band]) -> dict[str, Any]:
     return {
         "incidents": incidents_as_json(run, bands),
         "user_faults": user_calls_of(run).faults_until(run.end),
+        "stale_reads": [[round(read.end, 6), read.peer] for read in own_requests_of(run.recorder).stale_reads],
     }
 
 

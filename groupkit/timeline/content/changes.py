@@ -8,7 +8,7 @@ Two rules keep a chart from following the present for ever, or from holding a ru
 - A lasting problem counts only for as long as a chart follows it, which is ``FOLLOWED_TIMEOUTS``. The change is then
   *cut short*. This applies to outages, waits, and faults during which requests are slow or fail.
 - The first leader, and the clients, requests and membership events of the first ``QUIET_TIMEOUTS``, are part of setting
-  the cluster up. They are not changes.
+  the cluster up. They are not changes, unless they follow a rest (see ``rests.py``).
 
 Times are in virtual seconds, and the constants whose names end in ``TIMEOUTS`` are in election timeouts.
 """
@@ -35,6 +35,7 @@ from groupkit.timeline.content.bars.stored_bars import from_stored
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import arrow_time, fork_facts, losses_between
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL
+from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.content.user_calls import user_calls_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import TIME
@@ -100,7 +101,7 @@ def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[C
         *_of_faults(run, faults, earliest),
         *_of_outages(run, [band for band in bands if band.style == OUTAGE and band.end >= earliest]),
         *_of_damage(run, earliest),
-        *(change for change in _of_routine(run, earliest) if change.start >= QUIET_TIMEOUTS * timeout),
+        *(change for change in _of_routine(run, earliest) if not _is_setup(run, change.start)),
     ]
     event_times = sorted(change.start for change in events)
     waits = [band for band in recent_bands if band.style != OUTAGE and band.start >= since]
@@ -112,6 +113,10 @@ def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[C
     # A recording that has lost its oldest rows restates the lasting faults and the leader at its start.
     first = max(since, math.nextafter(run.start, math.inf)) if run.start else since
     return sorted((change for change in changes if change.start >= first), key=attrgetter("start"))
+
+
+def _is_setup(run: Recording, time: float) -> bool:
+    return time < QUIET_TIMEOUTS * election_time(run.meta) and last_rest(run.recorder, time) == -math.inf
 
 
 def _instant(time: float, text: str, rank: Rank = Rank.EVENT, since: float = math.inf) -> Change:

@@ -3,6 +3,9 @@
 A chart follows the present during an incident and for a short while after it, and then *holds* that period. It keeps
 moving for as long as an outage lasts, and after a client has started, because there is nothing to hold yet.
 
+The period includes some earlier time as context. The headline is only about the incident's *focus*, which is the part
+of the period from the start of this incident to the start of the next.
+
 The headlines are sent with the updates, so a page can show them while the kernel is busy, or after it has ended. They
 are cached per recorder, so an update normally writes only that of the latest incident. Times are in virtual seconds.
 """
@@ -19,16 +22,21 @@ from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.band import Band
 from groupkit.timeline.content.bars.bar import OUTAGE
 from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS
+from groupkit.timeline.content.findings import Window
+from groupkit.timeline.content.findings.requests import own_requests_of
 from groupkit.timeline.content.findings.tally import RECENT_TIMEOUTS
-from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.headline import Headline, headline_of
 from groupkit.timeline.content.headline.experiment import SIMULTANEOUS
+from groupkit.timeline.content.headline.latest import latest_headline
 from groupkit.timeline.content.incidents import Incident, incidents_of
+from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.recording import Recording
 
 # Lengths of time, in election timeouts.
 NOW_TIMEOUTS: Final = 15  # The usual length of the view *Now*, and the maximum for a busy incident.
 LEAD_TIMEOUTS: Final = 2  # The margin before an incident.
 MIN_PERIOD_TIMEOUTS: Final = 10
+CONTEXT_TIMEOUTS: Final = 5  # Incidents that follow rests are close together, so a period adds only this much of them.
 # A period may be this long to show a fault together with its repair, or a failover together with a later write.
 WITH_CAUSE_TIMEOUTS: Final = 60
 
@@ -53,9 +61,10 @@ class Bounds(NamedTuple):
 class _View(NamedTuple):
     incident: Incident
     json: dict[str, Any]
-    written_at: tuple[float, int]  # The end of the run and its number of rows, when the headline was written.
-    is_held: bool  # Whether its period was over by then, and could no longer be revised.
-    ongoing: frozenset[float]  # The start of each outage and wait in its period that had not ended by then.
+    focus: tuple[float, float]
+    written_at: tuple[float, int, int]  # The run's ``_extent`` when the headline was written.
+    is_held: bool  # Whether its focus was over by then, and could no longer be revised.
+    ongoing: frozenset[float]  # The start of each outage and wait in its focus that had not ended by then.
 
 
 _VIEWS: Final[WeakKeyDictionary[Recorder, dict[float, _View]]] = WeakKeyDictionary()
@@ -65,7 +74,7 @@ def incidents_as_json(run: Recording, bands: Sequence[Band]) -> list[dict[str, A
     """Returns the newest incidents with their bounds and headlines. Callers must not modify the items."""
     incidents, cached = incidents_of(run, bands), _VIEWS.get(run.recorder, {})
     open_bands = [band for band in bands if band.open]
-    ongoing, now = {band.start for band in open_bands}, (run.end, run.recorder.count)
+    ongoing, now = {band.start for band in open_bands}, _extent(run)
 
     views, allowance = {}, MAX_NEW_HEADLINES
     for position in reversed(range(len(incidents))):
@@ -84,34 +93,73 @@ def incidents_as_json(run: Recording, bands: Sequence[Band]) -> list[dict[str, A
     return [view.json for view in reversed(views.values())]
 
 
+def latest_focus(run: Recording, bands: Sequence[Band]) -> Window | None:
+    """Returns what the headline of the view *Last change* is about, or None if that is the whole run.
+
+    ``Framing.periodAt`` in ``js/run/framing.js`` makes the same choice.
+    """
+    incidents = incidents_of(run, bands)
+    if not incidents:
+        return None
+    open_bands = [band for band in bands if band.open]
+    view = _view(run, incidents, len(incidents) - 1, open_bands, with_headline=False)
+    is_long = run.end - run.start > FOLLOWED_TIMEOUTS * election_time(run.meta)
+    is_shown = is_long or (view.json["heads_short_run"] and not headline_of(run, is_live=True).red)
+    return Window.of(run, *view.focus) if is_shown and view.incident.end >= run.start else None
+
+
 def period_headline(run: Recording, start: float, end: float | None, since: float = -math.inf) -> dict[str, Any]:
-    """Returns the parts of a period's headline that a live chart shows, as JSON data."""
-    headline = headline_of(run, start, end, is_live=True, since=since - SIMULTANEOUS)  # A page has rounded times.
+    """Returns the headline of a period as JSON data, or that of an incident if one starts at ``since``."""
+    for view in _VIEWS.get(run.recorder, {}).values():
+        if view.json["start"] == since:
+            return _as_json(latest_headline(Window.of(run, *view.focus)))
+    return _as_json(headline_of(run, start, end, is_live=True))
+
+
+def _as_json(headline: Headline) -> dict[str, Any]:
     return {"texts": headline.texts, "red": headline.red, "cause": headline.cause, "safe": headline.safe}
+
+
+def _extent(run: Recording) -> tuple[float, int, int]:
+    return run.end, run.recorder.count, len(run.recorder.inputs)
 
 
 def _view(
     run: Recording, incidents: Sequence[Incident], position: int, open_bands: Sequence[Band], *, with_headline: bool
 ) -> _View:
     incident, timeout = incidents[position], election_time(run.meta)
-    bounds = _bounds(incident, incidents[:position], timeout)
+    follows_rest = last_rest(run.recorder, incident.start) > -math.inf
+    bounds = _bounds(incident, incidents[:position], timeout, follows_rest=follows_rest)
     is_out = any(band.style == OUTAGE for band in open_bands)
     if incident is incidents[-1] and (is_out or incident.only_starts_clients):
         bounds = bounds._replace(hold=None)
 
-    start, end = bounds.period(run.end, timeout)
-    headline = period_headline(run, start, end, incident.start) if with_headline and end >= run.start else None
+    # The focus begins just before the first action, so that it includes an outage which that action ends instantly.
+    low, high = bounds.period(run.end, timeout)
+    next_start = math.inf if incident is incidents[-1] else incidents[position + 1].start
+    start, end = max(low, incident.start - SIMULTANEOUS), min(high, next_start - SIMULTANEOUS)
+    headline = _as_json(latest_headline(Window.of(run, start, end))) if with_headline and end >= run.start else None
+    has_stale_read = any(start <= read.start <= end for read in own_requests_of(run.recorder).stale_reads)
     return _View(
         incident,
-        json={**incident.json, "bounds": bounds._asdict(), "headline": headline},
-        written_at=(run.end, run.recorder.count),
+        json={
+            **incident.json,
+            "bounds": bounds._asdict(),
+            "headline": headline,
+            "heads_short_run": follows_rest or has_stale_read,
+        },
+        focus=(start, end),
+        written_at=_extent(run),
         is_held=with_headline and end < run.end - RECENT_TIMEOUTS * timeout,
         ongoing=frozenset(band.start for band in open_bands if band.start <= end),
     )
 
 
-def _bounds(incident: Incident, earlier: Sequence[Incident], timeout: float) -> Bounds:
-    first = min([incident.start, *_earlier_starts(incident, earlier, timeout)])
+def _bounds(incident: Incident, earlier: Sequence[Incident], timeout: float, *, follows_rest: bool) -> Bounds:
+    if follows_rest and not incident.is_busy:
+        first = min([incident.start - CONTEXT_TIMEOUTS * timeout, *_earlier_starts(incident, (), timeout)])
+    else:
+        first = min([incident.start, *_earlier_starts(incident, earlier, timeout)])
     tail = max(QUIET_TIMEOUTS * timeout, MIN_TAIL_SHARE * (incident.start - first))
     # The end is rounded up, so that the reader can look up the chart's numbers in a DataFrame.
     step = 10 ** math.floor(math.log10(timeout))

@@ -1,7 +1,8 @@
 """Groups the changes in a run into *incidents*, so that a live chart can show the latest one at a readable scale.
 
 An incident is a series of changes (see ``changes.py``) without a long pause, such as a crash, the outage that follows
-it, and the election that ends the outage. ``incident_views.py`` decides which time range to show for an incident.
+it, and the election that ends the outage. The end of a play-out also ends an incident (see ``rests.py``).
+``incident_views.py`` decides which time range to show for an incident.
 
 A live chart requests the incidents several times per second, and must not slow down as the run grows. Changes that
 began more than ``SETTLED_TIMEOUTS`` ago can no longer be revised, so they are merged into a cached list only once.
@@ -20,7 +21,15 @@ from groupkit.internal.wording import counted
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.band import Band
-from groupkit.timeline.content.changes import FOLLOWED_TIMEOUTS, QUIET_TIMEOUTS, Change, Rank, changes_since
+from groupkit.timeline.content.changes import (
+    FOLLOWED_TIMEOUTS,
+    LONGEST_TIMEOUTS,
+    QUIET_TIMEOUTS,
+    Change,
+    Rank,
+    changes_since,
+)
+from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.recording import Recording
 
 SETTLED_TIMEOUTS: Final = FOLLOWED_TIMEOUTS + 5  # The margin allows for outages that are detected late.
@@ -30,7 +39,7 @@ MAX_CALM_CHANGES: Final = 30  # An incident with more changes than this is *busy
 
 @dataclass(frozen=True)
 class Incident:
-    """A series of changes from ``start`` to ``end``, with no pause of ``QUIET_TIMEOUTS`` between them."""
+    """A series of changes from ``start`` to ``end``."""
 
     start: float
     end: float
@@ -99,16 +108,28 @@ def incidents_of(run: Recording, bands: Sequence[Band]) -> list[Incident]:
     changes = changes_since(run, bands, settled.cut)
 
     cut = max(settled.cut, run.end - SETTLED_TIMEOUTS * timeout)
-    old = _with_changes(settled.incidents, (change for change in changes if change.start < cut), timeout)
+    old = _with_changes(settled.incidents, (change for change in changes if change.start < cut), run)
     _SETTLED[run.recorder] = _Settled(cut, old)
-    return _with_changes(old, (change for change in changes if change.start >= cut), timeout)
+    return _with_changes(old, (change for change in changes if change.start >= cut), run)
 
 
-def _with_changes(earlier: Sequence[Incident], changes: Iterable[Change], timeout: float) -> list[Incident]:
+def _with_changes(earlier: Sequence[Incident], changes: Iterable[Change], run: Recording) -> list[Incident]:
     """Returns the newest incidents after adding ``changes``, which must be sorted by their start."""
     incidents = list(earlier)
     for change in changes:
-        if not incidents or change.start - incidents[-1].end >= QUIET_TIMEOUTS * timeout:
+        if not incidents or not _continues(incidents[-1], change, run):
             incidents.append(Incident(change.start, change.start))
         incidents[-1] = incidents[-1].extended_by(change)
     return incidents[-MAX_INCIDENTS:]
+
+
+def _continues(incident: Incident, change: Change, run: Recording) -> bool:
+    """Whether a change belongs to the incident before it."""
+    timeout, rest = election_time(run.meta), last_rest(run.recorder, change.start)
+    if rest > incident.start and change.rank > Rank.UNNAMED:
+        return False
+    if change.start - incident.end < QUIET_TIMEOUTS * timeout:
+        return True
+    # An action can take effect late in its play-out, as packet loss does.
+    is_in_play_out = rest == incident.start and change.start - rest < LONGEST_TIMEOUTS * timeout
+    return is_in_play_out and change.rank in (Rank.UNNAMED, Rank.EVENT)

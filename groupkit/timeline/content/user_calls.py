@@ -14,10 +14,11 @@ from weakref import WeakKeyDictionary
 
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.verbs import DESCRIPTIONS
 
-REQUEST_VERBS: Final = frozenset({"submit", "query", "request", "administer"})
+REQUEST_VERBS: Final = frozenset({"submit", "query", "request", "administer", "offline"})
 # These two are in election timeouts.
 SERIES_PAUSE_TIMEOUTS: Final = 4  # A pause this long ends a series of requests.
 STEADY_TIMEOUTS: Final = 10  # Requests that keep coming for longer than this are a background load, and are left out.
@@ -50,7 +51,7 @@ class UserCalls:
         """Reads the inputs that have been recorded since the last call."""
         for _, time, verb, *arguments in recorder.inputs[self._inputs_read :]:
             if verb in REQUEST_VERBS:
-                self._add_request(time)
+                self._add_request(time, last_rest(recorder, time))
             elif verb in ("client", "stop_client"):
                 self._client_events.append((time, verb == "client"))
             elif verb in DESCRIPTIONS:
@@ -60,8 +61,11 @@ class UserCalls:
                 insort(self._fault_times, time + delay)
             self._inputs_read += 1
 
-    def _add_request(self, time: float) -> None:
-        if time - self._last_request >= SERIES_PAUSE_TIMEOUTS * self._timeout:
+    def _add_request(self, time: float, rest: float) -> None:
+        pause = time - self._last_request
+        # A task that keeps making requests does not begin a new series after each rest.
+        follows_rest = self._last_request < rest and (time == rest or pause >= self._timeout)
+        if follows_rest or pause >= SERIES_PAUSE_TIMEOUTS * self._timeout:
             self._request_series.append((time, time))
         start, _ = self._request_series[-1]
         if time - start <= STEADY_TIMEOUTS * self._timeout:

@@ -15,6 +15,7 @@ reported with their full duration.
   lower commit rate or slower requests.
 - ``tally.py``: scans the waits, faults and leaders, and caches the results for the past to keep live updates fast.
 - ``actions.py``: what was done in the window. ``results.py``: the elections, discards and catch-ups that followed.
+- ``requests.py``: the user's own writes and reads. ``mechanisms.py``: further facts for the headline of an incident.
 - ``ending.py``: the state of the cluster at the end of the window.
 
 To add a kind of finding, add its type to ``Finding`` and a field to ``Findings``, rank it in ``worst_of``, and write
@@ -74,8 +75,8 @@ def findings_of(window: Window) -> Findings:
     """Returns the findings for a window. If it covers the whole run, repeated calls do not rescan old faults."""
     run = window.run
     tally = tally_of(window)
-    past_outages = service.past_outages(window, tally.waits)
     lasting_outage = service.lasting_outage(window)
+    past_outages = service.past_outages(window, tally.waits, lasting_outage)
 
     damage = safety.damage(window)
     damage_so_far = damage

@@ -28,8 +28,8 @@ from groupkit.timeline.schema import TIME, rows_of_kind
 from groupkit.timeline.verbs import MOMENTARY, kind_of, word_of
 
 MAX_ACTIONS: Final = 3
-# A window with faults and repairs at more different times than this is not examined, so a long run costs nothing.
-MAX_FAULT_TIMES: Final = 3 * MAX_ACTIONS
+# A window with faults and repairs at more times than this allows is not examined, so a long run costs nothing.
+FAULT_TIMES_PER_ACTION: Final = 3
 
 
 class ActionKind(Enum):
@@ -56,6 +56,7 @@ class Action(NamedTuple):
     is_self_stop: bool = False  # For ``FAULT``: a peer went down because of its own error.
     verb: str = ""  # For ``MOMENTARY``; for ``CLIENT``, "started" or "stopped".
     removed: frozenset[str] = frozenset()  # For ``VOTERS``.
+    role: str = "peer"  # What to call its peers if none of them was the leader.
 
     @property
     def is_repaired_in_steps(self) -> bool:
@@ -64,16 +65,16 @@ class Action(NamedTuple):
 
 
 class Experiment(NamedTuple):
-    """A window with at most ``MAX_ACTIONS`` actions."""
+    """A window with few enough actions to name them."""
 
     actions: Sequence[Action]  # In chronological order.
     faults: Sequence[Bar]  # All faults that overlap the window.
     standing: Sequence[Action]  # The faults that were in effect throughout the window.
 
 
-def experiment_in(window: Window) -> Experiment | None:
+def experiment_in(window: Window, max_actions: int = MAX_ACTIONS) -> Experiment | None:
     """Returns the actions of a window, or None if there are too many to name."""
-    rows = _fault_rows(window)
+    rows = _fault_rows(window, FAULT_TIMES_PER_ACTION * max_actions)
     if rows is None:
         return None
 
@@ -94,7 +95,7 @@ def experiment_in(window: Window) -> Experiment | None:
         first = min([*implied, instant], key=attrgetter("start"))
         actions.append(instant._replace(start=first.start, leader=first.leader))
     actions += _of_marks(window, [bar for bar in bars if bar.style == MARK])
-    if len(actions) > MAX_ACTIONS:
+    if len(actions) > max_actions:
         return None
 
     standing = [bar._replace(start=window.start) for bar in earlier if bar.lasts]
@@ -122,12 +123,12 @@ def affected_by(fault: Bar) -> frozenset[str]:
     return frozenset(smaller[0] if has_two_unequal_sides else ())
 
 
-def _fault_rows(window: Window) -> list[Row] | None:
-    """Returns the "fault" rows of a window, or None if they have more than ``MAX_FAULT_TIMES`` different times."""
+def _fault_rows(window: Window, max_times: int) -> list[Row] | None:
+    """Returns the "fault" rows of a window, or None if they have more than ``max_times`` different times."""
     rows, key = seen_in(window.run.recorder).faults, itemgetter(TIME)
     first = position = bisect_left(rows, window.start, key=key)
     last = bisect_right(rows, window.inner_end, key=key)
-    for _ in range(MAX_FAULT_TIMES):
+    for _ in range(max_times):
         if position < last:
             position = bisect_right(rows, rows[position][TIME], key=key)
     return rows[first:last] if position >= last else None

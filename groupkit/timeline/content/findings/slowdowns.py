@@ -115,7 +115,7 @@ def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], 
     if busy and _fell_under_load(run, usual, slow):
         cost = _cost_of_fall(run, usual, slow, explained_cost(fault))
 
-    usual_mean, slow_mean = _mean_call(run, usual.start, usual.end), _mean_call(run, slow.start, slow.end)
+    usual_mean, slow_mean = mean_call(run, usual.start, usual.end), mean_call(run, slow.start, slow.end)
     # With a mix of fast reads and slow writes, the median can jump from one kind to the other, so check the mean too.
     has_risen = 0 < MEAN_FACTOR * usual_mean < slow_mean
     has_soared = has_risen and slow_mean >= LARGE_MEAN_FACTOR * usual_mean and not explained_cost(fault)
@@ -126,7 +126,7 @@ def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], 
 
 def speedup_at(window: Window, repair: float) -> tuple[float, float] | None:
     """Returns the mean request times in a window before and after a repair, if requests became much faster."""
-    before, after = _mean_call(window.run, window.inner_start, repair), _mean_call(window.run, repair, window.end)
+    before, after = mean_call(window.run, window.inner_start, repair), mean_call(window.run, repair, window.end)
     return (before, after) if 0 < MEDIAN_FACTOR * after < before else None
 
 
@@ -200,7 +200,7 @@ def _cost_of_fall(run: Recording, usual: Rate, slow: Rate, explained: float) -> 
     return seconds - usual_seconds
 
 
-def _mean_call(run: Recording, start: float, end: float) -> float:
+def mean_call(run: Recording, start: float, end: float) -> float:
     """Returns the mean duration of the successful requests in an interval, or 0 if they are not representative."""
     attempts = attempts_of(run)
     (successes, mean), failures = attempts.responses.latency(start, end), attempts.failed(start, end)

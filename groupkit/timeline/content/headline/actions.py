@@ -16,6 +16,7 @@ from groupkit.timeline.content.times import length_text
 from groupkit.timeline.recording import Recording
 
 ISOLATED: Final = "isolated"
+TIMES: Final = {2: "twice", 3: "three times"}
 MOMENTARY_TEXTS: Final = {
     "align_timers": "timers aligned",
     "timeout_now": "election forced at {who}",
@@ -34,8 +35,8 @@ REPAIR_TEXTS: Final = {
 
 def actions_text(run: Recording, actions: Sequence[Action], *, is_short: bool = False) -> str:
     """Joins actions in chronological order. The short form omits how long each fault lasted."""
-    if len(actions) > 1 and all(map(_kills_only_the_leader, actions)):
-        return f"leader killed {'twice' if len(actions) == 2 else 'three times'}"
+    if len(actions) in TIMES and all(map(_kills_only_the_leader, actions)):
+        return f"leader killed {TIMES[len(actions)]}"
 
     text = _action_text(run, actions[0], is_short) if actions else ""
     for before, action in pairwise(actions):
@@ -69,9 +70,9 @@ def _action_text(run: Recording, action: Action, is_short: bool) -> str:
             return _repair_text(run, action)
         case ActionKind.WIPE:
             disks = "an empty disk" if len(action.peers) == 1 else "empty disks"
-            return f"{_who(run, action)} {'wiped' if is_short else f'restarted with {disks}'}"
+            return f"{who_text(run, action)} {'wiped' if is_short else f'restarted with {disks}'}"
         case ActionKind.MOMENTARY:
-            return MOMENTARY_TEXTS.get(action.verb, action.verb.replace("_", " ")).format(who=_who(run, action))
+            return MOMENTARY_TEXTS.get(action.verb, action.verb.replace("_", " ")).format(who=who_text(run, action))
         case ActionKind.VOTERS:
             changes = {"added to": action.peers, "removed from": action.removed}
             return listed([f"{named_peers(peers)} {how}" for how, peers in changes.items() if peers]) + " the voters"
@@ -86,7 +87,7 @@ def _action_text(run: Recording, action: Action, is_short: bool) -> str:
 def _timed_fault_text(run: Recording, action: Action, is_short: bool) -> str:
     fault = action.bars[0]
     text = _fault_text(run, action, "crashed" if action.is_self_stop else "killed")
-    if is_short or fault.lasts or len(action.bars) > 1:  # Several bars end at different times.
+    if is_short or fault.lasts or action.is_repaired_in_steps:
         return text
     if not fault.has_length:
         return f"{text} and restarted" if fault.subject == DOWN else text
@@ -94,7 +95,7 @@ def _timed_fault_text(run: Recording, action: Action, is_short: bool) -> str:
 
 
 def _fault_text(run: Recording, action: Action, word_for_down: str) -> str:
-    fault, who = action.bars[0], _who(run, action)
+    fault, who = action.bars[0], who_text(run, action)
     if fault.is_partly_healed:
         return f"{who or 'network'} partly {fault.subject}"
     if fault.subject == DOWN:
@@ -116,7 +117,7 @@ def _repair_text(run: Recording, action: Action) -> str:
         return "faults repaired"
     subject = action.bars[0].subject
     if subject in REPAIR_TEXTS:
-        return REPAIR_TEXTS[subject].format(who=_who(run, action))
+        return REPAIR_TEXTS[subject].format(who=who_text(run, action))
     if subject in OF_LINKS:
         return f"{_links_text(sorted(action.peers))} healed"
     return f"end of {_fault_text(run, action, DOWN)}"
@@ -135,13 +136,13 @@ def _links_text(links: Sequence[str]) -> str:
     return f"link {links[0]}" if len(links) == 1 else counted(len(links), "link")
 
 
-def _who(run: Recording, action: Action) -> str:
+def who_text(run: Recording, action: Action) -> str:
     """Returns a text such as "leader d and a", "peer b" or "all 5 peers", or "" if the action affects no peer."""
     peers, others = action.peers, sorted(action.peers - {action.leader})
     if not peers:
         return ""
     if len(peers) == 1:
-        return f"peer {others[0]}" if others else f"leader {action.leader}"
+        return f"{action.role} {others[0]}" if others else f"leader {action.leader}"
     if peers == set(run.peers):
         return "both peers" if len(peers) == 2 else f"all {len(peers)} peers"
     for place, own in run.meta.get("places", {}).items():
@@ -149,4 +150,4 @@ def _who(run: Recording, action: Action) -> str:
             return f"all peers in {place}"
     if action.leader in peers:
         return f"leader {action.leader} and {f'peer {others[0]}' if len(others) == 1 else f'{len(others)} others'}"
-    return f"peers {listed(others)}" if len(others) <= MAX_NAMES else counted(len(others), "peer")
+    return f"{action.role}s {listed(others)}" if len(others) <= MAX_NAMES else counted(len(others), action.role)

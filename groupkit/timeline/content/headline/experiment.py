@@ -29,18 +29,12 @@ SIMULTANEOUS: Final = 1e-6  # Times that differ by less than this many seconds c
 TOGETHER_TIMEOUTS: Final = 0.25  # Actions within this many election timeouts of each other share their results.
 
 
-def main_result(results: Sequence[Result], since: float) -> Result | None:
-    """Returns the most important result that did not end before ``since``, or else the most important of all."""
-    candidates = [result for result in results if result.phrases]
-    return min(candidates, key=lambda result: result.end < since - SIMULTANEOUS, default=None)
-
-
-def actions_behind(run: Recording, experiment: Experiment, result: Result, since: float = -math.inf) -> list[Action]:
-    """Returns the actions to name with a result. For a total, these are all that began or ended from ``since`` on."""
+def actions_behind(run: Recording, experiment: Experiment, result: Result) -> list[Action]:
+    """Returns the actions to name with a result. For a total, these are all actions."""
     if result.is_total:
-        actions = [action for action in experiment.actions if _last_change(action, until=run.end) >= since]
+        actions = list(experiment.actions)
         is_part = result.start > 0  # In a whole run, starting the clients is part of the setup.
-        if not actions and is_part and (client := last_client_action(run, max(since, result.start), result.end)):
+        if not actions and is_part and (client := last_client_action(run, result.start, result.end)):
             return [client]
         return actions
 
@@ -75,7 +69,7 @@ def first_lines(run: Recording, experiment: Experiment, actions: Sequence[Action
     else:
         pairs = [*product(detailed, result.phrases[:1]), *product([*short, ""], result.phrases)]
     texts = [f"{opening}: {phrase}" if opening else phrase for opening, phrase in pairs]
-    return [_capitalised(text, run) for text in dict.fromkeys(texts)]
+    return [capitalised(text, run) for text in dict.fromkeys(texts)]
 
 
 def _openings(
@@ -86,9 +80,8 @@ def _openings(
     if actions:
         full, short = actions_text(run, actions), _short_text(run, actions, result)
         has_one_trigger = outage or len(actions) == 1
-        triggers = [
-            trigger_text(run, one) for one in actions if has_one_trigger and one.start <= result.start < one.end
-        ]
+        in_effect = [one for one in actions if one.start <= result.start < one.end - SIMULTANEOUS]
+        triggers = [trigger_text(run, one) for one in in_effect if has_one_trigger]
         return [f"{full} {standing}".strip(), f"{short} {standing}".strip()], [short, *triggers[-1:]]
     if outage and not experiment.actions and outage.reason not in ("earlier", "start"):
         why, brief = (with_large_sides_counted(cause, outage.splits) for cause in (outage.why, outage.brief))
@@ -131,7 +124,7 @@ def further_facts(
     yield from (result.sentence for result in others if result.is_routine)
 
 
-def _capitalised(text: str, run: Recording) -> str:
+def capitalised(text: str, run: Recording) -> str:
     """Capitalises a text, unless it begins with the name of a peer."""
     begins_with_name = any(re.match(rf"{re.escape(name)}(?!\w| client | rule )", text) for name in run.peers)
     return text if begins_with_name else text[0].upper() + text[1:]

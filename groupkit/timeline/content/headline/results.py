@@ -12,7 +12,7 @@ from groupkit.timeline.analysis.responses import RequestKind
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.findings import Finding, Findings, Window, results
 from groupkit.timeline.content.findings.actions import ActionKind, Experiment
-from groupkit.timeline.content.findings.service import Stuck
+from groupkit.timeline.content.findings.service import Stuck, held_up_together
 from groupkit.timeline.content.findings.slowdowns import Slowdown, speedup_at
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.headline import service
@@ -59,7 +59,7 @@ class Results:
         self._attempts = attempts_of(window.run)
         self._timeout = election_time(window.run.meta)
         outages = outages_since(window.run, window.inner_start, window.inner_end)
-        self._outages = [outage for outage in outages if not outage.is_harmless]
+        self.outages = [outage for outage in outages if not outage.is_harmless]
         self._elected = results.last_elected(window)
         # While a client is running, a count would be out of date by the time that a live widget shows it.
         has_client = bool(self._attempts.clients_between(window.end, window.end))
@@ -67,25 +67,25 @@ class Results:
 
     def ranked(self, worst: Finding) -> list[Result]:
         """Returns the results, beginning with that of the ``worst`` finding."""
-        outage, wait, slowdown = list(self._outage()), list(self._wait()), list(self._slowdown())
+        outage, wait, slowdown = list(self.outage()), list(self.wait()), list(self._slowdown())
         first = wait if isinstance(worst, Stuck) else slowdown if isinstance(worst, Slowdown) else outage
         if isinstance(worst, Stuck) and slowdown and worst.held_up.longest.reason == "unknown":
             first = slowdown  # A wait without a cause of its own is merely the slowest of the slow requests.
-        elif isinstance(worst, Stuck) and self._is_part_of_failover(worst.held_up.longest):
+        elif isinstance(worst, Stuck) and self.is_part_of_failover(worst.held_up.longest):
             first = outage
-        election = list(self._election())
+        election = list(self.election())
         actions = self._experiment.actions
         follows_action = bool(election and actions) and election[0].start >= actions[0].start
         rest = [
             *outage,
-            *self._discards(),
+            *self.discards(),
             *wait[:1],
             *slowdown[:1],
-            *self._errors(),
+            *self.errors(),
             *(election if follows_action else ()),
-            *self._catch_up(),
+            *self.catch_up(),
             *self._speedup(),
-            *self._final_lag(),
+            *self.final_lag(),
             *wait[1:],
             *slowdown[1:],
             *self._longest_request(),
@@ -94,19 +94,20 @@ class Results:
         ]
         return [*first[:1], *(result for result in rest if result not in first[:1])]
 
-    def _is_part_of_failover(self, wait: Outage) -> bool:
-        overlapping = [outage for outage in self._outages if outage.start < wait.end and wait.start < outage.end]
+    def is_part_of_failover(self, wait: Outage) -> bool:
+        """Whether a wait has ended, and was not much longer than the outages during it."""
+        overlapping = [outage for outage in self.outages if outage.start < wait.end and wait.start < outage.end]
         return not wait.open and duration_of(wait) < FAILOVER_WAIT_FACTOR * sum(map(duration_of, overlapping))
 
     # -- outages and elections
 
-    def _outage(self) -> Iterator[Result]:
+    def outage(self) -> Iterator[Result]:
         """Yields the result for the outages, followed by the details that its phrases lack."""
-        if not self._outages:
+        if not self.outages:
             return
-        reasons = [results.failed_election(self._window, one, is_live=self._is_live) for one in self._outages]
+        reasons = [results.failed_election(self._window, one, is_live=self._is_live) for one in self.outages]
         reason = next(filter(None, reversed(reasons)), "")
-        *earlier, last = self._outages
+        *earlier, last = self.outages
         # If the outage lasted until a repair, naming a split vote first would hide the main cause.
         is_one_failover = not (earlier or last.open or results.ended_after_repair(last, self._experiment.actions))
         names_split_vote = reason == "split_vote" and is_one_failover
@@ -115,7 +116,7 @@ class Results:
             length = service.outage_length(last, self._is_live)
             yield Result(last.start, last.end, [f"outage for {length}"], f"The outage has lasted {length}", last)
         elif earlier:
-            text = self._total_text(self._outages)
+            text = self._total_text(self.outages)
             yield Result(earlier[0].start, last.end, [text], f"There were {text}")
         else:
             yield self._ended_outage(last, names_split_vote)
@@ -160,9 +161,9 @@ class Results:
             length = f"at least {length}"
         return f"{len(outages)} outages, {length} in all" if len(outages) > 1 else f"an outage of {length}"
 
-    def _election(self) -> Iterator[Result]:
+    def election(self) -> Iterator[Result]:
         """Yields the last election, unless an outage's result names it, or an outage has made it obsolete."""
-        elected, outages = self._elected, self._outages
+        elected, outages = self._elected, self.outages
         if elected is None or (outages and elected.start <= outages[-1].start):
             return
         if len(outages) == 1 and self._winner_of(outages[0]) and elected.start <= outages[0].end:
@@ -174,11 +175,13 @@ class Results:
 
     # -- requests
 
-    def _wait(self) -> Iterator[Result]:
+    def wait(self) -> Iterator[Result]:
+        """Yields the longest wait of a client, followed by one that is still in progress."""
         stuck, past = self._found.stuck, self._found.past_outages
         held_up = stuck.held_up if stuck else past.held_up if past else None
         if held_up is None:
             return
+        held_up = held_up_together(self._window, held_up)  # The wait is attributed to the actions at its time.
         wait, text = held_up.longest, service.wait_text(held_up, self._is_live)
         yield Result(wait.start, wait.end, [text, service.short_wait_text(held_up, self._is_live)], text.capitalize())
         if stuck and stuck.still_held_up:
@@ -200,7 +203,7 @@ class Results:
 
     def _speedup(self) -> Iterator[Result]:
         repairs = [action for action in self._experiment.actions if action.kind is ActionKind.REPAIR]
-        if repairs and not self._outages and (means := speedup_at(self._window, repairs[-1].start)):
+        if repairs and not self.outages and (means := speedup_at(self._window, repairs[-1].start)):
             before, after = map(length_text, means)
             text = f"mean wait fell from {before} to {after}"
             yield Result(repairs[-1].start, repairs[-1].start, [text, "faster requests"], f"The {text}")
@@ -208,7 +211,7 @@ class Results:
     def _longest_request(self) -> Iterator[Result]:
         """Yields a delay that affected too few requests to count as a slowdown."""
         found, seconds = self._found, self._found.calm.longest_call
-        if self._outages or found.stuck or found.slowdown or found.calm.calls_failed:
+        if self.outages or found.stuck or found.slowdown or found.calm.calls_failed:
             return
         slowing = [fault for fault in self._experiment.faults if fault.subject in SLOWING_SUBJECTS]
         is_slowed = any(self._attempts.responses.latency(fault.start, self._window.end).requests for fault in slowing)
@@ -217,18 +220,19 @@ class Results:
             text = f"requests waited up to {length_text(seconds)}"
             yield self._total([text], text.capitalize())
 
-    def _errors(self) -> Iterator[Result]:
+    def errors(self) -> Iterator[Result]:
+        """Yields how many requests did not succeed."""
         if self._found.failed_calls or self._found.unknown_calls:
             text = errors_text(self._found.failed_calls, self._found.unknown_calls)
-            has_cause = self._outages or self._found.stuck
+            has_cause = self.outages or self._found.stuck
             yield self._total([] if has_cause else [text], text)
 
     def _service(self) -> Iterator[Result]:
         """Yields how many requests succeeded and, where a reader may have expected an outage, that there was none."""
         actions, calm = self._experiment.actions, ""
-        if not self._outages:
+        if not self.outages:
             calm = "no outage" if actions or self._experiment.faults else ""
-        elif not self._outages[-1].open and self._outages[-1].end < self._window.end:
+        elif not self.outages[-1].open and self.outages[-1].end < self._window.end:
             calm = "no further outage"
 
         for text, sentence in self._successes():
@@ -253,26 +257,29 @@ class Results:
 
     # -- logs
 
-    def _discards(self) -> Iterator[Result]:
+    def discards(self) -> Iterator[Result]:
+        """Yields the uncommitted entries that were discarded."""
         if found := results.discards(self._window):
             who = named_peers(found.peers)
             phrases = [
                 f"{who} discarded {counted(found.entries, noun, ',')}" for noun in ("uncommitted entry", "entry")
             ]
-            yield Result(found.time, found.time, phrases, _about_peers(len(found.peers), phrases[0]))
+            yield Result(found.time, found.time, phrases, about_peers(len(found.peers), phrases[0]))
 
-    def _catch_up(self) -> Iterator[Result]:
+    def catch_up(self) -> Iterator[Result]:
+        """Yields the peers that caught up after a repair."""
         if lag := results.catch_up(self._window, self._experiment):
             short = f"{named_peers(lag.entries)} caught up"
             text = f"{short} on {_entries_text(lag)}"
-            yield Result(lag.time, lag.time, [text, short], _about_peers(len(lag.entries), text))
+            yield Result(lag.time, lag.time, [text, short], about_peers(len(lag.entries), text))
 
-    def _final_lag(self) -> Iterator[Result]:
-        is_out = any(outage.end >= self._window.end for outage in self._outages)
+    def final_lag(self) -> Iterator[Result]:
+        """Yields the peers that a fault keeps behind at the end."""
+        is_out = any(outage.end >= self._window.end for outage in self.outages)
         if not is_out and (lag := results.final_lag(self._window, self._experiment)):
             short = f"{named_peers(lag.entries)} fell behind"
             text = short if self._omits_counts else f"{short} by {_entries_text(lag)}"
-            yield Result(lag.time, lag.time, [text, short], _about_peers(len(lag.entries), text))
+            yield Result(lag.time, lag.time, [text, short], about_peers(len(lag.entries), text))
 
 
 def _entries_text(lag: results.Lag) -> str:
@@ -280,7 +287,7 @@ def _entries_text(lag: results.Lag) -> str:
     return "up to " * (len(counts) > 1) + counted(max(counts), "entry", ",")
 
 
-def _about_peers(count: int, text: str) -> str:
+def about_peers(count: int, text: str) -> str:
     """Turns a phrase that begins with ``named_peers`` into a sentence. A name must not be capitalised."""
     if count > MAX_NAMES:
         return text

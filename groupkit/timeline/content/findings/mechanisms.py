@@ -1,0 +1,113 @@
+"""Finds the facts with which a live headline explains an incident: roles, refusals, and changes of speed."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Sequence
+from operator import itemgetter
+from typing import Final, NamedTuple
+
+from groupkit.sim.recorder import Row
+from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.analysis.majority import best_quorum
+from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.bars.bar import DOWN, LEADS, MINORITY
+from groupkit.timeline.content.bars.run_bars import bars_between
+from groupkit.timeline.content.findings.slowdowns import MAX_USUAL_TIMEOUTS, mean_call
+from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
+
+MAX_SEARCHED_ROWS: Final = 2000  # A search gives up after this many rows, so that a busy run stays responsive.
+
+
+class Speeds(NamedTuple):
+    """The mean duration of a request ``before`` and ``after`` an action, in seconds."""
+
+    before: float
+    after: float
+
+
+def leader_at(run: Recording, time: float) -> str:
+    """Returns the peer that led a majority at ``time``, or ""."""
+    return next((bar.leader for bar in bars_between(run, time, time, LEADS) if bar.lasts), "")
+
+
+def minority_leaders_at(run: Recording, time: float) -> set[str]:
+    """Returns the peers that believed that they led at ``time``, but had no majority."""
+    return {bar.leader for bar in bars_between(run, time, time, MINORITY) if bar.lasts}
+
+
+def were_followers(run: Recording, peers: Collection[str], time: float) -> bool:
+    """Whether all these peers are known to have been voting followers just before ``time``."""
+    before, periods = time - TIME_TOLERANCE, periods_of(run.recorder)
+    if not (is_builtin_raft(run.meta) and leader_at(run, before)):
+        return False
+    others = {span.leader for span in periods.leaderships(run.end, before) if span.start <= before <= span.end}
+    others.update(peer for bar in bars_between(run, before, before, DOWN) for peer in bar.members)
+    for candidacy in periods.candidacies[-MAX_SEARCHED_ROWS:]:
+        if candidacy.start <= before and (candidacy.end is None or before < candidacy.end):
+            others.add(candidacy.peer)
+    return set(peers) <= set(periods.voters_at(before)) - others
+
+
+def lacks_majority(window: Window) -> bool:
+    """Whether a window ends in the present, and no peer can reach a majority."""
+    run = window.run
+    return window.reaches_end and not best_quorum(present_of(run.recorder).state, run.meta).is_majority
+
+
+def refused_for_their_logs(window: Window, outage: Outage) -> set[str]:
+    """Returns the candidates that did not win, and were refused a vote during an outage because their log was behind."""
+    refused = set()
+    for row in _first_rows(window.run, max(window.start, outage.start), min(window.end, outage.end)):
+        match row:
+            case (_, "vote", _, candidate, _, _, False, ("log_behind", *_)):
+                refused.add(candidate)
+    return refused - {outage.next_leader}
+
+
+def failed_operation(window: Window) -> Row | None:
+    """Returns the row of the last leadership transfer or change of the voters in a window, if that failed."""
+    rows = [row for row in _first_rows(*window) if row[KIND] in ("transfer", "change")]
+    if not rows:
+        return None
+    *_, reason = rows[-1]
+    return rows[-1] if reason else None
+
+
+def speeds_around(run: Recording, start: float, end: float) -> Speeds | None:
+    """Compares the requests from ``start`` to ``end`` with those just before, if both are numerous enough."""
+    speeds = Speeds(mean_call(run, _steady_since(run, start), start), mean_call(run, start, end))
+    return speeds if all(speeds) else None
+
+
+def are_requests_unharmed(window: Window) -> bool:
+    """Whether requests succeeded in a window, and none failed or was held up for long."""
+    run, start, end = window
+    attempts = attempts_of(run)
+    waits = [wait.end - max(wait.start, start) for wait in client_outages_since(run, start, end)]
+    is_held_up = max(waits, default=0) > election_time(run.meta) / 2
+    return attempts.responses.latency(start, end).requests > 0 and not attempts.failed(start, end) and not is_held_up
+
+
+def _steady_since(run: Recording, time: float) -> float:
+    """Returns the start of the interval before ``time`` that has no fault, repair, outage or wait with a known cause."""
+    earliest, latest = time - MAX_USUAL_TIMEOUTS * election_time(run.meta), time - TIME_TOLERANCE
+    faults = seen_in(run.recorder).faults
+    position = bisect_left(faults, time, key=itemgetter(TIME))
+    last_fault = faults[position - 1][TIME] if position else earliest
+
+    waits = [wait for wait in client_outages_since(run, earliest, latest) if wait.reason != "unknown"]
+    ends = [one.end for one in (*outages_since(run, earliest, latest), *waits) if one.end < time]
+    return max(earliest, last_fault, *ends)
+
+
+def _first_rows(run: Recording, start: float, end: float) -> Sequence[Row]:
+    rows, key = run.recorder.rows, itemgetter(TIME)
+    first = bisect_left(rows, start, key=key)
+    return rows[first : min(first + MAX_SEARCHED_ROWS, bisect_right(rows, end, key=key))]

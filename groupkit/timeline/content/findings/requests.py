@@ -1,0 +1,173 @@
+"""Follows the user's own requests: the writes and reads that did not come from a ``cluster.client()``.
+
+A read is *stale* if its peer answered without a write that had been acknowledged before the read began. Only for a
+``KeyValue`` is it known which writes cannot affect a query. For any other machine, each missing write counts.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from operator import attrgetter, itemgetter
+from typing import Any, Final
+
+from groupkit.plain import Reason, opened, stable_repr
+from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.analysis.responses import RequestKind
+from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
+
+# Only this many of the newest items are kept or examined, so that a busy task cannot slow down a live chart.
+MAX_REQUESTS: Final = 200
+MAX_STALE_READS: Final = 20
+MAX_ACKNOWLEDGED: Final = 1000
+MAX_ROWS_BEFORE_RETRY: Final = 5000
+
+_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered", "committed", "applied"})
+
+
+@dataclass(slots=True, eq=False)
+class Request:
+    """One request at ``peer``. ``values`` are its commands or its query, as recorded. Times are in virtual seconds."""
+
+    kind: RequestKind
+    number: int
+    peer: str
+    values: Sequence[Any]
+    start: float
+    end: float = math.inf
+    outcome: str = "pending"  # The event of its last row, such as "committed", "answered" or "lost".
+    why: Reason | str = ""  # The reason for a failure.
+    answer: Any = None  # The result of a read, or the text of a node's reply.
+    index: int = 0  # The log index of a committed write.
+    missed: Sequence[Any] = ()  # For a stale read: the acknowledged commands that its peer had not applied.
+
+    def as_of(self, time: float) -> Request:
+        """Returns the request as it was at ``time``."""
+        return self if self.end <= time else replace(self, end=math.inf, outcome="pending", why="", missed=())
+
+
+class OwnRequests:
+    """A reader for the ``newest`` of the user's own requests, and for the ``stale_reads`` among them."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.newest: deque[Request] = deque(maxlen=MAX_REQUESTS)
+        self.stale_reads: deque[Request] = deque(maxlen=MAX_STALE_READS)
+        self._write_kind: RequestKind = "write" if is_builtin_raft(recorder.meta) else "request"
+        self._has_keys = recorder.meta.get("machine") == "KeyValue"
+        self._of_clients: set[int] = set()  # The numbers of the clients' pending requests.
+        self._pending: dict[int, Request] = {}
+        self._acknowledged: deque[Request] = deque(maxlen=MAX_ACKNOWLEDGED)  # This includes the clients' writes.
+        self._last_acknowledged = 0  # The highest log index among them.
+        self._applied: dict[str, int] = {}
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        if row[KIND] not in _KINDS:
+            return
+        match row:
+            case (_, "committed" | "applied", peer, index):
+                self._applied[peer] = index
+            case (_, "caller", _, number, _):
+                self._of_clients.add(number)
+            case (time, "command" | "call", peer, number, "submitted", (_, commands)):
+                self._begin(Request(self._write_kind, number, peer, commands, time))
+            case (time, "query", peer, number, _, query):
+                self._begin(Request("read", number, peer, [query], time))
+            case (time, "command" | "call", _, number, event, info) if event not in ("indexed", "pending"):
+                self._end(number, time, event, info)
+            case (time, "answer", _, number, result):
+                self._end(number, time, "answered", result)
+            case (time, "unanswered", _, number, why):
+                self._end(number, time, "unanswered", why)
+
+    def _begin(self, request: Request) -> None:
+        self._pending[request.number] = request
+        if request.number not in self._of_clients:
+            self.newest.append(request)
+
+    def _end(self, number: int, time: float, outcome: str, info: Any) -> None:
+        is_own = number not in self._of_clients
+        self._of_clients.discard(number)
+        request = self._pending.pop(number, None)
+        if request is None:
+            return
+
+        request.end, request.outcome = time, outcome
+        if outcome == "committed":
+            _, request.index, count = info
+            self._last_acknowledged = max(self._last_acknowledged, request.index + count - 1)
+            self._acknowledged.append(request)
+        elif outcome != "answered":
+            request.why = info or ""
+        else:
+            request.answer = info
+            if is_own and request.kind == "read" and (missed := self._missed_by(request)):
+                request.missed = missed
+                self.stale_reads.append(request)
+
+    def _missed_by(self, read: Request) -> list[Any]:
+        applied = self._applied.get(read.peer, 0)
+        if applied >= self._last_acknowledged:
+            return []
+
+        missed: list[Any] = []
+        for write in self._acknowledged:
+            if write.index + len(write.values) > applied + 1 and write.end <= read.start:
+                missed += write.values[max(0, applied + 1 - write.index) :]
+        if self._has_keys and hasattr(query := opened(read.values[0]), "key"):
+            return [command for command in missed if getattr(opened(command), "key", query.key) == query.key]
+        return missed
+
+
+own_requests_of = ReaderCache(OwnRequests).of
+
+
+def requests_in(window: Window) -> list[Request]:
+    """Returns the user's requests that were in progress during a window, as they were at its end, oldest first."""
+    recorder = window.run.recorder
+    found = list(own_requests_of(recorder).newest)
+    for call in recorder.inputs[-MAX_REQUESTS:]:
+        match call:  # A read at a peer that is down has no rows.
+            case (_, time, "offline", "query", peer, query, *_):
+                found.append(Request("read", 0, peer, [query], time, time, "offline", ("is_down", peer)))
+    inside = [request.as_of(window.end) for request in found if request.start <= window.end]
+    return sorted((request for request in inside if request.end >= window.start), key=attrgetter("start"))
+
+
+def committed_first_attempt(run: Recording, retry: Request) -> Request | None:
+    """Returns the write before ``retry`` if it had the same command, and was committed despite an unknown outcome."""
+    if retry.outcome != "committed" or len(retry.values) != 1:
+        return None
+    writes = [one for one in own_requests_of(run.recorder).newest if one.kind == "write" and one.end <= retry.start]
+    first = next((write for write in reversed(writes) if write.outcome != "offline"), None)
+    command = _text_of(retry.values[0])
+    if first is None or first.outcome != "unknown" or [*map(_text_of, first.values)] != [command]:
+        return None
+
+    rows, key = run.recorder.rows, itemgetter(TIME)
+    low, high = bisect_left(rows, first.start, key=key), bisect_right(rows, retry.end, key=key)
+    if high - low > MAX_ROWS_BEFORE_RETRY:
+        return None
+    log: dict[int, Any] = {}
+    for row in rows[low:high]:
+        match row:
+            case (_, "log", retry.peer, first_index, entries, _, _):
+                log.update(enumerate(entries, first_index))
+            case (_, "command", _, number, "submitted", (_, commands)) if number not in (first.number, retry.number):
+                if command in map(_text_of, commands):
+                    return None  # An entry with this command may belong to that other request.
+
+    older = present_of(run.recorder).group.at(first.start)
+    between = [logged for index, (_, logged, _) in log.items() if older < index < retry.index]
+    return first if command in map(_text_of, between) else None
+
+
+def _text_of(command: Any) -> str:
+    return stable_repr(opened(command))

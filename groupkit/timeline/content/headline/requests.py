@@ -1,0 +1,98 @@
+"""Words the user's own requests with their outcomes, as in "write Book C3 Erin at e returned 'ok'"."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from groupkit.internal.wording import counted, listed
+from groupkit.plain import cut, opened
+from groupkit.timeline.command_labels import command_label, result_label, results_of
+from groupkit.timeline.content.findings.requests import MAX_REQUESTS, Request, committed_first_attempt
+from groupkit.timeline.content.headline.results import Result
+from groupkit.timeline.content.times import length_text
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.sentences import reason_text
+
+MAX_NAMED_REQUESTS: Final = 2  # More are counted.
+LABEL_LENGTHS: Final = (40, 20, 10)  # The longest command and result in each alternative wording, in characters.
+OUTCOMES: Final = {
+    "pending": "still waiting",
+    "committed": "committed",
+    "answered": "answered",
+    "unknown": "had an unknown outcome",
+}
+
+
+def anomalies(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
+    """Yields the last stale read or twice-committed write among the requests, if any, followed by its explanation."""
+    for request in reversed(requests):
+        if request.missed:
+            yield _result(request, [request_text(run, request, length) for length in LABEL_LENGTHS])
+            *others, last = request.missed
+            writes = f"the acknowledged write {command_label(last, LABEL_LENGTHS[0])}{', among others' * bool(others)}"
+            yield _remark(request, f"Peer {request.peer} had not applied {writes}")
+            return
+        if request in requests[-MAX_NAMED_REQUESTS:] and (first := committed_first_attempt(run, request)):
+            labels = [command_label(request.values[0], length) for length in LABEL_LENGTHS]
+            yield _result(request, [f"write {label} was retried and committed twice" for label in labels])
+            retry = f"the retry at {request.peer} {_outcome_text(run, request, LABEL_LENGTHS[0])}"
+            yield _remark(request, f"The attempt at {first.peer} had an unknown outcome, and {retry}")
+            return
+
+
+def outcomes(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
+    """Yields one result for all the requests, followed by a detail about them."""
+    if not 0 < len(requests) < MAX_REQUESTS:
+        return
+    last = requests[-1]
+    if len(requests) > MAX_NAMED_REQUESTS:
+        yield _result(last, [_counts_text(requests)])
+        yield _remark(last, f"The last: {request_text(run, last)}")
+        return
+
+    # Of two concurrent writes, the one that was committed first comes first.
+    ordered = sorted(requests, key=lambda request: (request.start, not request.index, request.index))
+    phrases = ["; ".join(request_text(run, one, length, requests) for one in ordered) for length in LABEL_LENGTHS]
+    yield _result(last, [*phrases, _counts_text(requests)] if len(requests) > 1 else phrases)
+    if failed := next((request for request in requests if request.why), None):
+        yield _remark(failed, f"Reason: {reason_text(failed.why)}")
+    elif len(requests) == 1 and last.index:
+        seconds = length_text(last.end - last.start)
+        yield _remark(last, f"The write took {seconds}")._replace(is_routine=True)
+
+
+def request_text(run: Recording, request: Request, most: int = LABEL_LENGTHS[0], others: Sequence[Request] = ()) -> str:
+    """Describes one request. Its command and its result are each shortened to ``most`` characters."""
+    if len(request.values) == 1:
+        rivals = [value for other in others for value in other.values[:1]]
+        label = command_label(request.values[0], most, rivals)
+    else:
+        label = f"of {counted(len(request.values), 'command', ',')}"
+    noun = "stale read" if request.missed else request.kind
+    return f"{noun} {label} at {request.peer} {_outcome_text(run, request, most)}"
+
+
+def _outcome_text(run: Recording, request: Request, most: int) -> str:
+    if request.outcome == "answered" and request.kind == "read":
+        return f"returned {result_label(opened(request.answer), most) or None}"
+    if request.outcome == "answered":
+        return f"returned {cut(str(request.answer), most)}"
+    results = results_of(run.recorder, request.number) if request.outcome == "committed" else ()
+    if len(results) == 1 and (result := result_label(results[0], most)):
+        return f"returned {result}"
+    return OUTCOMES.get(request.outcome, "failed")
+
+
+def _counts_text(requests: Sequence[Request]) -> str:
+    counts = Counter((request.kind, OUTCOMES.get(request.outcome, "failed")) for request in requests)
+    return listed([f"{counted(count, kind)} {outcome}" for (kind, outcome), count in counts.items()])
+
+
+def _result(request: Request, phrases: Sequence[str]) -> Result:
+    return Result(request.start, request.end, phrases, phrases[0])
+
+
+def _remark(request: Request, sentence: str) -> Result:
+    return Result(request.start, request.end, (), sentence)
