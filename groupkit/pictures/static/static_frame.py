@@ -14,9 +14,12 @@ from groupkit.pictures.shapes import TEXT, Label, Line, Scale, Shape, fitting, t
 from groupkit.pictures.static.static_ring import HEIGHT, RING
 from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.present import present_of
-from groupkit.timeline.content.headline import Headline
+from groupkit.timeline.content.findings import Window
+from groupkit.timeline.content.headline import Headline, headline_of
+from groupkit.timeline.content.headline.latest import latest_headline
 from groupkit.timeline.content.health import HURT, STOPPED, WELL, Health
 from groupkit.timeline.content.settings import settings_line
+from groupkit.timeline.content.times import moment_text
 from groupkit.timeline.recording import Recording
 
 WIDTH = 900  # The width of an image that includes a chart, in pixels.
@@ -70,6 +73,16 @@ def heading_lines(finding: Headline, width: float) -> list[HeadingLine]:
     lines = headline_lines(finding, width, lambda text, size: svg.text_width(text, size) * 1.05, largest=13)
     below = " ".join(filter(None, [finding.cause, finding.safe and f"{finding.safe}."]))
     return lines + text_lines(below, "quiet", width, svg.text_width)
+
+
+def focus_lines(focus: Window, width: float) -> list[HeadingLine]:
+    """Returns the heading of the incident in ``focus``, as a live chart shows it, below a line that dates it."""
+    when = text_lines(f"Last change, from {moment_text(focus.start)}:", "quiet", width, svg.text_width)
+    lines = when + heading_lines(latest_headline(focus), width)
+    whole = headline_of(focus.run)
+    if whole.kind in ("loss", "violation") and whole.moment is not None and whole.moment < focus.start:
+        lines += text_lines(f"Whole run: {whole.texts[-1]}.", "red", width, svg.text_width)
+    return lines
 
 
 def time_axis(time: Scale, y: float) -> Iterator[Shape]:

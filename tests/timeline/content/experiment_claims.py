@@ -41,7 +41,7 @@ class ExperimentReader(Reader):
         self.timeline, self.part = timeline, ledger.timeline.between(start, end)
         self.looks = ledger.between(start, end)
 
-    def read_headline(self, headline, *, is_about_all=True):
+    def read_headline(self, headline):
         facts = re.split(r"(?<=\.) ", headline.cause) if headline.cause else []
         assert len(facts) <= 2, facts
         for text in [*headline.texts, *facts]:
@@ -60,8 +60,7 @@ class ExperimentReader(Reader):
                 self.read_actions(re.sub("^(later|earlier), ", "", opening))
             self.read_result(result)
         said = f"{headline.texts[0]} {headline.cause}"
-        if is_about_all:
-            assert bool(re.search(r"(?<![Nn]o )(?<!further )[Oo]utage", said)) == bool(self.outages), said
+        assert bool(re.search(r"(?<![Nn]o )(?<!further )[Oo]utage", said)) == bool(self.outages), said
 
     # -- actions
 

@@ -78,7 +78,10 @@ class Reader:
             (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
-            (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
+            (
+                r"(It|The outage|The longest outage|The longest of these) began (when|at the start:|before this recording)([^.]*)",
+                self.began,
+            ),
             (rf"(?:Its peer|(?:It|[Tt]he client) {TRIED}) (\w) ([^.]*)", self.peer_was),
             (r"[Tt]he client (is|was) (?:stuck|failing) because its peer (\w) ([^.]*)", self.waited_at),
             (r"(?:[Tt]he client|It) tried the peers ([^.]*), on the smaller side of a split", self.were_cut_off),

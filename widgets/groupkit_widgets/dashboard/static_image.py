@@ -8,8 +8,11 @@ from typing import TYPE_CHECKING
 from groupkit import Counter
 from groupkit.internal.wording import counted
 from groupkit.pictures import static
-from groupkit.pictures.page.outline import MAX_CHANGES, start_of_newest
+from groupkit.pictures.page.outline import MAX_CHANGES, MAX_OUTAGES, start_of_newest
 from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.content.bands import newest_bands
+from groupkit.timeline.content.findings import Window
+from groupkit.timeline.content.incident_views import latest_focus
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.recording import rules_note
 from groupkit.timeline.short_texts import value_text
@@ -39,8 +42,22 @@ def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = No
     machines = {} if past else machines_of(network)
     counters = {name: value_text(one.value) for name, one in machines.items() if type(one) is Counter}
     return static.still(
-        timeline, ring=ring, plot=not ring or len(parts) > 1, since=since, counters=counters, chart=chart
+        timeline,
+        ring=ring,
+        plot=not ring or len(parts) > 1,
+        since=since,
+        counters=counters,
+        chart=chart,
+        focus=None if past else focus_on_screen(network),
     )
+
+
+def focus_on_screen(network: Network, view: str | None = None) -> Window | None:
+    """Returns the incident that heads a live chart, if any. ``view`` is the view that the user has chosen, if any."""
+    default = "latest" if network.view(wires=False)["random_faults"] is None else "whole"
+    if (view or default) != "latest":
+        return None
+    return latest_focus(network.timeline, newest_bands(network.timeline, MAX_OUTAGES).in_chart())
 
 
 def start_of_chart(timeline: Timeline, most_changes: int, until: float = math.inf) -> float:

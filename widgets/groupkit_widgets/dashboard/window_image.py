@@ -30,8 +30,8 @@ class WindowStill:
         self._halves = halves
         self._kept: tuple[float, Timeline] | None = None  # The last rewound time, and the run up to that time.
 
-    def draw(self, cluster: Network, window: Window, time: float, title: str) -> tuple[str, str]:
-        """Returns the plot as text and as SVG."""
+    def draw(self, cluster: Network, window: Window, time: float, title: str, view: str | None) -> tuple[str, str]:
+        """Returns the plot as text and as SVG. ``view`` is the view that the user has chosen, if any."""
         run = cluster.timeline
         earlier = self._until(run, time + past.ROUNDING) if time < run.end else None
 
@@ -45,7 +45,8 @@ class WindowStill:
         since = max(start, static_image.start_of_chart(run, most_changes, shown.end))
         # The present is not part of a window that ends in the past.
         moment = earlier or (run if end >= run.end else None)
-        picture = timeline_still(shown, since, moment=moment, halves=self._halves, title=title)
+        focus = static_image.focus_on_screen(cluster, view) if window == WHOLE_RUN and not earlier else None
+        picture = timeline_still(shown, since, moment=moment, halves=self._halves, title=title, focus=focus)
         return "\n".join(filter(None, [title, static_image.text(cluster, earlier)])), picture
 
     def forget(self) -> None:

@@ -1,5 +1,5 @@
-// `PeriodHeading`: provides the headline of the period that a live chart shows. The kernel writes it, with the function
-// that also heads a figure (groupkit/timeline/content/headline/). The headline of an incident arrives with the updates.
+// `PeriodHeading`: provides the headline of the period that a live chart shows. The kernel writes it; see
+// groupkit/timeline/content/headline/. The headline of an incident arrives with the updates.
 // For any other period, such as a zoom, the page has to ask. Times are in virtual seconds.
 
 /** @import {Band} from "./chart_layout.js" */
@@ -29,7 +29,9 @@ export class PeriodHeading {
   }
 
   /** @type {(period: Period) => Headline | null} Returns null until the kernel has answered. */
-  of({ low, high, incident }) {
+  of(period) {
+    const { incident } = period;
+    const { low, high } = period.focus ?? period;
     const { fork, history, meta, time } = this.store;
     /** @type {Band[]} */
     const bands = history.bands;

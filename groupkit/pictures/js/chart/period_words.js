@@ -15,6 +15,16 @@ export function ageText(seconds, hasEnded) {
 }
 
 /**
+ * Returns the time from which the age of a period is counted: the start of its incident, or else its own end. A zoom
+ * therefore gives an incident the same age as the view that it came from.
+ * @type {(period: Period, incidents: Incident[]) => number}
+ */
+export function dateOf(period, incidents) {
+  const candidates = period.incident ? [period.incident] : incidents;
+  return candidates.findLast(({ start }) => contains(period, start))?.start ?? period.high;
+}
+
+/**
  * Says where the run's lost writes and safety violation are: "inside" if the period contains all of them, "outside" if
  * it does not, and "" if there are none. `headline` is that of the whole run, which always reports them first.
  * @type {(headline: {kind?: string}, content: Content, period: Period) => "inside" | "outside" | ""}

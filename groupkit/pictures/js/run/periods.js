@@ -17,12 +17,14 @@ import { clamp } from "../base/drawing.js";
  * @property {string} title
  * @property {{start: number, hold: number | null, max_length: number}} bounds
  * @property {Headline | null} headline
+ * @property {boolean} heads_short_run whether it gives the headline even to a run that is shown whole
  * @property {boolean} is_busy
  * @property {boolean} is_cut_short
  */
 /**
- * A time range of a chart. `incident` is the one that its headline is about, if any.
- * @typedef {{low: number, high: number, incident?: Incident}} Period
+ * A time range of a chart. `incident` is the one that its headline is about, if any, and `focus` is the part of the
+ * range that this headline covers, unless that is all of it.
+ * @typedef {{low: number, high: number, incident?: Incident, focus?: {low: number, high: number}}} Period
  */
 /**
  * The part of a run that a page has, from `first` to `now`. `election` is the election timeout.
@@ -45,11 +47,20 @@ export function roundedUp(time, maxChange) {
  * Returns the period that shows an incident, like `Bounds.period` in Python.
  * @type {(incident: Incident, run: Run) => Period}
  */
-export function periodOf(incident, { first, now, election }) {
+export function periodOf(incident, run) {
+  const { first, now, election } = run;
   const { start, hold, max_length: maxLength } = incident.bounds;
   const high = Math.min(now, hold ?? now);
   const low = Math.min(Math.max(start, high - maxLength), high - MIN_PERIOD_TIMEOUTS * election);
-  return { low: Math.max(first, low), high, incident };
+  return focusedOn(incident, { low: Math.max(first, low), high }, run);
+}
+
+/** @type {(incident: Incident, period: Period, run: Run) => Period} Returns the period, headed by the incident. */
+export function focusedOn(incident, { low, high }, { incidents }) {
+  const next = incidents.find(({ start }) => start > incident.start);
+  const end = Math.min(high, next?.start ?? high, incident.bounds.hold ?? high);
+  const focus = { low: clamp(incident.start, low, high), high: Math.max(low, end) };
+  return focus.low > low || focus.high < high ? { low, high, incident, focus } : { low, high, incident };
 }
 
 /**
@@ -58,7 +69,10 @@ export function periodOf(incident, { first, now, election }) {
  */
 export function periodAround(time, run) {
   const { incidents, first, now, election } = run;
-  const incident = incidents.findLast(({ start }) => start - LEAD_TIMEOUTS * election <= time);
+  const begun = incidents.findLast(({ start }) => start <= time);
+  const next = incidents.find(({ start }) => time < start && start <= time + LEAD_TIMEOUTS * election);
+  // A time just before an incident belongs to it, unless the previous one has only just ended.
+  const incident = begun && time <= begun.end + LEAD_TIMEOUTS * election ? begun : (next ?? begun);
   const ofIncident = incident && periodOf(incident, run);
   if (ofIncident && contains(ofIncident, time)) return ofIncident;
 

@@ -62,7 +62,7 @@ def lacks_majority(window: Window) -> bool:
 
 
 def refused_for_their_logs(window: Window, outage: Outage) -> set[str]:
-    """Returns the candidates that did not win, and were refused a vote during an outage because their log was behind."""
+    """Returns the losing candidates that were refused a vote during an outage because their log was behind."""
     refused = set()
     for row in _first_rows(window.run, max(window.start, outage.start), min(window.end, outage.end)):
         match row:
@@ -96,7 +96,7 @@ def are_requests_unharmed(window: Window) -> bool:
 
 
 def _steady_since(run: Recording, time: float) -> float:
-    """Returns the start of the interval before ``time`` that has no fault, repair, outage or wait with a known cause."""
+    """Returns the start of the interval before ``time`` without a fault, repair, outage or explained wait."""
     earliest, latest = time - MAX_USUAL_TIMEOUTS * election_time(run.meta), time - TIME_TOLERANCE
     faults = seen_in(run.recorder).faults
     position = bisect_left(faults, time, key=itemgetter(TIME))

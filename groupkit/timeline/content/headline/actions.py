@@ -16,7 +16,6 @@ from groupkit.timeline.content.times import length_text
 from groupkit.timeline.recording import Recording
 
 ISOLATED: Final = "isolated"
-TIMES: Final = {2: "twice", 3: "three times"}
 MOMENTARY_TEXTS: Final = {
     "align_timers": "timers aligned",
     "timeout_now": "election forced at {who}",
@@ -35,9 +34,13 @@ REPAIR_TEXTS: Final = {
 
 def actions_text(run: Recording, actions: Sequence[Action], *, is_short: bool = False) -> str:
     """Joins actions in chronological order. The short form omits how long each fault lasted."""
-    if len(actions) in TIMES and all(map(_kills_only_the_leader, actions)):
-        return f"leader killed {TIMES[len(actions)]}"
+    if len(actions) > 1 and all(map(_kills_only_the_leader, actions)):
+        return f"leader killed {'twice' if len(actions) == 2 else 'three times'}"
+    return sequence_text(run, actions, is_short=is_short)
 
+
+def sequence_text(run: Recording, actions: Sequence[Action], *, is_short: bool = False) -> str:
+    """Like ``actions_text``, but always names each action."""
     text = _action_text(run, actions[0], is_short) if actions else ""
     for before, action in pairwise(actions):
         text += (" and " if action.start == before.start else ", then ") + _action_text(run, action, is_short)
@@ -54,7 +57,12 @@ def standing_text(run: Recording, faults: Sequence[Action]) -> str:
     """Returns a text such as "with peers a and b down", or "" if there are no faults."""
     if len(faults) > MAX_LISTED_KINDS:
         return f"with {len(faults)} faults in effect"
-    return f"with {listed([_fault_text(run, fault, DOWN) for fault in faults])}" if faults else ""
+    return f"with {listed(state_texts(run, faults))}" if faults else ""
+
+
+def state_texts(run: Recording, faults: Sequence[Action]) -> list[str]:
+    """Returns a text such as "peer a down" for each fault."""
+    return [_fault_text(run, fault, DOWN) for fault in faults]
 
 
 def _kills_only_the_leader(action: Action) -> bool:

@@ -23,7 +23,7 @@ from groupkit.timeline.content.findings import Findings, SafetyFinding, Window, 
 from groupkit.timeline.content.findings.actions import ActionKind, Experiment, experiment_in, last_client_action
 from groupkit.timeline.content.findings.requests import requests_in
 from groupkit.timeline.content.headline import SAFE, headline_of, requests, self_stop_notes, service, suits_experiment
-from groupkit.timeline.content.headline.actions import standing_text
+from groupkit.timeline.content.headline.actions import state_texts
 from groupkit.timeline.content.headline.experiment import MAX_FACTS, TOGETHER_TIMEOUTS, capitalised
 from groupkit.timeline.content.headline.latest_actions import is_disk_failure, openings
 from groupkit.timeline.content.headline.results import SLOWING_SUBJECTS, Result, Results, about_peers
@@ -103,12 +103,12 @@ class _Story:
         own = [] if anomalies else list(requests.outcomes(self._run, self._requests))
         background = [*self._earlier_request(), *self._minority_leaders(), *self._standing_faults()]
         outage = list(self._outage())
-        if not self._actions:
-            is_new = any(one.start >= self._window.start for one in general.outages)
-            results = [*anomalies, *own, *outage[:1], *background]
-            return results if anomalies or (own and not is_new) else []
-
         few, many = (own, []) if len(self._requests) <= requests.MAX_NAMED_REQUESTS else ([], own)
+        if not self._actions:
+            # Many requests may be a background load, in which case a new outage is the news.
+            is_about_requests = anomalies or few or (many and not self._has_new_outage)
+            return [*anomalies, *own, *outage[:1], *background] if is_about_requests else []
+
         self_stop = [] if is_disk_failure(self._actions) else self_stop_notes(self._found)
         return [
             *map(self._remark, self_stop),
@@ -126,6 +126,10 @@ class _Story:
             *many,
             *self._calm(),
         ]
+
+    @property
+    def _has_new_outage(self) -> bool:
+        return any(outage.start >= self._window.start for outage in self._general.outages)
 
     @property
     def _is_handover(self) -> bool:
@@ -151,10 +155,12 @@ class _Story:
 
         result, *details = self._general.outage()
         yield self._with_mechanism(result, result.outage) if result.outage else result
-        if refused := mechanisms.refused_for_their_logs(self._window, self._general.outages[-1]):
-            logs = "its log was" if len(refused) == 1 else "their logs were"
-            yield self._remark(f"Votes for {named_peers(refused)} were refused because {logs} behind")
         yield from details
+        if refused := mechanisms.refused_for_their_logs(self._window, self._general.outages[-1]):
+            how = "was refused a vote: its log was" if len(refused) == 1 else "were refused votes: their logs were"
+            yield self._remark(about_peers(len(refused), f"{named_peers(refused)} {how} behind"))
+        if result.outage and len(self._actions) > 2 and not details:
+            yield self._remark(service.beginning("The outage", result.outage))
 
     def _outage_of_other_protocol(self) -> Iterator[Result]:
         """Uses the words of a summary, which claim no more than is known about a user's protocol."""
@@ -213,7 +219,7 @@ class _Story:
             if result.start < since and result.end >= self._window.end:
                 yield self._remark(result.sentence)
             elif result.start >= since and not self._general.is_part_of_failover(longest):
-                yield result
+                yield result._replace(phrases=result.phrases[-1:], sentence=result.phrases[-1])
 
     def _speeds(self) -> mechanisms.Speeds | None:
         """Compares the time of the actions with the time before, if one of them can affect the speed."""
@@ -247,8 +253,9 @@ class _Story:
                 yield result._replace(phrases=[*self._with_same_leader(result.phrases[0]), *result.phrases])
 
     def _standing_faults(self) -> Iterator[Result]:
-        if self._standing:
-            yield self._remark(standing_text(self._run, self._standing))._replace(is_routine=True)
+        if texts := state_texts(self._run, self._standing):
+            faults = "; ".join(texts) if len(texts) <= MAX_FACTS else f"{len(texts)} earlier faults"
+            yield self._remark(f"Still in effect: {faults}")._replace(is_routine=True)
 
     def _calm(self) -> Iterator[Result]:
         """Yields what did not suffer."""

@@ -8,12 +8,11 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Final
 
-from groupkit.internal.wording import counted
 from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.bars.bar import DOWN
 from groupkit.timeline.content.findings.actions import Action, ActionKind, affected_by
 from groupkit.timeline.content.findings.mechanisms import were_followers
-from groupkit.timeline.content.headline.actions import actions_text, trigger_text, who_text
+from groupkit.timeline.content.headline.actions import sequence_text, trigger_text, who_text
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.verbs import word_of
 
@@ -29,14 +28,20 @@ def openings(run: Recording, actions: Sequence[Action]) -> list[str]:
     actions = [_with_role(run, action) for action in actions]
     texts = []
     if len(actions) <= MAX_LISTED_ACTIONS:
-        texts += [actions_text(run, [part for action in actions for part in _by_kind(action)])]
-        texts += [actions_text(run, actions)]
+        texts += [sequence_text(run, [part for action in actions for part in _by_kind(action)])]
+        texts += [sequence_text(run, actions)]
 
-    last = max(reversed(actions), key=_last_change)
-    is_undone = last.kind is ActionKind.FAULT and last.end < math.inf
-    text = actions_text(run, [last]) if is_undone else trigger_text(run, last)
-    texts.append(f"{text} and {counted(len(actions) - 1, 'other action')}" if len(actions) > 1 else text)
+    if len(actions) > 2:
+        last = max(reversed(actions), key=_last_change)
+        texts.append(f"{len(actions) - 1} actions, then {_short_text(run, last)}")
+    else:
+        texts.append(", ".join(_short_text(run, action) for action in actions))
     return list(dict.fromkeys(texts))
+
+
+def _short_text(run: Recording, action: Action) -> str:
+    is_undone = action.kind is ActionKind.FAULT and action.end < math.inf
+    return sequence_text(run, [action]) if is_undone else trigger_text(run, action)
 
 
 def _last_change(action: Action) -> float:
