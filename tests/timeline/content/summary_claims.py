@@ -79,7 +79,8 @@ class Reader:
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
             (
-                r"(It|The outage|The longest outage|The longest of these) began (when|at the start:|before this recording)([^.]*)",
+                r"(It|The outage|The longest outage|The longest of these) "
+                r"began (when|at the start:|before this recording)([^.]*)",
                 self.began,
             ),
             (rf"(?:Its peer|(?:It|[Tt]he client) {TRIED}) (\w) ([^.]*)", self.peer_was),

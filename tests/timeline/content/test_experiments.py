@@ -136,7 +136,7 @@ async def test_shorter_wordings_drop_details_before_they_drop_the_action():
 @virtual
 async def test_request_that_failed_in_an_earlier_outage_is_not_the_result_of_a_later_write():
     cluster = await played("kill d; feed; 15; write; 15")
-    assert sent_headlines(cluster)[-1] == "1 write committed and no further outage"
+    assert sent_headlines(cluster)[-1] == "Write +1 at c returned 1"
 
 
 @pytest.mark.parametrize("count", [3, 4])
@@ -203,8 +203,8 @@ def sent_headlines(cluster):
 async def test_headline_of_an_incident_is_about_it_even_if_its_period_shows_a_worse_one():
     cluster = await played("kill d; 15; write; 15; restart d; 15")
     crash, write, restart = sent_headlines(cluster)
-    assert crash.startswith("Leader d killed: ") and write == "1 write committed and no further outage"
-    assert restart == "Leader d down for 30 s: d caught up on 1 entry"
+    assert crash.startswith("Leader d killed: ") and write == "Write +1 at c returned 1"
+    assert restart == "Peer d restarted: d caught up on 1 entry"
 
 
 @virtual
@@ -224,6 +224,35 @@ async def test_updates_write_a_few_headlines_each_and_none_once_all_periods_are_
     await cluster.clock.advance(1)
     complete = sent_headlines(cluster)
 
-    monkeypatch.delattr(incident_views, "headline_of")
+    monkeypatch.delattr(incident_views, "latest_headline")
     await cluster.clock.advance(1)
     assert all(complete) and sent_headlines(cluster) == complete
+
+
+@virtual
+async def test_ended_outage_is_not_called_the_longest_once_the_current_one_is_longer():
+    cluster = await played(
+        "isolate d; 5; heal; 3; kill_leader; 5; recover; 3; kill_leader; 5; recover; 3; kill a b c; 1"
+    )
+    assert headline_of(cluster.timeline).cause.startswith("The longest outage began when")
+    await cluster.clock.advance(3)
+    assert cluster.timeline.outages().duration.idxmax() == 3
+    assert headline_of(cluster.timeline).cause.startswith("The longest of these began when")
+
+
+@virtual
+async def test_clients_stuck_by_a_split_do_not_include_one_that_had_recovered_before_it():
+    cluster = await played("0")
+    for peer in cluster:
+        cluster.client(every=1, peer=peer, timeout=2)
+    for time, *call in (12, "kill", "b"), (17, "restart", "b"), (22, "partition", {"a", "e"}), (32, "heal"):
+        await cluster.clock.advance(time - cluster.clock.now)
+        getattr(cluster, call[0])(*call[1:])
+    await cluster.clock.advance(5)
+    assert_reads(headline_of(cluster.timeline), "Peers a and e split off for 10 s: 2 of 5 clients were *")
+
+
+@virtual
+async def test_no_wording_attributes_a_catch_up_to_the_kill():
+    cluster = await played("kill e; write; 1; restart e; 3")
+    assert not [text for text in headline_of(cluster.timeline).texts if "killed" in text]

@@ -20,6 +20,7 @@ from tests.fake_time import in_wall_time
 from tests.seeds import seeds
 from tests.timeline.content.summary_claims import COUNTS
 from tests.widgets.dashboard.linked_tab import Tab
+from tests.widgets.dashboard.static_images import still_texts
 
 WHOLE_RUN = (0, inf)
 
@@ -74,7 +75,7 @@ def test_chart_of_the_latest_activity_keeps_a_failover_visible_after_a_later_wri
         shown = chart(Tab(plot=TimelinePlot(cluster)))
         low, high = shown["period"]
         assert low < 20 + delay < high < cluster.clock.now
-        assert (low < 20) == ("outage" in shown["cause"]) == keeps_failover
+        assert (low < 20) == keeps_failover and shown["headline"].startswith("Write +1")
 
     in_wall_time(main)
 
@@ -103,7 +104,7 @@ def test_chart_of_the_latest_activity_follows_an_outage_for_as_long_as_it_lasts_
 
 @pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(2))
-def test_chart_headline_counts_only_the_outages_in_the_displayed_period(seed):
+def test_chart_headline_counts_only_the_outages_in_the_marked_period(seed):
     async def main(_):
         draw, cluster = random.Random(seed), await failover_at(10, until=20, seed=seed)
         for _ in range(8):
@@ -125,6 +126,7 @@ def test_chart_headline_counts_only_the_outages_in_the_displayed_period(seed):
                 int(COUNTS.get(counted[1], counted[1])) if counted else len(re.findall("outage of|stopped the", text))
             )
             assert low <= time <= high
+            low, high = shown["focus"] or shown["period"]
             assert count == ((outages["start"] < high) & (outages["end"] > low)).sum(), shown["headline"]
 
     in_wall_time(main)
@@ -322,5 +324,70 @@ def test_headline_of_an_incident_needs_no_answer_from_the_kernel_but_that_of_a_z
             tab.do("dashboard", close_up={"span": 6, "end": end}, chart=[])
             assert tab.shown["dashboard"]["chart"]["headline"] is None
             assert expected in chart(tab, "dashboard")["headline"]
+
+    in_wall_time(main)
+
+
+async def settled_failovers(count):
+    """Returns a paused cluster whose leader was killed and restarted ``count`` times, and the last restart's time."""
+    cluster = Cluster(3, machine=Counter, seed=7, pace=inf)
+    await cluster.clock.settle()
+    for _ in range(count):
+        cluster.kill(cluster.leader())
+        await cluster.clock.settle()
+        restart = cluster.clock.now
+        cluster.recover()
+        await cluster.clock.settle()
+    cluster.clock.pause()
+    return cluster, restart
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("count", [2, 9], ids=["short run", "long run"])
+def test_chart_and_its_static_image_are_headed_by_the_last_settled_experiment_unless_the_whole_run_is_chosen(count):
+    async def main(_):
+        cluster, restart = await settled_failovers(count)
+        widgets = {"plot": TimelinePlot(cluster), "dashboard": Dashboard(cluster)}
+        tab = Tab(**widgets)
+        for name, widget in widgets.items():
+            shown = chart(tab, name)
+            assert re.match(r"Peer \w restarted: ", shown["headline"]) and shown["headline"] in still_texts(widget)
+            assert shown["focus"] == [restart, cluster.clock.now]
+            assert shown["period"][0] == (0 if count == 2 else cluster.clock.now - 20)
+
+        tab.do("plot", view="whole")
+        assert chart(tab)["focus"] is None
+        assert headline_of(cluster.timeline).texts[0] in still_texts(widgets["plot"])
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_picked_experiment_keeps_its_own_headline_and_has_the_same_age_after_a_zoom():
+    async def main(_):
+        cluster, _ = await settled_failovers(9)  # The first headlines are not sent, so the page has to ask for them.
+        kill, restart = cluster.timeline.faults().time[:2]
+        tab = Tab(dashboard=Dashboard(cluster))
+        tab.do("dashboard", pick=restart, chart=[])
+        shown = chart(tab, "dashboard")
+        assert re.match(r"Peer \w restarted: no outage", shown["headline"]) and shown["date"] == restart
+
+        tab.do("dashboard", close_up={"span": restart + 1 - kill, "end": restart + 2})
+        assert chart(tab, "dashboard")["date"] == restart
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+def test_stale_read_is_marked_and_heads_a_short_run_that_never_settled():
+    async def main(_):
+        cluster = await failover_at(5, until=10)
+        cluster[cluster.leader()].group.execute(Counter.Increment(1))
+        await cluster.clock.advance(10)
+        cluster.restart("a")
+        await cluster["a"].group.query(Counter.Value(), consistency="weak")
+        shown = chart(Tab(plot=TimelinePlot(cluster)))
+        assert shown["headline"] == "Peer a restarted: stale read Value at a returned 0"
+        assert shown["marks"] == [[20, "stale read at a"]]
 
     in_wall_time(main)

@@ -54,14 +54,16 @@ def latest_headline(window: Window) -> Headline:
         return headline_of(*window, is_live=True)
 
     others = sorted((one for one in results if one is not main and one.sentence), key=attrgetter("is_routine"))
+    is_out = bool(main and main.outage and main.outage.open)
+    if is_out:  # The line about the group's health lists the faults, and the text above the chart must stay short.
+        others = [result for result in others[:1] if not result.is_routine]
     facts = [capitalised(result.sentence, run) for result in others[:MAX_FACTS]]
-    is_doubtful = found.past_outages or found.lasting_outage
     return Headline(
         kind="none",
         texts=[capitalised(text, run) for text in _first_lines(done, main.phrases if main else ())],
         cause=sentences(*facts),
-        red=main.phrases[-1] if main and main.outage and main.outage.open else "",
-        safe=SAFE if found.is_safe and is_doubtful and done and not facts else "",
+        red=main.phrases[-1] if main and is_out else "",
+        safe=SAFE if found.is_safe and found.past_outages and done and not (facts or is_out) else "",
     )
 
 
