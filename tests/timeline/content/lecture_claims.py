@@ -78,7 +78,10 @@ class LectureReader:
             (r"still in effect: (.*)", self.are_in_effect),
             (r"reason: (.*)", self.was_reason),
             (r"the outage began when (.*)", lambda why: why in set(self.all_outages.why)),
-            (r"handover to (\w) failed", lambda peer: peer not in after.serving or len(self.outages)),
+            (
+                r"handover to (\w) (?:failed|has not taken effect)",
+                lambda peer: peer not in after.serving or len(self.outages),
+            ),
             (r"write Sell (\d+) was retried and committed twice", self.was_sold_twice),
             (rf"the attempt at (\w) {OUTCOME}, and the retry at (\w) {OUTCOME}", self.was_retried),
             (rf"(earlier )?(stale )?({REQUEST}) {OUTCOME}", self.had_outcome),

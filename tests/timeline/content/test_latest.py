@@ -28,7 +28,7 @@ STEPS = SimpleNamespace(
 
 class Echo(Node):
     def on_client_request(self, request, value):
-        request.reply("pong")
+        self.answer(request, "pong")
 
 
 async def last_headline(script, **options):
@@ -76,6 +76,9 @@ HEADLINES = {
     "client d | cut d e | kill a": "Follower a killed: no request failed; d still leads / *Peer e fell behind.",
     "client | fail_disk d": "Failing disk stopped leader d: ? elected after an outage of # s / *",
     "hand_over e": "Leadership handed from d to e: no outage",
+    "kill e | hand_over e": "Handover to e has not taken effect / Still in effect: peer e down.",
+    "isolate e; 0.1; hand_over e": "Follower e isolated: handover to e failed / Reason: e did not *",
+    "add_peer f | kill f | replace f e": "Change of the voters * / *",
     "add_peer f | replace f e": "Peer f replaced e as a voter: no outage; d still leads",
     "kill a | write d | kill d; restart a; 0.3; timeout_now a": "* / *Peer a was refused a vote: its log was behind.*",
     "write a | write a": "Write +1 at a returned 2 / The write took # ms.",

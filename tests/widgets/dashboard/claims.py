@@ -170,6 +170,9 @@ class Truth:
     def reach(self, name):
         return {other for other in self.up if (name, other) not in self.cut and (other, name) not in self.cut}
 
+    def is_outdated(self, name):
+        return any(self.peers[other]["term"] > self.peers[name]["term"] for other in self.up)
+
     def hears(self, name):
         return any((leader, name) not in self.cut for leader in self.leaders - {name})
 
@@ -210,7 +213,8 @@ class Truth:
                 lambda count, one: role[one] == "down" and [*role.values()].count("down") == int(count)
             ),
             "The leader @ is cut off from @": lambda one, who: one in self.leaders and self.exactly(who, deaf),
-            "(?:No heartbeats come|Nobody leads), so the election timers run down": lambda: not self.leaders,
+            "Nobody leads, so the election timers run down": lambda: not self.leaders,
+            "No heartbeats come, so the election timers run down": lambda: all(map(self.is_outdated, self.leaders)),
             "(?:No heartbeats get through, so|Where no heartbeats arrive,) .* runs? down": lambda: deaf,
             "Meanwhile no heartbeats reach @, so .* runs? down": lambda who: self.exactly(who, deaf),
             "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),

@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from operator import itemgetter
 from typing import Final, NamedTuple
 
+from groupkit.plain import Reason
 from groupkit.sim.recorder import Row
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.incremental import seen_in
@@ -20,7 +21,7 @@ from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.content.findings.slowdowns import MAX_USUAL_TIMEOUTS, mean_call
 from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
+from groupkit.timeline.schema import TIME, is_builtin_raft
 
 MAX_SEARCHED_ROWS: Final = 2000  # A search gives up after this many rows, so that a busy run stays responsive.
 
@@ -30,6 +31,13 @@ class Speeds(NamedTuple):
 
     before: float
     after: float
+
+
+class Operation(NamedTuple):
+    """A request to transfer the leadership to ``target`` or, if that is "", to change the voters."""
+
+    target: str
+    failure: Reason | str  # Empty unless the leader began the operation and gave up. A refusal is not recorded.
 
 
 def leader_at(run: Recording, time: float) -> str:
@@ -71,13 +79,15 @@ def refused_for_their_logs(window: Window, outage: Outage) -> set[str]:
     return refused - {outage.next_leader}
 
 
-def failed_operation(window: Window) -> Row | None:
-    """Returns the row of the last leadership transfer or change of the voters in a window, if that failed."""
-    rows = [row for row in _first_rows(*window) if row[KIND] in ("transfer", "change")]
-    if not rows:
-        return None
-    *_, reason = rows[-1]
-    return rows[-1] if reason else None
+def last_operation(window: Window) -> Operation | None:
+    """Returns the last leadership transfer or change of the voters that the user requested in a window, if any."""
+    for call in reversed(window.run.recorder.inputs[-MAX_SEARCHED_ROWS:]):
+        match call:
+            case (_, time, "administer", _, _, _, target, *_) if window.start <= time <= window.end:
+                rows = _first_rows(window.run, time, window.end)
+                reasons = [reason for _, kind, *_, reason in rows if kind in ("transfer", "change")]
+                return Operation(target or "", failure=reasons[-1] if reasons else "")
+    return None
 
 
 def speeds_around(run: Recording, start: float, end: float) -> Speeds | None:

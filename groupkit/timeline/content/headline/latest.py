@@ -193,14 +193,15 @@ class _Story:
             yield self._result(text, sentence=about_peers(len(former), text))
 
     def _failed_operation(self) -> Iterator[Result]:
-        match mechanisms.failed_operation(self._window):
-            case (_, "transfer", _, target, reason):
-                yield self._result(f"handover to {target} failed")
-            case (_, "change", _, _, _, reason):
-                yield self._result("change of the voters failed")
-            case _:
-                return
-        yield self._remark(f"Reason: {reason_text(reason)}")
+        operation = mechanisms.last_operation(self._window)
+        if operation is None:
+            return
+        name = f"handover to {operation.target}" if operation.target else "change of the voters"
+        if operation.failure:
+            yield self._result(f"{name} failed")
+            yield self._remark(f"Reason: {reason_text(operation.failure)}")
+        elif not self._actions:  # Its effect would be an action.
+            yield self._result(f"{name} has not taken effect")
 
     # -- requests
 
