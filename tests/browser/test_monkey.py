@@ -62,6 +62,8 @@ IN_THE_PRESENT = {
     "Write a command here": "write .",
     "Strong read": "read . strong",
     "Weak read": "read . weak",
+    "Send": "send .*",
+    "Heal all links": "verb heal",
     "Recover": "recover",
     "Keep writing": "keep_writing .*",
     r"(.): .*Enter (kill|restart)s it.*": r"verb \2 \1",

@@ -17,6 +17,8 @@ from groupkit_widgets.dashboard import next_change
 from tests.helpers import virtual
 from tests.widgets.dashboard.wire import Wire, click
 
+IDLE = "the cluster is idle: no election, commit or fault for 3 s"
+
 
 async def click_next_change(wire, cluster):
     """Clicks on Next change. Returns the time of the pause, and its caption."""
@@ -166,12 +168,27 @@ class Boss(Node):
             self.after(1.0, self.promote)
 
 
-def test_next_change_button_pauses_at_custom_role_changes_and_gives_up_after_60_s_at_infinite_pace():
+def test_next_change_button_pauses_at_custom_role_changes_and_then_says_that_the_cluster_is_idle():
     async def main():
         async with Cluster(2, node=Boss, pace=math.inf) as cluster:
             wire = Wire(Dashboard(cluster))
             stops = [await click_next_change(wire, cluster) for _ in range(3)]
-            assert stops == [(1.0, "a is a candidate"), (2.0, "a leads"), (62.0, "")]
+            assert stops == [(1.0, "a is a candidate"), (2.0, "a leads"), (5.0, IDLE)]
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("pace", [1000.0, math.inf])
+def test_next_change_button_stops_on_an_idle_cluster_but_waits_for_a_scheduled_fault(pace):
+    async def main():
+        async with Cluster(3, seed=1, pace=pace) as cluster:
+            cluster.clock.pause()
+            await cluster.clock.advance(5)
+            wire = Wire(Dashboard(cluster))
+            now, caption = await click_next_change(wire, cluster)
+            assert caption == IDLE
+            cluster.at(10, "cut", "a", "b")
+            assert (await click_next_change(wire, cluster))[0] == pytest.approx(now + 10)
 
     asyncio.run(main())
 

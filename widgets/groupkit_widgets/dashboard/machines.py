@@ -1,4 +1,4 @@
-"""Finds the state machines of a network, and determines whether the dashboard can write to them and read from them."""
+"""Finds the state machines of a network, and determines whether the dashboard has example requests for them."""
 
 from __future__ import annotations
 

@@ -50,6 +50,7 @@ class Status(TypedDict):
     obstacle: str  # Why the group, or a part of it, makes no progress, or "".
     caption: str  # Why the clock is paused, when it will pause, or what slow motion is showing; otherwise "".
     answers: dict[str, str]  # The recent outcome of a read from the menu at each peer, such as "answered 3".
+    outcomes: JsonList  # What became of the latest requests from the form. See ``forms/outcomes.py``.
     clients: int | None  # The number of running background clients. None for a ``Network``, which cannot have any.
     cells: int  # How many cells the notebook has run. When this changes, the page closes its card.
 

@@ -75,6 +75,7 @@ const APPLY_ROW = {
   // The log was cut before `start`; `skipped` new entries are left out, then come `entries`; the last one has index `last`.
   // `older`: the terms of those that are left out.
   log(cluster, peer, [, , , start, skipped, entries, last, older = []]) {
+    if (!peer.terms) return; // the log of a node is recorded even if it is not drawn, such as without a `term`
     const first = start + skipped;
     const terms = peer.terms.filter(([index]) => index < start);
     if (start > peer.last + 1) terms.push([peer.last + 1, null]);

@@ -1,0 +1,66 @@
+"""Tests the form behind *Write* and *Read* in JupyterLab, and the *Heal* button."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.dashboards import choose, copied, from_menu, wait_attribute
+
+pytestmark = pytest.mark.browser
+
+SEATS = """
+from dataclasses import dataclass
+from groupkit import Cluster, StateMachine
+from groupkit_widgets import Dashboard
+
+@dataclass(frozen=True)
+class Book:
+    seat: int
+    who: str
+
+class Seats(StateMachine):
+    commands = Book
+    def __init__(self): self.seats = {}
+    def apply(self, book, ctx): return self.seats.setdefault(book.seat, book.who)
+    def query(self, seat): return self.seats.get(seat)
+
+cluster = Cluster(5, machine=Seats, seed=7, autopause=True)
+await cluster.clock.advance(5)
+cluster.partition({"b"})
+cluster.kill("e")
+Dashboard(cluster)
+"""
+LINES = ".gk-form-lines"
+
+
+def test_viewer_types_a_write_and_a_stale_read_and_heals_the_partition_in_full_screen(notebook):
+    nb = notebook([SEATS], shared=True)
+    nb.run_cell(0)
+    keyboard = nb.page.keyboard
+    from_menu(nb, "Full screen")
+
+    nb.click_on("[data-do=write]")
+    expect(nb.locator("[name=seat]")).to_be_focused()
+    keyboard.type("one")
+    keyboard.press("Tab")
+    keyboard.type("<b>Ann M.\n")  # Outside the form, "n", " " and "." are shortcuts.
+    nb.wait_text(LINES, "Not sent: seat must be a whole number, not 'one'")
+    expect(nb.locator("[name=seat]")).to_be_focused()
+    keyboard.type("1\n")
+    nb.wait_text(LINES, r"at d → '<b>Ann M\.' \(index 1\)")
+
+    nb.locator("[data-peer=b]").click(button="right")
+    choose(nb, "Weak read")
+    expect(nb.locator("[name=seat]")).to_be_focused()
+    keyboard.type("1\n")
+    nb.wait_text(LINES, "weak read 1 at b → None")
+    assert nb.locator(".gk").evaluate("root => root.scrollHeight - root.clientHeight") == 0
+
+    nb.click_on("[data-do=heal]")
+    wait_attribute(nb, "[data-peer=b]", "data-committed", "1")
+    expect(nb.locator("[data-peer=e]")).to_have_attribute("data-role", "down")
+    assert [line for line in copied(nb).splitlines() if not line.startswith("await")] == [
+        "cluster['d'].group.execute(Book(seat=1, who='<b>Ann M.'))",
+        "cluster['b'].group.query(1, 'weak')",
+        "cluster.heal()",
+    ]
+    from_menu(nb, "Full screen")
