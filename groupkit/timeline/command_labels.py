@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.plain import Shown, cut, decode, opened, short_repr, without_address
 from groupkit.plain.text import is_named_tuple, valid_xml
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.short_texts import command_text, has_short_form, value_text
+from groupkit.timeline.short_texts import ABBREVIATED_CLASSES, command_text, has_short_form, value_text
 
 MAX_WORDS: Final = 12
 MAX_LABEL_LENGTH: Final = 60
@@ -63,6 +63,12 @@ def command_label(command: Any, most: int = MAX_LABEL_LENGTH, rivals: Iterable[A
     return shorten_unlike(text_of(best), [" ".join(other.words[best]) for other in others], most)
 
 
+def quoted_label(command: Any, most: int = MAX_LABEL_LENGTH, rivals: Iterable[Any] = ()) -> str:
+    """Returns ``command_label`` for use in a sentence. A user's words are quoted, or they would read as prose."""
+    label = command_label(command, most, rivals)
+    return f"“{label}”" if command_texts(command).words else label
+
+
 def shorten_unlike(text: str, others: Sequence[str], most: int) -> str:
     """Shortens ``text`` to ``most`` characters, keeping the first one that differs from the most similar other text."""
     position = max((shared_length(text, other) for other in others if other != text), default=0)
@@ -81,13 +87,12 @@ def command_texts(command: Any) -> CommandTexts:
     """Returns the texts of a command. It does not raise, even if the command's ``__str__`` does."""
     with suppress(Exception):
         command = opened(command)
-        full = short_repr(command, MAX_FULL_LENGTH)
-        own_text = "" if _is_built_in(command) else _handwritten_text(command)
-        if (own_text or not has_short_form(command, full)) and (words := _words(command)[:MAX_WORDS]):
-            preferred = own_text or " ".join(_keyed_words(command) if isinstance(command, dict) else words)
-            return CommandTexts(full, cut(preferred, MAX_FULL_LENGTH), tuple(words))
-        if not has_short_form(command, full):
-            return CommandTexts(full, full)
+        if not _is_built_in(command):
+            full, own_text = short_repr(command, MAX_FULL_LENGTH), _handwritten_text(command)
+            if own_text or not has_short_form(command, full):
+                words = _words(command)[:MAX_WORDS]
+                preferred = own_text or " ".join(_keyed_words(command) if isinstance(command, dict) else words)
+                return CommandTexts(full, cut(preferred, MAX_FULL_LENGTH) or full, tuple(words))
     text = command_text(command)
     return CommandTexts(text, text)
 
@@ -111,7 +116,7 @@ def result_label(result: Any, most: int = MAX_LABEL_LENGTH) -> str:
 
 
 def _is_built_in(command: Any) -> bool:
-    return type(command).__module__.startswith("groupkit.")
+    return type(command).__module__.startswith("groupkit.") and type(command).__name__ in ABBREVIATED_CLASSES
 
 
 def _record(value: Any) -> tuple[str, dict[str, Any]] | None:
@@ -132,9 +137,9 @@ def _words(command: Any) -> list[str]:
         name, values = record
         return [name, *_field_words(values.items())]
     if isinstance(command, enum.Enum):
-        return [_word(command)]
+        return [field_text(command)]
     if isinstance(command, str):
-        return _word(command).split(maxsplit=MAX_WORDS - 1)
+        return field_text(command).split(maxsplit=MAX_WORDS - 1)
     if isinstance(command, tuple | list):
         return _field_words(enumerate(command)) if len(command) <= MAX_WORDS else []
     if isinstance(command, dict):
@@ -145,7 +150,7 @@ def _words(command: Any) -> list[str]:
 
 
 def _keyed_words(command: dict[Any, Any]) -> list[str]:
-    return [f"{_word(key)}={_word(value)}" for key, value in islice(command.items(), MAX_WORDS)]
+    return [f"{field_text(key)}={field_text(value)}" for key, value in islice(command.items(), MAX_WORDS)]
 
 
 def _field_words(items: Iterable[tuple[Any, Any]]) -> list[str]:
@@ -157,11 +162,12 @@ def _field_words(items: Iterable[tuple[Any, Any]]) -> list[str]:
         elif isinstance(value, bool) and isinstance(key, str):
             words.append(f"{key}={value}")
         else:
-            words.append(_word(value))
+            words.append(field_text(value))
     return words
 
 
-def _word(value: Any) -> str:
+def field_text(value: Any) -> str:
+    """Returns a value on one line. A string has quotes only if it would look like another type."""
     if isinstance(value, enum.Enum):
         return str(value.name)
     if isinstance(value, str):
@@ -174,7 +180,7 @@ def _word(value: Any) -> str:
 
 def _handwritten_text(command: Any) -> str:
     """Returns ``str(command)`` for a dataclass or a named tuple, or "" if that is the text that Python generates."""
-    if record := _record(command):
+    if not isinstance(command, Shown) and (record := _record(command)):
         name, values = record
         with suppress(Exception):
             text = str(command)

@@ -15,7 +15,7 @@ from groupkit.plain import Names, Voters
 from groupkit.plain.encoding import decode, encode
 from groupkit.timeline.schema import NODE_ROWS, ROWS
 from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
-from groupkit.timeline.short_texts import command_text, text_and_voters
+from groupkit.timeline.short_texts import command_text, voter_sets_of
 from groupkit_widgets.dashboard import answers
 from tests.seeds import seeds
 
@@ -197,8 +197,9 @@ def test_command_text_does_not_alter_plus_and_minus_signs_inside_a_value() -> No
 @pytest.mark.parametrize("stored", [lambda command: command, lambda command: decode(encode(command))])
 def test_users_command_class_named_voters_is_not_labelled_as_a_membership_change(stored):
     users_command = make_dataclass("Voters", ["count"], frozen=True)(3)
-    assert text_and_voters(stored(users_command)) == ("Voters(count=3)", None)
-    assert text_and_voters(stored(Voters(Names("a"), Names("ab")))) == ("voters ab", [["a", "b"]])
+    assert (command_text(stored(users_command)), voter_sets_of(stored(users_command))) == ("Voters(count=3)", None)
+    change = stored(Voters(Names("a"), Names("ab")))
+    assert (command_text(change), voter_sets_of(change)) == ("voters ab", [["a", "b"]])
 
 
 def test_leader_that_refuses_a_vote_gives_being_the_leader_as_its_reason():

@@ -3,6 +3,7 @@
 import { entryAt } from "../run/state.js";
 
 /** @import {Log} from "../run/log_facts.js" */
+/** @typedef {{full: string, preferred: string, words: string[]}} Command See `CommandTexts` in command_labels.py. */
 
 const LONGEST_TOLD = 8; // the maximum length of a command that `commandWrittenTwice` returns, in characters
 
@@ -26,6 +27,75 @@ export function commandWrittenTwice(logs, index) {
   const [command, ...others] = new Set(commandsAt(logs, index));
   if (!command || others.length) return "";
   return command !== "no-op" && command.length <= LONGEST_TOLD ? command : "";
+}
+
+/**
+ * Returns the texts of the users' commands in these logs and their discarded entries, by the full text.
+ * @type {(logs: (Log & {discard?: {entries: any[][]}})[]) => Map<string, Command>}
+ */
+export function commandsIn(logs) {
+  /** @type {Map<string, Command>} */
+  const commands = new Map();
+  for (const { entries, discard } of logs) {
+    for (const [, full, , , labels] of [...entries, ...(discard?.entries.map((entry) => entry.slice(1)) ?? [])]) {
+      if (labels && !commands.has(full)) commands.set(full, { full, preferred: labels[0], words: labels.slice(1) });
+    }
+  }
+  return commands;
+}
+
+/**
+ * Returns the commands without their first word if they all have the same one, since it would only take up space.
+ * @type {(commands: Map<string, Command>) => Map<string, Command>}
+ */
+export function withoutCommonName(commands) {
+  const all = [...commands.values()];
+  const isDroppable = (/** @type {Command} */ { preferred, words }) =>
+    words.length > 2 && words[0] === all[0].words[0] && preferred === words.join(" ");
+  if (all.length < 2 || !all.every(isDroppable)) return commands;
+  return new Map(all.map(({ full, words: [, ...words] }) => [full, { full, preferred: words.join(" "), words }]));
+}
+
+/**
+ * Returns a label that `fits`, by the rule of `command_label` in timeline/command_labels.py. Among the labels that
+ * distinguish `own` from its `rivals`, it prefers those that also distinguish it from its `neighbours` in the log.
+ * @type {(own: Command, rivals: Command[], neighbours: Command[], fits: (text: string) => boolean) => string}
+ */
+export function fitLabel(own, rivals, neighbours, fits) {
+  const others = rivals.filter(({ full }) => full !== own.full);
+  if (fits(own.preferred) && others.every(({ preferred }) => preferred !== own.preferred)) return own.preferred;
+
+  /** @type {(textOf: (command: Command) => string) => string} */
+  const shortened = (textOf) =>
+    fits(textOf(own)) ? textOf(own) : (shortenUnlike(textOf(own), others.map(textOf), fits) ?? textOf(own));
+  if (!own.words.length || others.some(({ words }) => words.join("\n") === own.words.join("\n")))
+    return shortened(({ full }) => full);
+
+  const choices = [];
+  for (let start = 0; start < own.words.length; start++) {
+    for (let end = start + 1; end <= own.words.length; end++) {
+      const textOf = (/** @type {Command} */ { words }) => words.slice(start, end).join(" ");
+      const toldApart = (/** @type {Command[]} */ some) => some.filter((one) => textOf(one) !== textOf(own)).length;
+      const isShort = fits(textOf(own));
+      const merits = [toldApart(others), Number(isShort), toldApart(neighbours), end - start, Number(start > 0)];
+      if (isShort || end === start + 1) choices.push({ textOf, merits });
+      if (!isShort) break;
+    }
+  }
+  choices.sort((one, other) => other.merits.map((merit, rank) => merit - one.merits[rank]).find(Boolean) ?? 0);
+  return shortened(choices[0].textOf);
+}
+
+/**
+ * Returns the result that a client had received for an entry by `time`, or "". See `RowWriter` in json_data.py.
+ * @type {(rows: any[][], time: number, index: number, term: number) => string}
+ */
+export function resultOf(rows, time, index, term) {
+  const isWanted = (/** @type {any[]} */ [at, kind, , ofIndex, ofTerm]) =>
+    kind === "result" && ofIndex === index && ofTerm === term && at <= time;
+  const results = rows.filter(isWanted);
+  // Two leaders of one term can commit different entries at the same index.
+  return results.length === 1 ? results[0].at(-1) : "";
 }
 
 /**

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
-from itertools import zip_longest
 
 from groupkit.timeline.analysis.state import PeerLog
 from groupkit.timeline.short_texts import command_text
@@ -27,7 +26,7 @@ class LogGap:
     surplus_term: int | None  # The term of the first surplus entry.
     looks_alike: bool  # The commands look the same on both sides, so the texts include their terms.
     is_retry: bool  # The first entries that differ come from the same request, which was sent to two leaders.
-    differs_at: int  # The first position at which the texts of the two conflicting commands differ.
+    rivals: tuple[object, ...]  # The first commands in which the logs differ.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
     @property
@@ -76,8 +75,8 @@ def _worst_gap(facts: Facts, leader: str, agreed: Mapping[str, int]) -> LogGap |
 def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogGap:
     own, model = facts.peers[peers[0]].log, facts.peers[leader].log
     surplus, missing = range(agreed + 1, own.last + 1), range(agreed + 1, model.last + 1)
-    differs_at = _first_different_letter(own, model, agreed + 1)
-    words = partial(entries_text, differs_at=differs_at)
+    rivals = tuple(command for _, command, _ in filter(None, [own.entry(agreed + 1), model.entry(agreed + 1)]))
+    words = partial(entries_text, rivals=rivals)
     looks_alike = words(own, surplus[:1]) == words(model, missing[:1])
     return LogGap(
         leader=leader,
@@ -90,7 +89,7 @@ def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogG
         surplus_term=term_at(own, agreed + 1),
         looks_alike=looks_alike,
         is_retry=_are_of_same_request(own, model, agreed + 1),
-        differs_at=differs_at,
+        rivals=rivals,
         was_committed=any(facts.peers[name].reached > agreed for name in peers),
     )
 
@@ -100,14 +99,6 @@ def _are_of_same_request(one: PeerLog, other: PeerLog, index: int) -> bool:
         case (_, _, ident), (_, _, other_ident):
             return ident is not None and bool(ident == other_ident)
     return False
-
-
-def _first_different_letter(one: PeerLog, other: PeerLog, index: int) -> int:
-    match one.entry(index), other.entry(index):
-        case (_, command, _), (_, other_command, _):
-            pairs = zip_longest(command_text(command), command_text(other_command))
-            return next((place for place, (a, b) in enumerate(pairs) if a != b), 0)
-    return 0
 
 
 def agreed_index(one: PeerLog, other: PeerLog) -> int:

@@ -168,14 +168,14 @@ class Write(Scene):
 
     def _word_of(self, mail: Mail) -> str:
         if self._write.is_forwarded_in(mail):
-            return self._write.text
+            return self._write.label
         if self.replication is None or self.replication.leader not in (mail.src, mail.dst):
             return ""
 
         index = self.replication.entry.log_index
         match mail.content:
             case Append(prev_index=before, entries=entries) if before < index <= before + len(entries):
-                return self._write.text
+                return self._write.label
             case AppendReply(ok=False):
                 return "no"
             case AppendReply(index=matched) if matched >= index:
@@ -239,7 +239,7 @@ class Write(Scene):
         return self._with_holders(text, holders)
 
     def _with_holders(self, text: str, holders: list[str]) -> Sentence:
-        return Sentence(text, dict.fromkeys(holders, f"has {self._write.text}"))
+        return Sentence(text, dict.fromkeys(holders, f"has {self._write.label}"))
 
     def _about_lost_leader(self, replication: Replication) -> str:
         peer = self.facts.peers[replication.leader]

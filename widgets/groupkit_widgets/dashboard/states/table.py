@@ -1,0 +1,151 @@
+"""Builds the table of the *State* tab, and the ring's lines about the peers' states.
+
+The table has a row for each value that is not itself a dict or an object. Rows in which peers differ come first, and
+then those that changed most recently. ``js/run/state_tables.js`` describes the JSON data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, islice
+from typing import Any, Final, NamedTuple
+
+from groupkit_widgets.dashboard.states.copies import MISSING, Record, State
+from groupkit_widgets.dashboard.states.texts import Path, distinct, distinct_texts, path_text, text_of
+from groupkit_widgets.dashboard.update_schema import JsonObject
+
+MAX_ROWS: Final = 60
+MAX_KEYS_IN_ORDER: Final = 12  # A larger dict is listed from its newest key backwards.
+ROWS_IN_RING: Final = 4
+# Lengths of texts, in characters.
+CELL_LENGTH, TOOLTIP_LENGTH, RING_VALUE_LENGTH, RING_LINE_LENGTH = 44, 400, 16, 24
+
+
+class Row(NamedTuple):
+    """The value at ``path`` in each of several states."""
+
+    path: Path
+    values: list[Any]
+
+    @property
+    def differs(self) -> bool:
+        """Whether any two values differ."""
+        return self.values.count(self.values[0]) < len(self.values)
+
+
+def changed_paths(before: State, after: State, earlier: Sequence[Path]) -> tuple[Path, ...]:
+    """Returns the paths that changed between two states, followed by the ``earlier`` ones, up to ``MAX_ROWS``."""
+    changed = [row.path for row in islice(_leaves(Row((), [after, before]), only_differing=True), MAX_ROWS)]
+    return tuple(dict.fromkeys([*changed, *earlier]))[:MAX_ROWS]
+
+
+def table_as_json(states: Mapping[str, State], recent: Sequence[Path], *, with_rows: bool) -> JsonObject:
+    """Compares the peers' states with the first one. ``recent`` lists the paths that changed, newest first."""
+    variants = distinct(states.values())
+    names = _Names(variants)
+    table = {
+        "variants": {peer: variants.index(state) for peer, state in states.items()},
+        "differences": [None, *(_difference(variants[0], other, recent, names) for other in variants[1:])],
+        "summary": _summary(variants[:1], recent, names),
+    }
+    if with_rows:
+        rows = _first_rows(variants, recent, MAX_ROWS + 1)
+        return {**table, "rows": [_row_as_json(row, names) for row in rows[:MAX_ROWS]], "more": len(rows) > MAX_ROWS}
+    return table
+
+
+def _first_rows(states: list[State], recent: Sequence[Path], count: int) -> list[Row]:
+    whole = Row((), states)
+    changed = [Row(path, [_value_at(state, path) for state in states]) for path in recent]
+    differing = (row for part in [*changed, whole] for row in _leaves(part, only_differing=True))
+    others = (row for part in [*changed, whole] for row in _leaves(part, only_differing=False))
+    rows: dict[Path, Row] = {}
+    for row in chain(differing, others):
+        rows.setdefault(row.path, row)
+        if len(rows) == count:
+            break
+    return list(rows.values())
+
+
+def _value_at(state: Any, path: Path) -> Any:
+    for key in path:
+        state = state.get(key, MISSING) if isinstance(state, dict) else MISSING
+    return state
+
+
+def _leaves(row: Row, *, only_differing: bool) -> Iterator[Row]:
+    """Yields the rows for the values in ``row``: one for each nested field, or else ``row`` itself."""
+    present = [value for value in row.values if value is not MISSING]
+    if not present or (only_differing and not row.differs):
+        return
+    dicts = [value if isinstance(value, dict) else {} for value in row.values]
+    if row.path and not _fields_show_everything(present, is_missing_somewhere=len(present) < len(dicts)):
+        yield row
+
+    keys = list(dict.fromkeys(chain(*dicts)))
+    if row.path and len(keys) > MAX_KEYS_IN_ORDER:
+        keys.reverse()
+    for key in keys:
+        values = [one.get(key, MISSING) for one in dicts]
+        if not only_differing or values.count(values[0]) < len(values):
+            yield from _leaves(Row((*row.path, key), values), only_differing=only_differing)
+
+
+def _fields_show_everything(values: list[Any], *, is_missing_somewhere: bool) -> bool:
+    """Whether these values need no row besides those of their fields. An empty dict must not look like no dict."""
+    if not all(isinstance(value, dict) for value in values):
+        return False
+    classes = {value.name if isinstance(value, Record) else None for value in values}
+    return len(classes) == 1 and (all(values) if is_missing_somewhere else any(values))
+
+
+class _Names:
+    """Names the rows. If there is only one attribute, as in ``KeyValue``, its fields do not repeat its name."""
+
+    def __init__(self, states: list[State]) -> None:
+        self._has_one_attribute = len(set(chain(*states))) == 1
+
+    def full(self, path: Path) -> str:
+        return path_text(path[1:] if self._has_one_attribute and path[1:] else path)
+
+    def brief(self, path: Path, most: int) -> str:
+        name = self.full(path)
+        return name if len(name) <= most else path_text(path[1:][-2:] or path)
+
+
+def _row_as_json(row: Row, names: _Names) -> JsonObject:
+    values = distinct(row.values)
+    return {
+        "name": names.full(row.path),
+        "cells": [values.index(value) for value in row.values],
+        "texts": distinct_texts(values, CELL_LENGTH),
+        "tips": ["missing" if value is MISSING else text_of(value, TOOLTIP_LENGTH) for value in values],
+    }
+
+
+def _summary(states: list[State], recent: Sequence[Path], names: _Names) -> list[str]:
+    """Returns the first values of one state, as in "x = 5". If those are all, their order does not change."""
+    rows = _first_rows(states, recent, ROWS_IN_RING + 1)
+    texts = [f"{names.full(path)} = {text_of(value, CELL_LENGTH)}" for path, (value,) in rows]
+    return sorted(texts) if len(texts) <= ROWS_IN_RING else [*texts[:ROWS_IN_RING], "…"]
+
+
+def _difference(reference: State, state: State, recent: Sequence[Path], names: _Names) -> JsonObject:
+    """Describes one difference between two states. A single value makes a shorter line than a container."""
+    rows = [row for row in _first_rows([reference, state], recent, ROWS_IN_RING) if row.differs]
+    path, values = min(rows, key=lambda row: any(isinstance(value, list | frozenset | dict) for value in row.values))
+    _, own = distinct_texts(values, RING_VALUE_LENGTH)
+    if (absent := _absent_part(state, path)) is not None:
+        line = f"no {names.brief(absent, RING_LINE_LENGTH - len('no '))}"
+    else:
+        line = f"{names.brief(path, RING_LINE_LENGTH - len(f' = {own}'))} = {own}"
+    if (absent := _absent_part(reference, path)) is not None:
+        return {"line": line, "expected": f"no {names.full(absent)}"}
+    expected, _ = distinct_texts(values, CELL_LENGTH)
+    return {"line": line, "expected": f"{names.full(path)} = {expected}"}
+
+
+def _absent_part(state: State, path: Path) -> Path | None:
+    """Returns the shortest beginning of ``path`` that ``state`` does not have, if any."""
+    beginnings = (path[:length] for length in range(1, len(path) + 1))
+    return next((part for part in beginnings if _value_at(state, part) is MISSING), None)
