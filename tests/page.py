@@ -68,6 +68,7 @@ class Page:
     - ``feed``: the lines of the feed, with writes merged. In ``counted``, repetitions are merged.
     - ``words`` and ``shared``: the captions next to each peer, and the shared caption.
     - ``inside``: the ``values`` in the peers, and the remaining captions ``beside`` and ``below`` them.
+    - ``state``: the layout of the *State* tab.
     - ``said``: the labels of the messages in flight.
     - ``absent``: the intervals in which a peer cannot be behind.
     - ``odd``: the dashed links.

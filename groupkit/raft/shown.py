@@ -62,13 +62,13 @@ def with_recorded_signature(make: Any, recorded_name: str) -> Any:
 class ShowingReplica(Replica):
     """A ``Replica`` that records the attributes in its machine's ``shows``. Call ``start_recording`` first."""
 
-    __slots__ = ("_names", "_peer", "_recorder", "_values")
+    __slots__ = ("_names", "_peer", "_recorder", "shown")
 
     def start_recording(self, recorder: Recorder | None, peer: str) -> None:
         """Record the initial values, and report misspelt names. ``recorder`` is None if the run is not recorded."""
         self._recorder, self._peer = recorder, peer
         self._names = shown_names(self.machine)
-        self._values: list[tuple[str, Any]] = []  # as they were last recorded
+        self.shown: list[tuple[str, Any]] = []  # as they were last recorded
         self._report_misspelt_names()
         self._record()
 
@@ -96,11 +96,11 @@ class ShowingReplica(Replica):
                     self._report_error(name, error)
 
         try:
-            if values == self._values:
+            if values == self.shown:
                 return
         except Exception:  # Some values cannot be compared, such as a signalling NaN.
             pass
-        self._values = values
+        self.shown = values
         recorder.rows.append((recorder.now(), "shown", self._peer, tuple(values)))
 
     def _recordable(self, name: str, value: Any) -> Any:

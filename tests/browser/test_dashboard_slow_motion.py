@@ -71,7 +71,7 @@ def test_final_caption_of_a_retried_write_stays_visible_after_the_leader_is_kill
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")
     nb.run_cell(1)
-    ending = "b retried +3 after the leader changed, and it was applied only once. The client at b got its result."
+    ending = "b retried +3 after the leader changed, and it was applied only once. The client at b got the result 3."
     nb.wait_text(".gk-change", re.escape(ending))
     nb.locator(".gk-speed:empty").wait_for(state="attached")
     assert nb.text(".gk-change") == ending

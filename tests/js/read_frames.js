@@ -13,7 +13,14 @@ import { healthOf } from "../../groupkit/pictures/js/parts/health_line.js";
 import { termsSharingColour } from "../../groupkit/pictures/js/logs/log_terms.js";
 import { columnsOf, piecesOf } from "../../groupkit/pictures/js/logs/log_columns.js";
 import { firstDifference } from "../../groupkit/pictures/js/run/log_facts.js";
-import { commandWrittenTwice, shortenUnlike } from "../../groupkit/pictures/js/logs/log_commands.js";
+import {
+  commandWrittenTwice,
+  commandsIn,
+  fitLabel,
+  resultOf,
+  shortenUnlike,
+  withoutCommonName,
+} from "../../groupkit/pictures/js/logs/log_commands.js";
 import { rowsOf } from "../../groupkit/pictures/js/logs/log_rows.js";
 import { withVoterChanges } from "../../groupkit/pictures/js/logs/log_voters.js";
 import { linkItems } from "../../groupkit/pictures/js/parts/menu.js";
@@ -25,6 +32,7 @@ import { valuesOf } from "../../groupkit/pictures/js/ring/ring_values.js";
 import { Scale } from "../../groupkit/pictures/js/base/shapes.js";
 import { isOdd, sidesOf } from "../../groupkit/pictures/js/run/state.js";
 import { Store } from "../../groupkit/pictures/js/run/store.js";
+import { layoutState } from "../../widgets/groupkit_widgets/state_layout.js";
 import { measure, tallOf } from "./tall.js";
 
 const at = (store, time, read) => {
@@ -73,6 +81,9 @@ const pastOf = (store, [time, ...answers]) =>
   at(store, time, () => {
     const look = () => [store.cluster(), store.inFlight(time, 0)];
     store.query = ({ do: name }, callback) => answers.filter(({ k }) => k === name).forEach(callback);
+    const requests = [];
+    store.queryInBackground = (request, callback) => requests.push(request) && store.query(request, callback);
+    store.states.nextRequestAt = 0;
     look(); // asks for the answers
     const [cluster, messages] = look();
     return {
@@ -82,6 +93,8 @@ const pastOf = (store, [time, ...answers]) =>
       shared: wordsOf(store, cluster, true, false).shared,
       peers: Object.fromEntries(cluster.peers),
       inside: valuesIn(store, cluster),
+      state: layoutState(store, cluster),
+      requests,
       timed: [...cluster.peers.values()]
         .filter((peer) => timerLook(store, cluster, peer, time))
         .map(({ name }) => name),
@@ -121,6 +134,10 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       counted: mergeRepeated(store.sentences),
       pasts: frame?.pasts?.map((question) => pastOf(store, question)),
       inside: valuesIn(store, latest),
+      state: layoutState(store, latest),
+      commands: frame?.commands && [...withoutCommonName(commandsIn([...latest.peers.values()])).values()],
+      fitted: frame?.fitted?.map(([own, rivals, most]) => fitLabel(own, rivals, [], ({ length }) => length <= most)),
+      results: frame?.results?.map((question) => resultOf(store.rows, ...question)),
       layouts: frame?.layouts?.map(layoutOf),
       said: store.inFlight(time, 0).map((message) => wordOf(message, store, latest)),
       sides: sidesOf(latest),

@@ -8,7 +8,8 @@ In JSON, a line is ``[time, kind, peers involved, sentence, term]``. A line abou
 - ``[summary, count, until]``. ``summary`` is the sentence to use when several such lines are merged, and ``count`` is
   the number of commands. ``until`` is the time of the last write if the line was merged, and otherwise None.
 - The parts of the sentence, as returned by ``write_parts``. If the sentence names commands, the extra key ``commands``
-  holds their checksum, because two long commands can be abbreviated to the same text.
+  holds their checksum, because two long commands can be abbreviated to the same text. For a user's commands, the key
+  ``full`` holds their unabbreviated text.
 
 The feed is limited in length, and is shortened in a way that keeps its counts correct. First, older writes are
 *merged*: between two other events, all lines with the same peer and summary become one line. If the feed is still too
@@ -27,6 +28,7 @@ from typing import Any, Final
 from groupkit.internal import progress
 from groupkit.plain import opened
 from groupkit.sim.recorder import Input, Row
+from groupkit.timeline.command_labels import command_texts
 from groupkit.timeline.schema import KIND, PEER, TIME
 from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary, write_parts
 from groupkit.timeline.short_texts import checksum
@@ -258,6 +260,8 @@ def _line_as_json(line: _Line) -> list[Any]:
     text = ": ".join(parts.values())
     if text != summary and line.alike:
         parts["commands"] = checksum([opened(command) for command in line.commands])
+        if full := [texts.full for texts in map(command_texts, line.commands[:3]) if texts.words]:
+            parts["full"] = "\n".join(full)
     elif text != summary:
         text, parts = summary, {"what": summary}
     kind = "command" if kind == "command" else "request"

@@ -10,7 +10,7 @@ import re
 from groupkit.timeline.short_texts import command_text
 
 ENDINGS = {  # A pattern for each of the five ways in which a write can end.
-    "committed": r"is committed\. The client at \w got its result",
+    "committed": r"is committed\. The client at \w got (its|the) result",
     "committed by a later leader": "survived the change of leader",
     "replaced": "will never be committed",
     "retried": "applied only once",
@@ -132,7 +132,9 @@ class Write:
             f"{write} has not reached any log": lambda: not self.writers,
             f"{write} is not committed": lambda: not self.committed,
             f"The client at {at} is still waiting": lambda: self.result is None,
-            f"The client at {at} got its result": lambda: self.result == "committed" and self.committed,
+            f"The client at {at} got (?:its result|the result [0-9]+)": lambda: (
+                self.result == "committed" and self.committed
+            ),
             f"The client at {at} was told that the write failed": lambda: (
                 self.result in ("lost", "offline") and not self.committed
             ),

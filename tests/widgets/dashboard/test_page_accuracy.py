@@ -12,11 +12,11 @@ from groupkit.pictures.page import json_data
 from groupkit.pictures.page.json_data import whole_run
 from groupkit_widgets.dashboard.actions import Actions
 from groupkit_widgets.dashboard.past import messages_around
-from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
 from tests.pictures.ring_labels import words
+from tests.widgets.dashboard.state_pages import rewound
 
 LONG = "x" * 70
 # Pairs of different values whose texts have the same beginning.
@@ -90,8 +90,7 @@ async def test_ring_shows_a_value_as_shared_only_if_it_is_equal_on_all_peers(fir
         assert Page(frame_of(cluster)).shared[0].startswith("State:" if value is first else "State at ")
         times.append(cluster.clock.now - 0.1)
         cluster.isolate(next(peer for peer in cluster if peer.id != leader))
-    page = Page({**frame_of(cluster), "pasts": [[time, machines_around(cluster.recorder, time)] for time in times]})
-    assert [past["shared"][0].startswith("State:") for past in page.pasts] == [True, False]
+    assert [rewound(cluster, time)["shared"][0].startswith("State:") for time in times] == [True, False]
 
 
 @pytest.mark.further

@@ -81,7 +81,7 @@ async def timed_out_and_committed(cluster):
 
 # Each value holds a fragment of each of the last captions, the client's error, and the final value of the counter.
 CASES = {
-    committed: ("received|added|majority of the logs|tells|+3 is committed. The client at b got its result.", "", 3),
+    committed: ("received|added|majority of the logs|tells|+3 is committed. The client at b got the result 3.", "", 3),
     committed_by_a_later_leader: (
         "has won|empty entry|tries to commit it|survived the change of leader: a committed it in term 2. "
         "The client cannot know that the write succeeded, because its peer d went down.",
@@ -95,11 +95,12 @@ CASES = {
     ),
     replaced_while_the_client_waits: ("replaces it. The client at d was told that the write failed.", "CommandLost", 0),
     retried: (
-        "has won|sends the write again to e|added +3|majority|tells|applied only once. The client at b got its result.",
+        "has won|sends the write again to e|added +3|majority|tells|applied only once. "
+        "The client at b got the result 3.",
         "",
         3,
     ),
-    retried_although_the_new_leader_has_it: ("applied only once. The client at b got its result.", "", 3),
+    retried_although_the_new_leader_has_it: ("applied only once. The client at b got the result 3.", "", 3),
     given_up: ("log of d, and may still be committed. The client at b gave up, so it cannot know", "OutcomeUnknown", 0),
     timed_out_and_committed: ("+3 is committed. The client at d gave up", "OutcomeUnknownTimeout", 3),
 }
@@ -129,7 +130,7 @@ def test_final_slow_motion_caption_of_a_write_stays_visible_without_slowing_the_
         audience = Audience(3)
         add(await audience.begin(), 3)
         *_, ending = await to_the_end(audience)
-        assert "got its result" in ending and await audience.watch(10) == ([ending], 0)
+        assert "got the result 3" in ending and await audience.watch(10) == ([ending], 0)
 
     in_wall_time(main)
 

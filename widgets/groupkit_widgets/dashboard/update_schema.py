@@ -75,6 +75,7 @@ class Replacements(TypedDict, total=False):
     outages: JsonObject  # Only the keys that have changed and are not in ``spliced``.
     spliced: JsonObject  # The edits to each list in ``outages`` that has changed. See ``splices.py``.
     outline: JsonObject
+    state: JsonObject
     mail: float
 
 
@@ -105,6 +106,7 @@ class FullFrame(Content, Beginning):
     oldest: float  # The earliest time that the recorder still has.
     mail: float  # From this time on, the page has every message.
     outages: JsonObject  # The chart's bands, headline and summary sentence, among others. See ``outages_as_json``.
+    state: JsonObject | None  # The comparison of the peers' states, if the widget has a ring. See ``states/``.
     outline: JsonObject | None  # The chart's summary of the time before ``since``, if earlier rows were omitted.
 
 

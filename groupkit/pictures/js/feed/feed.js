@@ -113,7 +113,7 @@ function makeSentence({ time, text, kind, count, parts }, key) {
   const open = kind === "violation";
   return h("li", { tabindex: "-1", "data-key": key, "data-time": time, "data-kind": kind, "data-open": open ? "yes" : "no" },
     h("span", { class: "gk-when" }, h("i", { class: "gk-dot", "aria-hidden": "true" }), formatTime(time)),
-    h("span", { class: "gk-what", title: text }, what), h("b", {}),
+    h("span", { class: "gk-what", title: parts?.full ? `${text}\n${parts.full}` : text }, what), h("b", {}),
     why ? h("button", { type: "button", class: "gk-quiet gk-why", tabindex: "-1", "aria-expanded": String(open) }, where ? "where?" : "why?") : null,
     why ? h("span", { class: "gk-reason" }, count > 1 && where ? `the first at ${why}` : why) : null);
 }

@@ -113,7 +113,9 @@ const APPLY_ROW = {
     [peer.voters, peer.before] = row.slice(3);
   },
   committed: setFact,
-  values: setFact,
+  values(cluster, peer, [, , , values, numbers]) {
+    Object.assign(peer, { values, numbers });
+  },
   timer: setFact, // [since, due, longest possible]
   ballot: setFact, // [is it a pre-vote?, who granted its vote, who refused]
   // The state of its machine, as [name, text]; of a single value without a name.

@@ -59,7 +59,7 @@ class Copier:
     """Copies a state, and raises ``TooLarge`` if that takes new containers with more than ``max_items`` items."""
 
     def __init__(self, max_items: int) -> None:
-        self.items = 0
+        self._items = 0
         self._max_items = max_items
         self._enclosing: list[int] = []  # the ids of the values that are being copied, outermost first
 
@@ -84,6 +84,8 @@ class Copier:
 
     def _new_copy(self, value: Any, earlier: Any) -> Any:
         kind = type(value)
+        if isinstance(value, Record):
+            return Record(value.name, self._copy_items(value, earlier))
         if isinstance(value, Mapping):
             return self._copy_items(value, earlier)
         if is_named_tuple(kind):
@@ -101,7 +103,11 @@ class Copier:
             return self.copy(value.to_dict() if hasattr(value, "to_dict") else value.tolist(), earlier)
         if isinstance(value, str | Number | enum.Enum) or package_of(kind) in ("datetime", "uuid"):
             return value if value == value else Shown("nan")
-        if is_dataclass(kind) or kind is SimpleNamespace or (package_of(kind) not in _OPAQUE_PACKAGES and attributes(value)):
+        if (
+            is_dataclass(kind)
+            or kind is SimpleNamespace
+            or (package_of(kind) not in _OPAQUE_PACKAGES and attributes(value))
+        ):
             return Record(kind.__name__, self._copy_items(attributes(value), earlier))
         return Shown(short_repr(value, sys.maxsize))
 
@@ -111,8 +117,8 @@ class Copier:
         return {key: self.copy(value, olds.get(key, MISSING)) for key, value in items.items()}
 
     def _count(self, items: int) -> None:
-        self.items += items
-        if self.items > self._max_items or len(self._enclosing) > MAX_DEPTH:
+        self._items += items
+        if self._items > self._max_items or len(self._enclosing) > MAX_DEPTH:
             raise TooLarge
 
 

@@ -44,6 +44,7 @@ def table_as_json(states: Mapping[str, State], recent: Sequence[Path], *, with_r
     variants = distinct(states.values())
     names = _Names(variants)
     table = {
+        "reference": next(iter(states)),
         "variants": {peer: variants.index(state) for peer, state in states.items()},
         "differences": [None, *(_difference(variants[0], other, recent, names) for other in variants[1:])],
         "summary": _summary(variants[:1], recent, names),
