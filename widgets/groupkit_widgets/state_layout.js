@@ -1,6 +1,6 @@
 // Arranges the table of the *State* tab: its columns, its merged cells, and the sentence above it.
 
-import { formatTime, hasValue, listNames, plural } from "../../groupkit/pictures/js/base/drawing.js";
+import { formatTime, hasValue, plural } from "../../groupkit/pictures/js/base/drawing.js";
 import { FULL_SPEED } from "../../groupkit/pictures/js/ring/ring_drawing.js";
 import { isBehind, usualOf } from "../../groupkit/pictures/js/ring/ring_labels.js";
 import { runningPeers } from "../../groupkit/pictures/js/run/state_tables.js";
@@ -28,7 +28,8 @@ const PROBLEMS = {
 };
 
 /** @type {(names: string[]) => string} */
-const who = (names) => (names.length > MAX_NAMES ? `${names.length} peers` : listNames(names));
+const who = (names) =>
+  names.length > MAX_NAMES ? `${names.length} peers` : new Intl.ListFormat("en-GB").format(names);
 
 /** @type {(names: string[], what: string) => string} */
 const theyAre = (names, what) => (names.length ? `${who(names)} ${names.length > 1 ? "are" : "is"} ${what}` : "");

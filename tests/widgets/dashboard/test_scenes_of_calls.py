@@ -292,7 +292,7 @@ def test_slow_motion_caption_of_a_stale_read_shows_the_key_or_says_that_the_full
     async def main(_):
         cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
         behind, leader = followers(cluster)[0], cluster[cluster.leader()].group
-        await leader.execute_many([KeyValue.Put("alice", 100), KeyValue.Put("bob", 100)])
+        await leader.execute_many([KeyValue.Put(name, 100) for name in ("alice", "annabel", "bob")])
         await cluster.when().converged()
         cluster.isolate(behind)
         await leader.execute(KeyValue.Put("bob", 250))

@@ -44,6 +44,9 @@ export function commandsIn(logs) {
   return commands;
 }
 
+/** @type {(command: Command) => Command} */
+export const withoutName = ({ full, words: [, ...words] }) => ({ full, preferred: words.join(" "), words });
+
 /**
  * Returns the commands without their first word if they all have the same one, since it would only take up space.
  * @type {(commands: Map<string, Command>) => Map<string, Command>}
@@ -53,7 +56,7 @@ export function withoutCommonName(commands) {
   const isDroppable = (/** @type {Command} */ { preferred, words }) =>
     words.length > 2 && words[0] === all[0].words[0] && preferred === words.join(" ");
   if (all.length < 2 || !all.every(isDroppable)) return commands;
-  return new Map(all.map(({ full, words: [, ...words] }) => [full, { full, preferred: words.join(" "), words }]));
+  return new Map(all.map((command) => [command.full, withoutName(command)]));
 }
 
 /**
