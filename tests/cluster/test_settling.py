@@ -283,3 +283,18 @@ async def test_quiet_period_is_measured_on_the_slowest_clock(rate, expected):
     cluster = await settled_cluster()
     cluster.drift(next(peer for peer in cluster if peer.id != cluster.leader()), rate)
     assert await seconds_to_settle(cluster) == pytest.approx(expected)
+
+
+@virtual
+async def test_slow_clock_of_a_frozen_peer_does_not_prolong_settling():
+    cluster = await settled_cluster()
+    cluster.drift("b", 0.2)
+    cluster.freeze("b")
+    assert await seconds_to_settle(cluster) < 10
+
+
+@virtual
+async def test_slow_disk_prolongs_the_quiet_period_by_the_four_writes_of_an_election():
+    cluster = await settled_cluster(latency=0.125)
+    cluster.slow_disk("b", 0.5)
+    assert await seconds_to_settle(cluster) == pytest.approx(2.5 + 4 * (0.125 + 0.5))

@@ -155,7 +155,7 @@ class _Adapter:
             work = self._before_cell() if is_users_cell else None
             if work is not None and not await _run_until_stopped(work):
                 # The user has stopped a cell that has not begun. This also makes the kernel drop the queued cells.
-                message["content"]["code"] = "raise KeyboardInterrupt"
+                message["content"]["code"] = "raise KeyboardInterrupt  # This cell has not run. You can run it again."
         result = self._usual_execute(*arguments, **options)
         return await result if isawaitable(result) else result
 

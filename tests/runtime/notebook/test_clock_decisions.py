@@ -13,6 +13,7 @@ import pytest
 from pytest import approx
 
 from groupkit.cluster.network import run_of
+from groupkit.runtime.notebook.cells import CELLS as CELL_TRACKING
 from tests.seeds import seeds
 from tests.simulated_notebook import simulated_notebook
 
@@ -91,6 +92,7 @@ def test_play_out_follows_the_wall_clock_and_does_not_make_up_for_the_reading_ti
         notebook.read(1.001)
         assert elapsed() == approx(min(second, 3), abs=0.01)
         assert autopause_of(notebook).is_idle is (second >= 3)
+        assert run_of(notebook.peek("cluster")).pump.is_stopped is (second >= 3)
 
 
 def test_clock_starts_when_a_cell_goes_on_from_another_cluster_to_something_else(notebook):
@@ -108,6 +110,46 @@ def test_endless_task_gets_one_play_out(notebook, way):
     notebook.read()
     assert 3 <= elapsed() <= 4  # The followers learn of the first commit with the next heartbeat.
     assert notebook.peek("cluster['b'].group.committed()") in (4, 5, 6)
+
+
+def test_cell_that_settles_replaces_the_play_out_of_an_earlier_paused_cell(notebook):
+    elapsed = stopwatch(notebook)
+    notebook.run("cluster.clock.pause()")
+    autopause_of(notebook).play_out(20)
+    notebook.run("cluster.clock.resume(); await cluster.clock.settle()")
+    notebook.read()
+    assert elapsed() == approx(3)
+
+
+def test_play_out_at_an_infinite_pace_takes_no_wall_time_and_then_waits(notebook):
+    elapsed = stopwatch(notebook)
+    notebook.run("cluster.clock.pace = math.inf; await cluster.clock.sleep(10)")
+    notebook.read(0.01)
+    assert elapsed() == approx(13)
+    assert autopause_of(notebook).is_idle
+
+
+def test_silent_request_can_await_the_cluster(notebook):
+    assert notebook.run("await cluster.clock.sleep(10)", silent=True) == approx(10, abs=0.01)
+
+
+def test_paused_clock_is_not_shown_as_waiting_and_steps_past_the_end_of_a_play_out(notebook):
+    notebook.run("cluster.clock.pause()")
+    assert not autopause_of(notebook).is_idle
+    events = notebook.peek("cluster.recorder.events()")
+    autopause_of(notebook).play_out(0.5)
+    notebook.run("cluster.clock.step(60)")
+    notebook.run("pass")
+    assert notebook.peek("cluster.recorder.events()") == events + 60
+
+
+def test_clock_keeps_running_with_one_note_if_cells_cannot_be_followed(notebook, monkeypatch):
+    monkeypatch.setattr(CELL_TRACKING, "lost", "a name is gone")
+    notebook.run("plain, other = Cluster(1), Cluster(1, autopause=True); other.clock.autopause = True")
+    (note,) = notebook.notes
+    assert "The clock keeps running" in note.texts[0]
+    notebook.read(20)
+    assert notebook.peek("other.clock.now") == approx(20, abs=0.01)
 
 
 def test_click_during_a_play_out_starts_it_again(notebook):
@@ -190,6 +232,23 @@ def test_earlier_cells_combination_of_waits_ends_a_pause_and_plays_out_only_once
         assert elapsed() == approx(4 + 3), inner
 
 
+@pytest.mark.parametrize(
+    ("cell", "stays_paused"),
+    [
+        ("await cluster.when().leader_elected()", False),
+        ("await asyncio.create_task(awaiting(cluster.when().leader_elected()))", False),
+        ("task = asyncio.create_task(awaiting(cluster.when().leader_elected())); await asyncio.sleep(1)", True),
+        ("task = asyncio.create_task(write('b')); await asyncio.sleep(1)", True),
+        ("cluster.clock.sleep(9).add_done_callback(id); await asyncio.sleep(1)", True),
+        ("await cluster.clock.advance(1)", True),
+    ],
+)
+def test_pause_until_await_ends_only_if_the_cell_itself_waits_for_the_cluster(notebook, cell, stays_paused):
+    notebook.run(f"{HELPERS}cluster.clock.pause(until='await')")
+    notebook.run(cell)
+    assert notebook.peek("cluster.clock.paused") is stays_paused
+
+
 def test_as_completed_ends_a_pause_until_await(notebook):
     notebook.run("cluster.clock.pause(until='await')")
     assert notebook.run("for one in asyncio.as_completed([cluster.clock.sleep(2)]): await one") == approx(2, abs=0.01)
@@ -261,6 +320,14 @@ def test_every_request_skips_a_play_out_except_a_silent_one_and_an_inspectors_du
         assert elapsed() == approx(1 if is_spared else 3, abs=0.01), (first, second)
         notebook.read(3)
         assert (elapsed(), notebook.notes) == (approx(3), [])
+
+
+@on_both_kernels
+def test_front_end_that_sends_its_cells_as_an_inspector_does_skips_their_play_outs(notebook):
+    elapsed = stopwatch(notebook)
+    for _ in range(3):
+        notebook.run(ACT, **INSPECTOR)
+    assert elapsed() == approx(6, abs=0.01)
 
 
 @on_both_kernels
