@@ -3,6 +3,7 @@
 
 import { prefersReducedMotion, setData, themeOf } from "../base/drawing.js";
 import { isFullScreen, toggleFullScreen } from "../base/full_screen.js";
+import { catchPageError, showPageError } from "../base/page_errors.js";
 import { HealthLine } from "../parts/health_line.js";
 import { Legend } from "./legend.js";
 
@@ -107,7 +108,8 @@ export class Picture {
     if (!store.autopause?.waiting || store.rate || this.dirty || this.drawnVersion !== store.version) this.activeAt = time;
     if (time - this.activeAt > IDLE_AFTER) this.idleTimer = setTimeout(() => this.frame(performance.now()), IDLE_INTERVAL);
     else this.request = requestAnimationFrame((next) => this.frame(next));
-    if (this.root.isConnected) this.update(time); // it may be off the page for a moment, before `visible` says so
+    if (this.root.isConnected) catchPageError(store, () => this.update(time)); // it may be off the page for a moment, before `visible` says so
+    showPageError(store, this.root);
   }
 
   // Looks for another theme now and then: JupyterLab changes colours some time after it names the theme.
