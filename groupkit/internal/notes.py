@@ -27,16 +27,18 @@ _log = logging.getLogger("groupkit")
 _hinted_topics: WeakKeyDictionary[type, set[Hashable]] = WeakKeyDictionary()
 
 
-def hint(text: str) -> None:
+def hint(text: str, preformatted: str = "") -> None:
     """Shows ``text`` as a note in a Jupyter kernel, and logs it as a warning elsewhere.
 
     ``text`` is plain text. In a note, a newline starts a new line, and text between backticks is shown as code. Nothing
     is shown inside ``printing.silence``, where groupkit runs the same code many times, as in a storm.
+
+    ``preformatted`` follows the text in a note, in a fixed-width font. It is not logged.
     """
     if silenced() or not _log.isEnabledFor(logging.WARNING):
         return
     if in_kernel():
-        import_module("IPython.display").display(_output(text), raw=True)
+        import_module("IPython.display").display(_output(text, preformatted), raw=True)
     else:
         _log.warning("%s", text)
 
@@ -69,12 +71,19 @@ class ChangingNote:
             self._handle.update(_output(text), raw=True)
 
 
-@without_formulas
-def note_html(text: str) -> str:
+def note_html(text: str, preformatted: str = "") -> str:
     """Returns the HTML of a note, for a ``_repr_html_`` that includes one. ``text`` is plain text, as for ``hint``."""
     body = re.sub(r"`([^`]+)`", rf'<code style="{CODE_STYLE}">\1</code>', escape(text)).replace("\n", "<br>")
+    if preformatted:
+        body += f'<pre style="{CODE_STYLE};margin:4px 0;white-space:pre-wrap">{escape(preformatted)}</pre>'
+    return _grey_box(body)
+
+
+@without_formulas
+def _grey_box(body: str) -> str:
     return f'<div class="groupkit-note" role="status" style="{STYLE}">{body}</div>'
 
 
-def _output(text: str) -> dict[str, str]:
-    return {"text/plain": text, "text/html": note_html(text)}
+def _output(text: str, preformatted: str = "") -> dict[str, str]:
+    plain = f"{text}\n{preformatted}" if preformatted else text
+    return {"text/plain": plain, "text/html": note_html(text, preformatted)}

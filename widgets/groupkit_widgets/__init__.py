@@ -17,9 +17,12 @@ one of the patches, a ``CompatibilityWarning`` tells you what has stopped workin
 Where groupkit wraps the handling of widget messages, it also wraps that of cells. If a cluster uses ``autopause``, this
 delays a cell until the previous one has played out.
 
+groupkit also hides its own frames in the traceback of a mistake (``%tb`` shows them), and registers further hooks that
+suggest a fix in a note below the cell.
+
 To prevent the import from making any of these changes, set the environment variable ``GROUPKIT_ADAPT_KERNEL=0`` first.
-The two hooks are still registered when you create your first cluster. With this setting, ipykernel 6 does not handle
-clicks until the running cell has finished.
+The first two hooks are still registered when you create your first cluster. With this setting, ipykernel 6 does not
+handle clicks until the running cell has finished.
 
 **Saved notebooks.** A saved notebook contains a static image of each widget. For a long run, a dashboard's image covers
 roughly the last 300 changes (such as faults and new leaders) or the last 60 virtual seconds, whichever is longer.

@@ -1,0 +1,39 @@
+"""Registers the IPython hooks that show a note about a mistake in a cell.
+
+``import groupkit`` loads this module, so the modules that look for mistakes are imported only when they are needed.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from groupkit.internal.notes import hint
+
+
+@cache
+def explain_mistakes(shell: Any) -> None:
+    """Registers the hooks. Only the first call has an effect."""
+    shown: set[str] = set()
+
+    def check_sleeps(info: Any) -> None:
+        source = getattr(info, "raw_cell", None) or ""
+        if "sleep" in source:
+            from groupkit.cluster.notebook.real_sleeps import sleep_notes
+
+            for text in sleep_notes(source, shell.user_ns):
+                if text not in shown:
+                    shown.add(text)
+                    hint(text)
+
+    def on_cell_end(result: Any) -> None:
+        check_sleeps(getattr(result, "info", None))  # The cell may have created its cluster itself.
+        error = getattr(result, "error_in_exec", None)
+        if isinstance(error, Exception):
+            from groupkit.cluster.notebook.advice import advice_for
+
+            if text := advice_for(error):
+                hint(text)
+
+    shell.events.register("pre_run_cell", check_sleeps)  # A loop that polls with ``sleep`` may never end.
+    shell.events.register("post_run_cell", on_cell_end)
