@@ -29,6 +29,7 @@ export class RequestForm {
 
     this.mode = h("select", { "aria-label": "Write or read", "data-do": "mode", onchange: () => this.changeMode() });
     this.kind = h("select", { "aria-label": "Kind of request", "data-do": "kind", onchange: () => this.changeKind() });
+    this.kind.hidden = true;
     this.peer = h("select", { "aria-label": "Peer that receives the request", "data-do": "receiver" });
     this.inputs = h("div", { class: "gk-form-fields" });
     this.send = h("button", { type: "button", "data-do": "send", onclick: () => this.submit() }, "Send");
@@ -194,6 +195,7 @@ export class RequestForm {
     const { store, refusal, offer } = this;
     if (store.isReadOnly) return [{ state: "note", text: "This is the past. Press Back to now to send a request." }];
     if (refusal) return [{ state: "failed", text: `Not sent: ${refusal.text}` }];
+    if (!offer && !this.kind.length) return [{ state: "note", text: "Waiting for the kernel…" }];
     if (offer?.advice) return [{ state: "note", text: offer.advice }];
     if (!store.outcomes.length) return [{ state: "note", text: "Press Enter to send. The result appears here." }];
     const isPaused = store.paused && !store.autopause?.waiting;

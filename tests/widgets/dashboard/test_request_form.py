@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import random
+import re
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from decimal import Decimal
@@ -19,6 +20,7 @@ from groupkit_widgets.dashboard.forms.field_text import parse, text_of
 from groupkit_widgets.dashboard.forms.offers import modes_of
 from groupkit_widgets.dashboard.forms.outcomes import outcomes_of
 from tests.helpers import virtual
+from tests.repository.tree import ROOT
 from tests.seeds import seeds
 from tests.widgets.dashboard.wire import Wire, click
 
@@ -236,7 +238,7 @@ async def test_invalid_or_refused_input_submits_nothing():
     viewer = await Viewer().start(machine=Parcels)
     for change, culprit, text in [
         ({"price": "ten"}, "price", "price must be a number, not 'ten'"),
-        ({"to.city": " "}, "to.city", "to.city is empty: type text"),
+        ({"to.city": " "}, "to.city", "fill in to.city (text)"),
         ({"note": "x" * 10_001}, "note", "note is longer than 10,000 characters: use a cell"),
         ({"price": "-1"}, None, "the price must not be negative"),
         ({"parcel": "?"}, None, "ValueError: name the parcel"),
@@ -259,6 +261,35 @@ async def test_stranded_write_waits_beside_its_rival_until_its_peer_is_killed():
     await viewer.cluster.clock.advance(0.1)
     (request, state, text), (other, _, _) = viewer.lines
     assert (request, state, other) == ("first at a", "failed", "second at b") and text.startswith("OutcomeUnknown: ")
+
+
+@virtual
+async def test_declared_base_class_offers_its_subclasses():
+    class Command:
+        pass
+
+    @dataclass(frozen=True, slots=True)
+    class Tag(Command):
+        names: [str]
+
+    class Tags(Journal):
+        commands = Command
+
+    viewer = await Viewer().start(machine=Tags)
+    assert [template["title"] for template in (await viewer.form())["templates"]] == ["Tag"]
+    await viewer.send({"names": "(a, b)"})
+    assert viewer.seen == [Tag(("a", "b"))]
+
+
+@virtual
+async def test_bank_in_the_manual_survives_misspelt_accounts():
+    page, names = (ROOT / "docs" / "machines.md").read_text(encoding="utf-8"), {"__name__": __name__}
+    exec(re.search(r"# bank.py.*?(?=```)", page, re.DOTALL)[0], names)
+    viewer = await Viewer().start(machine=names["Bank"])
+    await viewer.send({"request": "1", "payer": "anne", "payee": "bob", "amount": "5"})
+    await viewer.send({"request": "2", "payer": "ann", "payee": "bobby", "amount": "5"})
+    assert [text for _, _, text in viewer.lines] == ["False (index 2)", "False (index 1)"]
+    assert all(peer.node.machine.balances == {"ann": 100, "bob": 100} for peer in viewer.cluster)
 
 
 # -- reads

@@ -21,7 +21,7 @@ from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
 from types import NoneType, SimpleNamespace, UnionType
-from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 from uuid import UUID
 
 from groupkit.plain import short_repr, short_str
@@ -75,7 +75,8 @@ def parameters_of(function: Any) -> list[inspect.Parameter]:
     for parameter in inspect.signature(function).parameters.values():
         hint = parameter.empty
         with suppress(Exception):  # Each one is resolved separately, so that one unknown name does not affect the rest.
-            hint = get_type_hints(SimpleNamespace(__annotations__={"hint": parameter.annotation}), names)["hint"]
+            holder = SimpleNamespace(__annotations__={"hint": parameter.annotation})
+            (hint,) = set(get_type_hints(holder, names).values())  # The set rejects an invalid hint such as [str].
         if parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             parameters.append(parameter.replace(annotation=hint))
     return parameters
@@ -140,7 +141,7 @@ def _description(kind: Any) -> str:
 
 
 def _container_of(kind: Any) -> Any:
-    origin = get_origin(kind) or kind
+    origin = dict if is_typeddict(kind) else get_origin(kind) or kind
     return origin if origin in BRACKETS else CONCRETE_TYPES.get(origin)
 
 
@@ -218,7 +219,7 @@ def _parse_as(text: str, kind: Any) -> Any:
 def _unquoted(text: str) -> str:
     if not re.fullmatch(QUOTED, text):
         return text
-    with warnings.catch_warnings(action="ignore"):  # about an unknown escape, as in 'C:\data'
+    with warnings.catch_warnings(action="ignore"):  # about an unknown escape sequence
         return str(ast.literal_eval(text))  # The text is a single string literal.
 
 

@@ -63,7 +63,7 @@ class Field:
                 return EMPTY
             if self._allows_none:
                 return None
-            raise InvalidInput(f"{self.name} is empty: type {description_of(self.hint)}", self.name)
+            raise InvalidInput(f"fill in {self.name} ({description_of(self.hint)})", self.name)
         if len(text) > MAX_TEXT_LENGTH:
             raise InvalidInput(f"{self.name} is longer than {MAX_TEXT_LENGTH:,} characters: use a cell", self.name)
 
@@ -159,9 +159,9 @@ def templates_of(declared: Sequence[Any], examples: Sequence[Any], name: str) ->
         shapes.setdefault(_shape_of(example), []).append(example)
     whole_values = shapes.pop("", [])
 
-    templates = []
-    for kind in filter(is_record, dict.fromkeys(declared)):
-        templates.append(Template(class_name(kind), kind.__name__, _record(kind, shapes.pop(class_name(kind), []))))
+    declared = [kind for base in declared for kind in _with_subclasses(base)]
+    records = {class_name(kind): kind for kind in declared if is_record(kind)}  # A rerun cell's class wins.
+    templates = [Template(key, kind.__name__, _record(kind, shapes.pop(key, []))) for key, kind in records.items()]
     templates += [_from_examples(shape, same_shape) for shape, same_shape in shapes.items()]
 
     hints = tuple(kind for kind in declared if not is_record(kind))
@@ -169,6 +169,15 @@ def templates_of(declared: Sequence[Any], examples: Sequence[Any], name: str) ->
     if hints:
         templates.append(Template("", "Other", Field(name, hints, whole_values)))
     return templates
+
+
+def _with_subclasses(base: Any) -> list[Any]:
+    """Returns ``base`` and the records that extend it, as for ``commands = Command``. A mere base class is omitted."""
+    if not isinstance(base, type) or base.__module__ in ("builtins", "typing"):
+        return [base]
+    records = [kind for child in base.__subclasses__() for kind in _with_subclasses(child) if is_record(kind)]
+    has_fields = is_record(base) and parameters_of(base)
+    return [*records, base] if has_fields or not records else records
 
 
 def _shape_of(example: Any) -> str:
