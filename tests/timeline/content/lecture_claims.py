@@ -14,7 +14,7 @@ from tests.timeline.content.experiment_claims import NAMES, REASONS
 from tests.timeline.content.lectures import POLL_INTERVAL
 from tests.timeline.content.summary_claims import ELAPSED, HELD, TIME, names_in, rounds_to
 
-REQUEST = r"(?:write Sell \d+|read sold) at \w"
+REQUEST = r"(?:write “Sell \d+”|read “sold”) at \w"
 OUTCOME = r"(returned \d+|committed|still waiting|failed|had an unknown outcome)"
 
 
@@ -82,10 +82,10 @@ class LectureReader:
                 r"handover to (\w) (?:failed|has not taken effect)",
                 lambda peer: peer not in after.serving or len(self.outages),
             ),
-            (r"write Sell (\d+) was retried and committed twice", self.was_sold_twice),
+            (r"write “Sell (\d+)” was retried and committed twice", self.was_sold_twice),
             (rf"the attempt at (\w) {OUTCOME}, and the retry at (\w) {OUTCOME}", self.was_retried),
             (rf"(earlier )?(stale )?({REQUEST}) {OUTCOME}", self.had_outcome),
-            (r"(\w) had not applied the acknowledged write Sell (\d+)(, among others)?", self.had_missed),
+            (r"(\w) had not applied “Sell (\d+)”(, among other writes)?", self.had_missed),
             (rf"(\d) writes? {OUTCOME}", self.counted_writes),
             (rf"the write took {TIME}", lambda time: any(rounds_to(time, one) for one in self.durations(self.start))),
             (r"a higher term deposed (\w)", self.was_deposed),
@@ -94,7 +94,7 @@ class LectureReader:
             (r"an election failed(?: because (.*))?", lambda why: self.election_failed(REASONS[why])),
             (r"(?:a )?split vote", lambda: self.election_failed("split_vote")),
             (rf"{NAMES} \w+ refused (?:a vote|votes): \w+ logs? \w+ behind", self.were_refused),
-            (r"no majority", self.lacks_majority),
+            (r"(?:still )?no majority", self.lacks_majority),
             (r"no outage", lambda: self.outages.empty and after.serving),
             (r"(\w) still leads", lambda peer: before.serving == after.serving == {peer}),
             (rf"{NAMES} still believes? that \w+ leads?", lambda who: names_in(who) == after.leaders - after.serving),
@@ -122,7 +122,7 @@ class LectureReader:
     def requests(self):
         reads = self.timeline.queries()
         frame = pd.concat([self.timeline.commands(), *([reads] if len(reads) else [])], ignore_index=True)
-        return frame.assign(ended=frame.submitted + frame.waited)
+        return frame.assign(ended=frame.submitted + frame.waited).sort_values("ended")
 
     def durations(self, start, end=None):
         frame = self.requests

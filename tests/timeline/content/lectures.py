@@ -72,6 +72,9 @@ class Lecture:
         faults = [self.kill, self.kill_several, self.freeze, self.isolate, self.split, self.slow_disk, self.degrade]
         others = [self.bounce, self.hand_over, self.write, self.race, self.retry, self.kill_and_write]
         frequent = [self.read, self.restart, self.recover]
+        if self.running and self.random.random() < 0.2:  # With autopause, no time passes after a weak read.
+            frequent.remove(self.read)
+            await self.cluster[self.victim()].group.query("earlier", consistency="weak")
         pattern = None
         while pattern is None:
             pattern = await self.random.choice([*faults, *others, *frequent * 3] if self.running else frequent)()
@@ -166,7 +169,7 @@ class Lecture:
     async def write(self, ticket=None, **options):
         peer, ticket = self.random.choice(self.names), ticket or len(self.calls) + 1
         group = self.cluster[peer].group
-        return self.call(f"write Sell {ticket} at {peer}", lambda: group.execute(Sell(ticket), **options))
+        return self.call(f"write “Sell {ticket}” at {peer}", lambda: group.execute(Sell(ticket), **options))
 
     async def race(self):
         return rf"(?=.*{await self.write()})(?=.*{await self.write()})|[12] write"
@@ -175,9 +178,9 @@ class Lecture:
         ticket = len(self.calls) + 1
         await self.write(ticket, timeout=0.005)
         await self.ledger_sleep(0.1)
-        return rf".*{await self.write(ticket)}|write Sell {ticket} was retried|[12] write"
+        return rf".*{await self.write(ticket)}|write “Sell {ticket}” was retried|[12] write"
 
     async def read(self):
         peer, consistency = self.random.choice(self.names), self.random.choice(["weak", "weak", "strong"])
         group = self.cluster[peer].group
-        return "(stale )?" + self.call(f"read sold at {peer}", lambda: group.query("sold", consistency=consistency))
+        return "(stale )?" + self.call(f"read “sold” at {peer}", lambda: group.query("sold", consistency=consistency))

@@ -136,7 +136,7 @@ async def test_shorter_wordings_drop_details_before_they_drop_the_action():
 @virtual
 async def test_request_that_failed_in_an_earlier_outage_is_not_the_result_of_a_later_write():
     cluster = await played("kill d; feed; 15; write; 15")
-    assert sent_headlines(cluster)[-1] == "Write +1 at c returned 1"
+    assert sent_headlines(cluster)[-1] == "Write “+1” at c returned 1"
 
 
 @pytest.mark.parametrize("count", [3, 4])
@@ -203,7 +203,7 @@ def sent_headlines(cluster):
 async def test_headline_of_an_incident_is_about_it_even_if_its_period_shows_a_worse_one():
     cluster = await played("kill d; 15; write; 15; restart d; 15")
     crash, write, restart = sent_headlines(cluster)
-    assert crash.startswith("Leader d killed: ") and write == "Write +1 at c returned 1"
+    assert crash.startswith("Leader d killed: ") and write == "Write “+1” at c returned 1"
     assert restart == "Peer d restarted: d caught up on 1 entry"
 
 

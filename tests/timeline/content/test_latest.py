@@ -60,10 +60,10 @@ HEADLINES = {
     "isolate a | kill a": "Peer a killed: *",
     "client d | kill a": "Follower a killed: no request failed; d still leads",
     "client a | isolate a": "Follower a isolated: client * so far / *",
-    "client a | isolate a | kill b": "Follower b killed: * / *lient * so far. *",
+    "client a | isolate a | kill b": "Follower b killed: * / *lient * so far.*",
     "client": "Client started: no request failed; d still leads",
     "kill a b c": "Followers a, b and c killed: no majority, outage for about # s so far",
-    "kill a b c | restart a": "Peer a restarted: * / The outage began when a, b and c were killed. Still in *",
+    "kill a b c | restart a": "Peer a restarted: * / The outage began when a, b and c were killed.",
     "kill a; freeze b; isolate c; drift e 1.1": "Follower a killed and * frozen and * isolated and drifting *: *",
     "kill a; freeze b | recover": "Peer a restarted and peer b thawed: no outage; d still leads",
     "kill a; drift b 1.1; cut b c | write d": "* / The write took # ms. Still in effect: 3 earlier faults.",
@@ -81,25 +81,31 @@ HEADLINES = {
     "add_peer f | kill f | replace f e": "Change of the voters * / *",
     "add_peer f | replace f e": "Peer f replaced e as a voter: no outage; d still leads",
     "kill a | write d | kill d; restart a; 0.3; timeout_now a": "* / *Peer a was refused a vote: its log was behind.*",
-    "write a | write a": "Write +1 at a returned 2 / The write took # ms.",
-    "write a; write d": "Write +1 at d returned 1; write +1 at a returned 2",
-    "write a; write a; read b": "2 writes committed and 1 read answered / The last: read Value at b returned 0.",
+    "write a | write a": "Write “+1” at a returned 2 / The write took # ms.",
+    "write a; write d": "Write “+1” at d returned 1; write “+1” at a returned 2",
+    "write a; write a; read b": "2 writes committed and 1 read answered / The last: read “Value” at b returned 0.",
+    "isolate e | write a | read e; heal": "Peer e reconnected: e caught up on 1 entry",
+    "isolate e | write a | read e; recover": "Peer e reconnected: *caught up*",
+    "read a; read b; write c": "Write “+1” at c returned 1 / *",
+    "isolate e | write a | read e; read d": "Stale read “Value” at e returned 0; read “Value” at d returned 1 / *",
+    "write a; 1; kill b": "Follower b killed: no * / Earlier write “+1” at a returned 1.",
+    "kill a b c | freeze e": "Peer e frozen: still no majority, * / The outage began when *",
     "batch a": "Write of 3 commands at a committed / *",
-    "kill a; write b": "Follower a killed: write +1 at b returned 1 / The write took # ms.",
-    "kill d; 3; write b": "Leader d killed: ? elected after * / Write +1 at b returned 1.",
-    "kill a | read a": "Read Value at a failed / Reason: a is down. *",
-    "write a | read b strong": "Read Value at b returned 1",
-    "write a | isolate e | read e": "Read Value at e returned 1 / *",
-    "isolate e | write a | read e": "Stale read Value at e returned 0 / Peer e had not applied the * write +1. *",
-    "isolate e | batch a | read e": "Stale read * write +1, among others. *",
-    "write a 0.001 | write b": "Write +1 was retried and committed twice / The attempt at a * retry at b returned 2.",
-    "write a | isolate d; write d 0.1 | write b": "Write +1 at b returned 2 / *",
+    "kill a; write b": "Follower a killed: write “+1” at b returned 1 / The write took # ms.",
+    "kill d; 3; write b": "Leader d killed: ? elected after * / Write “+1” at b returned 1.",
+    "kill a | read a": "Read “Value” at a failed / Reason: a is down.",
+    "write a | read b strong": "Read “Value” at b returned 1",
+    "write a | isolate e | read e": "Read “Value” at e returned 1 / *",
+    "isolate e | write a | read e": "Stale read “Value” at e returned 0 / Peer e had not applied “+1”.",
+    "isolate e | batch a | read e": "Stale read * “+1”, among other writes.",
+    "write a 0.001 | write b": "Write “+1” was retried and committed twice / The attempt at a * retry at b returned 2.",
+    "write a | isolate d; write d 0.1 | write b": "Write “+1” at b returned 2 / *",
 }
 WITHOUT_SAFEGUARDS = {
     "split de": "Leader d and peer e split off: * / Peer d still believes that it leads.",
-    "split de | write d | write a": "Write +1 at a returned 1 / Earlier write +1 at d still waiting. *",
+    "split de | write d | write a": "Write “+1” at a returned 1 / Earlier write “+1” at d still waiting. *",
     "split de | heal": "Network healed: d stepped down*",
-    "split de | write d | write a | heal": "Network healed: d and e discarded 1 * / Earlier write +1 at d failed. *",
+    "split de | write d | write a | heal": "Network healed: d and e discarded 1 * / Earlier write “+1” at d failed. *",
     "isolate b | heal": "Peer b reconnected: a higher term deposed d; ? elected after *",
 }
 
@@ -126,7 +132,7 @@ async def test_read_of_a_key_is_stale_only_if_a_write_to_that_key_is_missing(key
 @virtual
 async def test_headline_of_a_users_protocol_claims_only_what_that_protocol_records():
     assert_reads(await last_headline("kill a", node=Echo), "Peer a killed")
-    assert_reads(await last_headline("ask a", node=Echo), "Request ping at a returned 'pong'")
+    assert_reads(await last_headline("ask a", node=Echo), "Request “ping” at a returned 'pong'")
     assert_reads(await last_headline("kill a b c", node=textbook.Raft), "* killed: no majority, outage for *")
 
 

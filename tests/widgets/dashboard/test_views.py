@@ -75,7 +75,7 @@ def test_chart_of_the_latest_activity_keeps_a_failover_visible_after_a_later_wri
         shown = chart(Tab(plot=TimelinePlot(cluster)))
         low, high = shown["period"]
         assert low < 20 + delay < high < cluster.clock.now
-        assert (low < 20) == keeps_failover and shown["headline"].startswith("Write +1")
+        assert (low < 20) == keeps_failover and shown["headline"].startswith("Write “+1”")
 
     in_wall_time(main)
 
@@ -387,7 +387,7 @@ def test_stale_read_is_marked_and_heads_a_short_run_that_never_settled():
         cluster.restart("a")
         await cluster["a"].group.query(Counter.Value(), consistency="weak")
         shown = chart(Tab(plot=TimelinePlot(cluster)))
-        assert shown["headline"] == "Peer a restarted: stale read Value at a returned 0"
+        assert shown["headline"] == "Peer a restarted: stale read “Value” at a returned 0"
         assert shown["marks"] == [[20, "stale read at a"]]
 
     in_wall_time(main)

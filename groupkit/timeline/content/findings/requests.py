@@ -20,8 +20,10 @@ from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.responses import RequestKind
 from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.content.user_calls import REQUEST_VERBS
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
+from groupkit.timeline.schema import CALLED_AT, KIND, TIME, is_builtin_raft
+from groupkit.timeline.verbs import DESCRIPTIONS
 
 # Only this many of the newest items are kept or examined, so that a busy task cannot slow down a live chart.
 MAX_REQUESTS: Final = 200
@@ -29,6 +31,7 @@ MAX_STALE_READS: Final = 20
 MAX_ACKNOWLEDGED: Final = 1000
 MAX_ROWS_BEFORE_RETRY: Final = 5000
 
+ACTING_VERBS: Final = frozenset({*REQUEST_VERBS, *DESCRIPTIONS, "client", "stop_client", "add_peer", "leave", "at"})
 _KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered", "committed", "applied"})
 
 
@@ -138,7 +141,26 @@ def requests_in(window: Window) -> list[Request]:
             case (_, time, "offline", "query", peer, query, *_):
                 found.append(Request("read", 0, peer, [query], time, time, "offline", ("is_down", peer)))
     inside = [request.as_of(window.end) for request in found if request.start <= window.end]
-    return sorted((request for request in inside if request.end >= window.start), key=attrgetter("start"))
+    inside = sorted((request for request in inside if request.end >= window.start), key=attrgetter("start"))
+    superseded = [request for request in inside if request.start >= window.start][: _superseded_reads(window)]
+    return [request for request in inside if request not in superseded]
+
+
+def _superseded_reads(window: Window) -> int:
+    """Returns how many weak reads a window begins with, or 0 if the user has done nothing else in it.
+
+    A weak read takes no time and has no play-out, so the user's next experiment begins at the same virtual time.
+    """
+    inputs, key = window.run.recorder.inputs, itemgetter(CALLED_AT)
+    first, last = bisect_left(inputs, window.start, key=key), bisect_right(inputs, window.end, key=key)
+    count = 0
+    for call in inputs[first : min(last, first + MAX_REQUESTS)]:
+        match call:
+            case (_, _, "query", _, _, "weak") | (_, _, "offline", "query", _, _, "weak"):
+                count += 1
+            case (_, _, verb, *_) if verb in ACTING_VERBS:
+                return count
+    return 0
 
 
 def committed_first_attempt(run: Recording, retry: Request) -> Request | None:

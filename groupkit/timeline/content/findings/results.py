@@ -107,6 +107,15 @@ def catch_up(window: Window, experiment: Experiment) -> Lag | None:
     return None
 
 
+def grew_after_repair(window: Window, lag: Lag) -> bool:
+    """Whether the group committed further entries before all peers of a ``catch_up`` had made up their lag."""
+    group = present_of(window.run.recorder).group
+    position = bisect_right(group.times, lag.time)
+    if position == len(group.times):
+        return False
+    return any(_index(window, peer, group.times[position]) < group.at(lag.time) for peer in lag.entries)
+
+
 def _lags_at_returns(window: Window, experiment: Experiment) -> Iterator[Lag]:
     group = present_of(window.run.recorder).group
     for action in experiment.actions:

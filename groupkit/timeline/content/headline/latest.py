@@ -1,7 +1,7 @@
 """Writes the headline of one incident, for a live chart. For example::
 
     Network healed: a and b discarded 1 uncommitted entry               <- what was done, and its main result
-    The earlier write Book C3 Dave at a failed. Peer a stepped down.    <- at most two further facts
+    Earlier write “Book C3 Dave” at a failed. Peer a stepped down.      <- at most two further facts
 
 The window begins with the incident, so every action in it is named. What earlier incidents left behind, such as a fault
 or a stuck client, appears only in the second line. ``_Story.results`` lists the results in order of importance.
@@ -53,10 +53,11 @@ def latest_headline(window: Window) -> Headline:
     if not (done or main):
         return headline_of(*window, is_live=True)
 
-    others = sorted((one for one in results if one is not main and one.sentence), key=attrgetter("is_routine"))
+    others = [result for result in results if result is not main and result.sentence]
+    notable = [result for result in others if not result.is_routine]
     is_out = bool(main and main.outage and main.outage.open)
-    if is_out:  # The line about the group's health lists the faults, and the text above the chart must stay short.
-        others = [result for result in others[:1] if not result.is_routine]
+    # During an outage, the warning about the group's health takes a line of its own.
+    others = notable[:1] if is_out else notable or others
     facts = [capitalised(result.sentence, run) for result in others[:MAX_FACTS]]
     return Headline(
         kind="none",
@@ -89,8 +90,12 @@ class _Story:
         self._leader = mechanisms.leader_at(self._run, window.end)
 
         in_progress = requests_in(window)
-        self._requests = [request for request in in_progress if request.start >= window.start]
-        self._earlier_requests = [request for request in in_progress if request.start < window.start]
+        acted_at = self._actions[0].start if self._actions else window.start
+        # A request that had ended by the first action is not one of its results.
+        self._earlier_requests = [
+            one for one in in_progress if one.start < window.start or one.start < one.end <= acted_at
+        ]
+        self._requests = [request for request in in_progress if request not in self._earlier_requests]
 
     def openings(self) -> list[str]:
         """Returns the wordings of the actions, the longest first, or an empty list if there was no action."""
@@ -123,7 +128,7 @@ class _Story:
             *background,
             *(general.election() if self._elects_leaders and not self._is_handover else ()),
             *general.catch_up(),
-            *(() if own or anomalies else general.errors()),
+            *(errors._replace(is_routine=bool(outage)) for errors in general.errors() if not (own or anomalies)),
             *self._lag(),
             *many,
             *self._calm(),
@@ -173,10 +178,15 @@ class _Story:
 
     def _with_mechanism(self, result: Result, outage: Outage) -> Result:
         brief = result.phrases[-1]
+        is_older = outage.start < self._window.start
         if outage.open and mechanisms.lacks_majority(self._window):
-            return result._replace(phrases=[f"no majority, {brief}", brief])
+            return result._replace(phrases=[f"{'still ' * is_older}no majority, {brief}", brief])
+        if is_older and not outage.open and outage.end <= self._window.end:
+            # In "c restarted: a elected after 5 s", the time would seem to count from the restart.
+            ended = f"outage ended after {service.outage_length(outage, is_live=True)}"
+            return result._replace(phrases=[result.phrases[0], ended])
         deposed = mechanisms.leader_at(self._run, outage.start - TIME_TOLERANCE)
-        if outage.reason == "later_term" and outage.start >= self._window.start and deposed:
+        if outage.reason == "later_term" and not is_older and deposed:
             explained = [f"a higher term deposed {deposed}; {phrase}" for phrase in result.phrases]
             return result._replace(phrases=[*explained, brief])
         return result
@@ -231,7 +241,8 @@ class _Story:
             return None
         action = (slowing or self._actions)[-1]
         end = min(action.end, self._window.end) if action.kind is ActionKind.FAULT else self._window.end
-        return mechanisms.speeds_around(self._run, action.start, end)
+        # A handover is dated by its election, but delays requests from the time at which it is requested.
+        return mechanisms.speeds_around(self._run, self._window.start if self._is_handover else action.start, end)
 
     def _change_of_speed(self) -> Iterator[Result]:
         speeds = self._speeds()

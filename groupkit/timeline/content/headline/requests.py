@@ -1,4 +1,4 @@
-"""Words the user's own requests with their outcomes, as in "write Book C3 Erin at e returned 'ok'"."""
+"""Words the user's own requests with their outcomes, as in "write “Book C3 Erin” at e returned 'ok'"."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ def anomalies(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
     """Yields the last stale read or twice-committed write among the requests, if any, followed by its explanation."""
     for request in reversed(requests):
         if request.missed:
-            yield _result(request, [request_text(run, request, length) for length in LABEL_LENGTHS])
-            *others, last = request.missed
-            writes = f"the acknowledged write {command_label(last, LABEL_LENGTHS[0])}{', among others' * bool(others)}"
+            yield _result(request, _phrases(run, [*dict.fromkeys([request, requests[-1]])]))
+            first, *others = request.missed
+            writes = f"“{command_label(first, LABEL_LENGTHS[0])}”{', among other writes' * bool(others)}"
             yield _remark(request, f"Peer {request.peer} had not applied {writes}")
             return
-        if request in requests[-MAX_NAMED_REQUESTS:] and (first := committed_first_attempt(run, request)):
+        if request in requests[-MAX_NAMED_REQUESTS:] and (attempt := committed_first_attempt(run, request)):
             labels = [command_label(request.values[0], length) for length in LABEL_LENGTHS]
-            yield _result(request, [f"write {label} was retried and committed twice" for label in labels])
+            yield _result(request, [f"write “{label}” was retried and committed twice" for label in labels])
             retry = f"the retry at {request.peer} {_outcome_text(run, request, LABEL_LENGTHS[0])}"
-            yield _remark(request, f"The attempt at {first.peer} had an unknown outcome, and {retry}")
+            yield _remark(request, f"The attempt at {attempt.peer} had an unknown outcome, and {retry}")
             return
 
 
@@ -54,7 +54,7 @@ def outcomes(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
 
     # Of two concurrent writes, the one that was committed first comes first.
     ordered = sorted(requests, key=lambda request: (request.start, not request.index, request.index))
-    phrases = ["; ".join(request_text(run, one, length, requests) for one in ordered) for length in LABEL_LENGTHS]
+    phrases = _phrases(run, ordered)
     yield _result(last, [*phrases, _counts_text(requests)] if len(requests) > 1 else phrases)
     if failed := next((request for request in requests if request.why), None):
         yield _remark(failed, f"Reason: {reason_text(failed.why)}")
@@ -67,11 +67,15 @@ def request_text(run: Recording, request: Request, most: int = LABEL_LENGTHS[0],
     """Describes one request. Its command and its result are each shortened to ``most`` characters."""
     if len(request.values) == 1:
         rivals = [value for other in others for value in other.values[:1]]
-        label = command_label(request.values[0], most, rivals)
+        label = f"“{command_label(request.values[0], most, rivals)}”"
     else:
         label = f"of {counted(len(request.values), 'command', ',')}"
     noun = "stale read" if request.missed else request.kind
     return f"{noun} {label} at {request.peer} {_outcome_text(run, request, most)}"
+
+
+def _phrases(run: Recording, requests: Sequence[Request]) -> list[str]:
+    return ["; ".join(request_text(run, one, length, requests) for one in requests) for length in LABEL_LENGTHS]
 
 
 def _outcome_text(run: Recording, request: Request, most: int) -> str:

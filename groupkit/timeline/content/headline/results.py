@@ -270,7 +270,9 @@ class Results:
         """Yields the peers that caught up after a repair."""
         if lag := results.catch_up(self._window, self._experiment):
             short = f"{named_peers(lag.entries)} caught up"
-            text = f"{short} on {_entries_text(lag)}"
+            # A live chart labels the largest lag, and a smaller count beside it would read as a contradiction.
+            omits_count = self._is_live and results.grew_after_repair(self._window, lag)
+            text = short if omits_count else f"{short} on {_entries_text(lag)}"
             yield Result(lag.time, lag.time, [text, short], about_peers(len(lag.entries), text))
 
     def final_lag(self) -> Iterator[Result]:
