@@ -62,6 +62,8 @@ def snapshot(widget, text, image):
     """Returns the static image, with the update from which ``static/replays.js`` draws the widget itself."""
     network = widget._network_ref()
     timelines[network.timeline.recorder] = network.timeline
+    if widget._writer is not None:
+        widget._writer.with_state_rows = "state" in (widget._show or ())
     messages = []
     widget.send = messages.append
     widget._restart_picture()
