@@ -136,12 +136,13 @@ class Scale:
         """Returns the distance in pixels between two values. It is negative if ``high`` is less than ``low``."""
         return (self.place(high) - self.place(low)) / self.unit
 
-    def ticks(self, apart: float, least: float = 0.0) -> list[float]:
-        """Returns round, non-negative tick values that are at least ``apart`` pixels apart.
+    def ticks(self, apart: float, least: float = 0.0, *, negative: bool = False) -> list[float]:
+        """Returns round tick values that are at least ``apart`` pixels apart.
 
-        ``least`` is the minimum difference between two tick values.
+        ``least`` is the minimum difference between two tick values. They are below 0 only if ``negative`` is true.
         """
-        return _round_values(max(0.0, self.low), self.high, max(least, apart * self.unit), least)
+        low = self.low if negative else max(0.0, self.low)
+        return _round_values(low, self.high, max(least, apart * self.unit), least)
 
 
 def _round_values(low: float, high: float, rough: float, least: float) -> list[float]:

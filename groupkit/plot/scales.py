@@ -34,7 +34,7 @@ class TickedScale(AxisScale):
         super().__init__(axis, first, last)
         self._axis = axis
 
-    def ticks(self, apart: float, least: float = 0.0) -> list[float]:
+    def ticks(self, apart: float, least: float = 0.0, *, negative: bool = False) -> list[float]:
         """Returns the visible ticks of the axis."""
         return [tick for tick in self._axis.get_majorticklocs() if self.low <= tick <= self.high]
 

@@ -14,11 +14,12 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.internal.colours import TERMS
-from groupkit.plain import cut, short_repr
+from groupkit.plain import cut, short_repr, stable_repr
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.scene import roles_of
 from groupkit.timeline.analysis.spans import RoleSpan
 from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.value_lines import numbers_of
 from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:
@@ -60,7 +61,7 @@ class ShownStates:
         # For each peer, the time of its first change after the plot's time range. Its last period ends at that time.
         self._next = {peer: next((time for time in recorded[peer] if time > end), math.inf) for peer in recorded}
         self._colours = _colours(list(self._periods.values()))
-        self.caption = f"changes too often to be shown: {drawable(', '.join(restless))}" if restless else ""
+        self.caption = drawable(_caption(timeline, restless)) if restless else ""
 
     def bars(self, span: RoleSpan) -> list[Bar]:
         """Returns the state bars for an interval in which a peer is up, or [] if it has no values to show."""
@@ -88,6 +89,16 @@ class ShownStates:
         if len(sentences) > MAX_SENTENCES:
             sentences[MAX_SENTENCES:] = [f"Later states that are left out: {len(sentences) - MAX_SENTENCES}."]
         return " ".join(sentences)
+
+
+def _caption(timeline: Timeline, restless: Sequence[str]) -> str:
+    """Returns the note about the omitted attributes, with a call that shows one of them."""
+    call = f"timeline.values({restless[0]!r})" if restless[0] != "term" else "timeline.status()"
+    for attribute, key in numbers_of(timeline.recorder):
+        if attribute in restless:
+            call = f"plot.values(timeline, {attribute!r}{'' if key is None else f', key={short_repr(key)}'})"
+            break
+    return f"changes too often to be shown: {', '.join(restless)}; see {call}"
 
 
 def _recorded(timeline: Timeline, peers: set[str]) -> dict[str, Moments]:
@@ -156,9 +167,16 @@ def _periods(moments: Moments, restless: Sequence[str]) -> list[_Period]:
     for time, shown in moments.items():
         values = {name: value for name, value in shown.items() if name not in restless}
         if not periods or values != periods[-1].values:
-            key = tuple(sorted((name, short_repr(value, WHOLE)) for name, value in values.items()))
+            key = tuple(sorted((name, short_repr(_in_order(value), WHOLE)) for name, value in values.items()))
             periods.append(_Period(time, key, values))
     return periods
+
+
+def _in_order(value: Any) -> Any:
+    """Returns ``value`` with its dicts sorted, so that equal values have the same text."""
+    if isinstance(value, dict):
+        return {key: _in_order(value[key]) for key in sorted(value, key=stable_repr)}
+    return type(value)(map(_in_order, value)) if type(value) in (list, tuple) else value
 
 
 def _colours(peers: Sequence[list[_Period]]) -> dict[Key, int]:

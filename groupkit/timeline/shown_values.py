@@ -13,7 +13,7 @@ from fractions import Fraction
 from numbers import Real
 from typing import Any, Final
 
-from groupkit.plain import Shown
+from groupkit.plain import Shown, decode, encode
 from groupkit.timeline.short_texts import value_text
 
 # Each row holds a full copy of a value, so a state machine's growing container would need quadratic time and memory.
@@ -81,6 +81,18 @@ def numbers_in(values: Iterable[tuple[str, Any]]) -> dict[str, float]:
             if number is not None and math.fabs(number) <= MAX_DRAWN_NUMBER:
                 numbers[label] = number
     return numbers
+
+
+def item_of(container: Any, key: Any) -> Any:
+    """Returns the item ``key`` of a dict, list or tuple, or None if there is no such item."""
+    if not isinstance(container, dict | list | tuple):
+        container = restored(container)
+    with suppress(IndexError, TypeError):
+        if isinstance(container, dict):  # In a loaded run, a key such as an ``Enum`` member is a placeholder.
+            return container[key] if key in container else container.get(decode(encode(key)))
+        if isinstance(container, list | tuple):
+            return container[key]
+    return None
 
 
 def label_of(name: str, key: object) -> str:

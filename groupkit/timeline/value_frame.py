@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from contextlib import suppress
 from typing import Any, Final
 
 import numpy as np
@@ -11,12 +10,12 @@ import numpy.typing as npt
 import pandas as pd
 
 from groupkit.internal.notes import hint
-from groupkit.plain import cut, decode, encode, short_repr
+from groupkit.plain import cut, short_repr
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.value_history import values_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import is_builtin_raft
-from groupkit.timeline.shown_values import MAX_ITEMS, TOO_LARGE, as_number, restored
+from groupkit.timeline.shown_values import MAX_ITEMS, TOO_LARGE, as_number, item_of, restored
 
 MAX_EXACT_INTEGER: Final = 2**53  # A float cannot hold every larger integer.
 
@@ -26,7 +25,7 @@ def values(
 ) -> pd.DataFrame:
     """Returns the DataFrame of an attribute, or of its item ``key``. ``make_frame`` chooses the times of the rows."""
     history = values_of(run.recorder)
-    _check_arguments(run, name, key, list(history.names))
+    check_arguments(run, name, key)
 
     # ``Steps`` holds integers, so each line holds positions in a table of values. Position 0 is a gap.
     table: list[Any] = [None]
@@ -37,7 +36,7 @@ def values(
             value = dict(shown).get(name)
             if key is not None:
                 exceeds_limit |= value == TOO_LARGE
-                value = _item(value, key)
+                value = item_of(value, key)
             value = restored(value)
             if not _is_equal(value, table[line.values[-1]]):
                 line.put(time, len(table))
@@ -54,7 +53,9 @@ def values(
     return frame
 
 
-def _check_arguments(run: Recording, name: object, key: object, known: list[str]) -> None:
+def check_arguments(run: Recording, name: object, key: object) -> None:
+    """Raises an error unless ``name`` is a recorded attribute, and ``key`` could be one of its keys."""
+    known = values_of(run.recorder).names
     recorded = f". The recorded attributes are {', '.join(map(repr, known))}" if known else ""
     if not isinstance(name, str):
         raise TypeError(f"name must be the name of one attribute in shows, not {short_repr(name)}{recorded}")
@@ -76,18 +77,6 @@ def _check_arguments(run: Recording, name: object, key: object, known: list[str]
     else:
         advice = f"write {shows} in the class of your node, and create the cluster again"
     raise ValueError(f"{name!r} was not recorded{recorded}. To record an attribute or a property, {advice}")
-
-
-def _item(container: Any, key: Any) -> Any:
-    """Returns the item ``key`` of a dict, list or tuple, or None if there is no such item."""
-    if not isinstance(container, dict | list | tuple):
-        container = restored(container)
-    with suppress(IndexError, TypeError):
-        if isinstance(container, dict):  # In a loaded run, a key such as an ``Enum`` member is a placeholder.
-            return container[key] if key in container else container.get(decode(encode(key)))
-        if isinstance(container, list | tuple):
-            return container[key]
-    return None
 
 
 def _report_unknown_key(name: str, key: object, recorded: Iterable[Any]) -> None:

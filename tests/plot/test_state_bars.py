@@ -99,7 +99,8 @@ def test_figure_and_its_alt_text_include_the_shown_attributes():
     figure = views(2, 2, "$x^$").plot(ax=Figure(figsize=(9, 3))).figure
     figure.draw_without_rendering()
     texts = {text.get_text() for text in figure.findobj(Text)}
-    assert {"view=0, status=normal", r"view=1, status=\$x^\$", "changes too often to be shown: ticks"} <= texts
+    assert {"view=0, status=normal", r"view=1, status=\$x^\$"} <= texts
+    assert "changes too often to be shown: ticks; see plot.values(timeline, 'ticks')" in texts
     assert "up" not in texts and "From 2 s, a has view=1, status=$x^$." in alternative(figure)
 
 

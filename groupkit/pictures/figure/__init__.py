@@ -15,4 +15,6 @@ The commit index chart:
 - ``canvas.py`` converts indexes to curves, and keeps track of the space that is free for labels.
 - ``lags.py``, ``history_labels.py``, ``fall_marks.py`` and ``line_marks.py`` add further lines, symbols and labels.
 - ``layers.py`` holds the resulting shapes in drawing order.
+
+``value_lane.py`` draws a number from ``shows`` in place of that chart.
 """

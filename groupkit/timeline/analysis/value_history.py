@@ -9,13 +9,15 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final
+from collections.abc import Hashable, Sequence
+from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.plain import Shown
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import PeerState
 from groupkit.timeline.schema import KIND, PEER, TIME, VALUE_KINDS
-from groupkit.timeline.shown_values import Values
+from groupkit.timeline.shown_values import MAX_DRAWN_KEYS, Values, as_number, restored
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -36,6 +38,13 @@ class PeerValues:
         position = bisect_right(self.times, time)
         return self.values[position - 1] if position else GAP
 
+    def steps(self, start: float, end: float, samples: Sequence[float] | None = None) -> list[tuple[float, Values]]:
+        """Returns (time, values) for ``start`` and each change up to ``end``, or else for the times in ``samples``."""
+        if samples is not None:
+            return [(time, self.at(time)) for time in samples]
+        inside = slice(bisect_right(self.times, start), bisect_right(self.times, end))
+        return [(start, self.at(start)), *zip(self.times[inside], self.values[inside])]
+
     def put(self, time: float, values: Values) -> None:
         """Sets the values from ``time`` on. Of several changes at the same time, only the last is kept."""
         if self.times and self.times[-1] >= time:
@@ -46,12 +55,19 @@ class PeerValues:
 
 
 class ValueHistory:
-    """A reader that collects the values of all ``peers``, and the ``names`` of the attributes in order."""
+    """A reader that collects the values of all ``peers``, and finds out which of them are numbers."""
 
     def __init__(self) -> None:
         self.peers: dict[str, PeerValues] = defaultdict(PeerValues)
-        self.names: dict[str, None] = {}
+        # For each attribute, the keys of its numbers as an ordered set. The key of the attribute itself is None. The
+        # set is replaced by None once the attribute has been anything but None, a number or a small dict.
+        self.number_keys: dict[str, dict[Hashable, None] | None] = {}
         self._states: dict[str, PeerState] = defaultdict(PeerState)
+
+    @property
+    def names(self) -> list[str]:
+        """The names of the attributes, in order."""
+        return list(self.number_keys)
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -66,11 +82,27 @@ class ValueHistory:
         else:
             peer.take(row)
         if kind in VALUE_KINDS:
-            for attribute, _ in peer.values:
-                self.names[attribute] = None
+            for attribute, value in peer.values:
+                self._find_numbers(attribute, value)
 
         is_catching_up = peer.values_kind == "shown" and peer.committed < peer.reached
         self.peers[name].put(row[TIME], GAP if peer.role in ("", "down") or is_catching_up else peer.values)
+
+    def _find_numbers(self, attribute: str, value: Any) -> None:
+        keys = self.number_keys.setdefault(attribute, {})
+        if keys is None or value is None:
+            return
+
+        if type(value) is Shown:
+            value = restored(value)
+        if isinstance(value, dict) and len(value) <= MAX_DRAWN_KEYS:
+            keys.update((key, None) for key in value if key not in keys and as_number(value[key]) is not None)
+            if len(keys) > MAX_DRAWN_KEYS:
+                self.number_keys[attribute] = None
+        elif as_number(value) is not None:
+            keys[None] = None
+        else:
+            self.number_keys[attribute] = None
 
 
 values_of = ReaderCache(lambda _: ValueHistory(), with_derived).of

@@ -16,6 +16,7 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
   ``rests.py`` remembers when each play-out ended, because that also ends an incident.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.
+- ``value_lines.py``: the numbers in ``shows`` as lines, and the other values as labels of the peers' rows.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: decides which peers share a row of the role chart.
 - ``feed.py``: the list of events shown in a widget. ``clients.py``: what each client is doing.
   ``returned_feeds.py`` uses that to keep a ``feed`` that has returned from counting as a stuck client.

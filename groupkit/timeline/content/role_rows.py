@@ -163,7 +163,7 @@ def role_texts(role: Role) -> list[str]:
 
 
 def _activity_texts(role: Role) -> list[str]:
-    kind, leader, term, title, _ = role
+    kind, leader, term, title, _, short_titles = role
     match kind:
         case "leads" if title:
             return [f"{title} in term {term}", title] if term else [title]
@@ -183,4 +183,4 @@ def _activity_texts(role: Role) -> list[str]:
         case "unknown":
             return ["earlier roles are not shown", "not shown"]
         case _:
-            return [title or kind]
+            return [title or kind, *short_titles]

@@ -17,6 +17,7 @@ export const FAULT_LANES = {
 };
 export const FOLLOWED_TIMEOUTS = 30;
 export const LEAD_TIMEOUTS = 2;
+export const MAX_LABEL_CHANGES = 12;
 export const MAX_OUTAGES = 100;
 export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;

@@ -177,11 +177,11 @@ export class Scale {
 
   /**
    * Returns round values for an axis, about `apart` pixels or more from each other. `least` is the smallest step in
-   * value.
-   * @type {(apart: number, least?: number) => number[]}
+   * value, and `lowest` is the lowest value.
+   * @type {(apart: number, least?: number, lowest?: number) => number[]}
    */
-  ticks(apart, least = 0) {
-    return roundValues(Math.max(0, this.low), this.high, Math.max(least, apart * this.unit), least);
+  ticks(apart, least = 0, lowest = 0) {
+    return roundValues(Math.max(lowest, this.low), this.high, Math.max(least, apart * this.unit), least);
   }
 }
 

@@ -13,12 +13,14 @@
 
 import { OLD_LEADER, faultLanes, harmLanes, laneShapes, leaderLane } from "./chart_lanes.js";
 import { View } from "./chart_view.js";
+import { selectorHeight } from "./curve_selector.js";
 import { headingMarkIn } from "./heading_mark.js";
 import { clamp, firstAfter } from "../base/drawing.js";
 import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../base/shapes.js";
 
 /** @import {Lane} from "./chart_lanes.js" */
 /** @import {ViewSetting} from "./chart_view.js" */
+/** @import {Lines} from "../run/shown_values.js" */
 /** @import {Shape} from "../base/shapes.js" */
 /**
  * A commit index over time.
@@ -87,7 +89,8 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  */
 /**
  * The data of a chart, from the time `first` to `now`. In a fork, `original` holds the bars of the original run.
- * @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], first: number, now: number}} Content
+ * If there are `values`, they are drawn instead of the commits; see curve_selector.js.
+ * @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], first: number, now: number, values?: Lines, hasSelector?: boolean}} Content
  */
 /** @typedef {[left: number, right: number]} Span */
 /**
@@ -141,6 +144,7 @@ export class Chart {
 
     this.ceiling = ceiling;
     this.top = top;
+    this.selectorTop = top - selectorHeight(view.content);
     this.bottom = bottom;
     this.lanes = lanes;
     this.row = row;
@@ -181,14 +185,15 @@ export function compactChart(setting, height, seen) {
 function compactPlaces(view, height) {
   const { content, time, detailed } = view;
   const axis = height - AXIS;
-  const leastPlot = content.commits ? LEAST_PLOT : 0;
+  const leastPlot = content.commits || content.values ? LEAST_PLOT : 0;
   const room = axis - 2 * SPACE - leastPlot;
   const usualRow = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
 
   // Discarded entries are harmless, so they appear only in close-ups. A violation is drawn in the plot, if there is
   // one, rather than in a lane.
   /** @type {(bar: Bar) => boolean} */
-  const hasLane = ({ look, subject }) => (look === "violation" ? !content.commits : subject !== "discard" || detailed);
+  const hasLane = ({ look, subject }) =>
+    look === "violation" ? !content.commits || Boolean(content.values) : subject !== "discard" || detailed;
   const lanesForFaults = Math.floor(room / usualRow) - (content.leaders ? OTHER_LANES : 1);
   const lanes = [
     ...view.leaderRows.map(leaderLane),
@@ -197,13 +202,20 @@ function compactPlaces(view, height) {
   ];
 
   const row = Math.floor(clamp((room + leastPlot / 2) / lanes.length, LEAST_ROW, usualRow));
-  return { ceiling: 0, top: SPACE, bottom: axis - row * lanes.length - SPACE, lanes, row, axis };
+  return {
+    ceiling: 0,
+    top: SPACE + selectorHeight(content),
+    bottom: axis - row * lanes.length - SPACE,
+    lanes,
+    row,
+    axis,
+  };
 }
 
 /** @type {(view: View, places: Places) => Iterable<Shape>} */
 function* compactShapes(view, { top, bottom, lanes, row, axis }) {
   yield* headingMarkIn(view, top, axis);
-  for (const { start, end, open } of view.content.commits ? view.outages : []) {
+  for (const { start, end, open } of view.content.commits || view.content.values ? view.outages : []) {
     const [left, right] = view.ends(start, end).map(Math.round);
     yield area(rectangle(left, top, right, bottom), open ? "red" : "band", 0.08);
   }

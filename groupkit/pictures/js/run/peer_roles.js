@@ -8,8 +8,8 @@
 import { MAX_ROLE_CHANGES, MAX_SINGLE_ROWS, TOLERATED_TIMEOUTS } from "../base/constants.js";
 import { firstAfter } from "../base/drawing.js";
 
-/** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean}} Role */
-/** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean, cause: string]} Change */
+/** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean, shortTitles?: string[]}} Role */
+/** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean, cause: string, shortTitles?: string[]]} Change */
 /**
  * `cause` says why the spell began: "elected", "stepped_down", "timed_out", "restarted" or "". It is "" for the first
  * spell of a row. A "restarted" spell is preceded by a "down" spell of length zero.
@@ -25,7 +25,14 @@ const UNKNOWN = { kind: "unknown", leader: null, term: null, title: "", isCutOff
 const DOWN = { ...UNKNOWN, kind: "down" };
 
 /** @type {(change: Change) => Role} */
-const roleOf = ([, kind, leader, term, title, isCutOff]) => ({ kind, leader, term, title, isCutOff });
+const roleOf = ([, kind, leader, term, title, isCutOff, , shortTitles]) => ({
+  kind,
+  leader,
+  term,
+  title,
+  isCutOff,
+  shortTitles,
+});
 
 /** @type {(one: Role, other: Role) => boolean} */
 export const isSameRole = (one, other) =>
@@ -228,7 +235,7 @@ export function roleTexts(role) {
 }
 
 /** @type {(role: Role) => string[]} */
-function activityTexts({ kind, leader, term, title }) {
+function activityTexts({ kind, leader, term, title, shortTitles = [] }) {
   switch (kind) {
     case "leads":
       if (title) return term ? [`${title} in term ${term}`, title] : [title];
@@ -250,6 +257,6 @@ function activityTexts({ kind, leader, term, title }) {
     case "unknown":
       return ["earlier roles are not shown", "not shown"];
     default:
-      return [title || kind];
+      return [title || kind, ...shortTitles];
   }
 }

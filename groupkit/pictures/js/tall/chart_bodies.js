@@ -2,13 +2,13 @@
 // tall_chart.js explains what a tall chart is, and describes its other parts. Lengths are in pixels.
 
 import { clientLanes } from "./client_lanes.js";
-import { curveShapes } from "./curve.js";
+import { selectorHeight } from "../chart/curve_selector.js";
 import { clamp } from "../base/drawing.js";
-import { indexTitle } from "./index_axis.js";
 import { leaderLanes, originalLanes } from "./leader_lanes.js";
 import { layOutRows, rowShapes } from "./peer_rows.js";
 import { SPACING } from "./tall_chart.js";
 import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./tall_faults.js";
+import { chosenCurve, valueSigns } from "./value_curve.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
@@ -37,31 +37,31 @@ const ROWS_SHARE = 0.25;
 /** @type {(view: TallView, options: {rows: PeerRow[], height: number, shownTime: number}) => Body} */
 export function rowsAboveCurve(view, options) {
   const rows = layOutRows(view, options.rows);
-  const marks = view.marks.filter(({ look }) => look !== "violation"); // Violations are drawn on the curve.
+  const gap = GAP + selectorHeight(view.content);
 
   /** @param {Places} places */
   function draw({ top, bottom }) {
-    const wanted = Math.min(ROWS_SHARE * options.height, bottom - top - GAP - LEAST_CURVE);
+    const wanted = Math.min(ROWS_SHARE * options.height, bottom - top - gap - LEAST_CURVE);
     const count = Math.max(1, rows.rows.length);
     const rowHeight = Math.floor(clamp(wanted, rows.leastHeight, rows.usualHeight) / count);
     const rowStrip = { top, bottom: top + rowHeight * count, rows: rows.rows };
-    const curveStrip = { top: rowStrip.bottom + GAP, bottom };
+    const curveStrip = { top: rowStrip.bottom + gap, bottom };
 
-    const curve = curveShapes(view, curveStrip, options.shownTime);
-    const shapes = [...rowShapes(view, rowStrip, rows), indexTitle(view.time, curveStrip.top), ...curve.shapes];
+    const curve = chosenCurve(view, curveStrip, options.shownTime);
+    const shapes = [...rowShapes(view, rowStrip, rows), ...curve.shapes];
     return { tints: curve.tints, shapes, rowStrip };
   }
 
   return {
-    leastHeight: rows.leastHeight + GAP + LEAST_CURVE,
-    usualHeight: rows.usualHeight + GAP + USUAL_CURVE,
+    leastHeight: rows.leastHeight + gap + LEAST_CURVE,
+    usualHeight: rows.usualHeight + gap + USUAL_CURVE,
     lanes: [
       ...originalLanes(view),
       ...lanesOfOtherFaults(view, rows.rows),
       ...clientLanes(view),
-      ...lanesOfEvents(marks, view),
+      ...eventsBelowCurve(view),
     ],
-    signs: rows.signs,
+    signs: [...rows.signs, ...valueSigns(view)],
     draw,
   };
 }
@@ -86,19 +86,13 @@ export function rowsAlone(view, peerRows) {
  * @type {(view: TallView, shownTime: number) => Body}
  */
 export function curveAlone(view, shownTime) {
-  /** @param {Places} places */
-  function draw(places) {
-    const curve = curveShapes(view, places, shownTime);
-    const title = view.content.commits ? [indexTitle(view.time, places.top)] : [];
-    return { tints: curve.tints, shapes: [...title, ...curve.shapes] };
-  }
-
+  const gap = selectorHeight(view.content);
   return {
-    leastHeight: LEAST_CURVE,
-    usualHeight: view.content.commits ? USUAL_CURVE : SPACING.lane,
+    leastHeight: gap + LEAST_CURVE,
+    usualHeight: view.content.commits || view.content.values ? USUAL_CURVE : SPACING.lane,
     lanes: lanesBelowCurve(view),
-    signs: [],
-    draw,
+    signs: valueSigns(view),
+    draw: ({ top, bottom }) => chosenCurve(view, { top: top + gap, bottom }, shownTime),
   };
 }
 
@@ -117,13 +111,20 @@ function lanesBelowRows(view, rows) {
 
 /** @type {(view: TallView) => Lane[]} */
 function lanesBelowCurve(view) {
-  const { commits, faults } = view.content;
-  // Violations are drawn on the curve, if there is one.
-  const marks = view.marks.filter(({ look }) => look !== "violation" || !commits);
+  const { faults } = view.content;
   return [
     ...leaderLanes(view),
     ...lanesOfFaults(faults, view, "Faults"),
     ...clientLanes(view),
-    ...lanesOfEvents(marks, view),
+    ...eventsBelowCurve(view),
   ];
+}
+
+/** @type {(view: TallView) => Lane[]} The curve of the commit index shows violations and lost writes itself. */
+function eventsBelowCurve(view) {
+  const { commits, values } = view.content;
+  if (values || !commits) return [...lanesOfEvents(view.marks, view), ...lossLanes(view)];
+
+  const marks = view.marks.filter(({ look }) => look !== "violation");
+  return lanesOfEvents(marks, view);
 }

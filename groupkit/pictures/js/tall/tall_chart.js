@@ -58,6 +58,7 @@ export class TallChart extends Chart {
     this.height = height;
     this.seen = seen;
     this.rows = rowStrip.rows;
+    this.selectorTop = rowStrip.bottom ? rowStrip.bottom + SPACE : places.top;
     this.#rowStrip = rowStrip;
   }
 

@@ -37,6 +37,7 @@ export function timelineChart(setting, options) {
 /** @type {(view: TallView, options: Options) => Body} */
 function bodyOf(view, options) {
   if (options.show === "commits") return curveAlone(view, options.shownTime);
-  if (options.show === "leadership" || !view.content.commits) return rowsAlone(view, options.rows);
+  if (options.show === "leadership" || !(view.content.commits || view.content.values))
+    return rowsAlone(view, options.rows);
   return rowsAboveCurve(view, options);
 }
