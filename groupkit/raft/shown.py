@@ -51,12 +51,14 @@ def with_recorded_signature(make: Any, recorded_name: str) -> Any:
     """
     if not (isinstance(make, type) and issubclass(make, StateMachine) and hasattr(make, "shows")):
         return make
-    if make.__name__ == recorded_name or make.signature != make.__name__:
+
+    recorded: Any = next((base for base in make.__mro__ if base.__name__ == recorded_name), None)
+    if recorded in (None, make) or make.signature != make.__name__:  # A signature that the user has set stays.
         return make
 
-    recorded = next((base for base in make.__mro__ if base.__name__ == recorded_name), None)
-    signature = getattr(recorded, "signature", recorded_name)
-    return type(recorded_name, (make,), {"signature": signature, "__module__": make.__module__})
+    renamed: Any = type(recorded_name, (make,), {"__module__": make.__module__})
+    renamed.signature = recorded.signature
+    return renamed
 
 
 class ShowingReplica(Replica):

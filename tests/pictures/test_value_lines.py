@@ -16,13 +16,20 @@ from groupkit.pictures.page import value_data
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.shapes import Scale
 from groupkit.timeline.content.role_rows import role_texts
-from groupkit.timeline.content.value_lines import ShownNumber, ValueLines, lines_between, numbers_of, peer_values
+from groupkit.timeline.content.value_lines import (
+    ShownNumber,
+    ValueLines,
+    lines_between,
+    numbers_of,
+    peer_values,
+    texts_of,
+)
 from groupkit_widgets.dashboard.queries import QUERIES, Query
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import ask_node
 from tests.seeds import seeds
-from tests.timeline.test_shown_values import ShownBank, cause_random_fault, deposit, machine_that_shows, run_of
+from tests.timeline.shown_machines import ShownBank, cause_random_fault, deposit, machine_that_shows, run_of
 
 pytestmark = pytest.mark.further
 
@@ -244,6 +251,11 @@ async def test_plot_values_has_the_value_on_its_y_axis_and_explains_wrong_argume
         plot.values(timeline, "sum")
     with pytest.raises(ValueError, match=r"last is 'x', so use timeline.values\('last'\)"):
         plot.values(await run_of(machine_that_shows("last"), "x"), "last")
+
+
+def test_label_of_a_large_container_is_its_size():
+    values = (("small", [0] * 8), ("large", [0] * 9), ("text", "two\nlines"))
+    assert texts_of(values, ["small", "large", "text", "other"]) == [str([0] * 8), "9 items", "two lines", ""]
 
 
 def test_numbers_are_formatted_without_rounding_noise():

@@ -16,23 +16,7 @@ from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.shown_values import TOO_LARGE, numbers_in
 from tests.helpers import virtual
 from tests.seeds import seeds
-
-
-class Bank(StateMachine):
-    def __init__(self):
-        self.balances = collections.defaultdict(Decimal)
-
-    @property
-    def total(self):
-        return sum(self.balances.values())
-
-    def apply(self, command, ctx):
-        account, cents = command
-        self.balances[account] += Decimal(cents) / 100
-
-
-class ShownBank(Bank):
-    shows = ("total", "balances")
+from tests.timeline.shown_machines import Bank, ShownBank, cause_random_fault, deposit, machine_that_shows, run_of
 
 
 class Gossip(Node):
@@ -57,24 +41,6 @@ class Gossip(Node):
         self.balances |= collections.Counter(balances)
 
 
-def deposit(number):
-    return "abc"[number % 3], number * 37 % 201 - 120
-
-
-def machine_that_shows(names, **members):
-    """Returns a new class, whose ``last`` attribute is the latest command."""
-    members = {"shows": names, "apply": lambda self, command, ctx: setattr(self, "last", command), **members}
-    return type("Machine", (StateMachine,), members)
-
-
-async def run_of(machine, *commands):
-    async with Cluster(3, machine=machine) as cluster:
-        for command in commands:
-            await cluster["a"].group.execute(command)
-            await cluster.clock.advance(1)
-    return cluster.timeline
-
-
 def reloaded(timeline, folder):
     timeline.save(folder / "run.jsonl.gz")
     return Timeline.load(folder / "run.jsonl.gz")
@@ -84,20 +50,6 @@ def format_of(timeline, folder):
     timeline.save(folder / "run.jsonl.gz")
     with gzip.open(folder / "run.jsonl.gz") as file:
         return json.loads(file.readline())["version"]
-
-
-def cause_random_fault(cluster, down, rng):
-    peer = rng.choice("abc")
-    if peer in down:
-        down.remove(peer)
-        cluster.restart(peer)
-    elif (choice := rng.random()) < 0.15:
-        down.add(peer)
-        cluster.kill(peer)
-    elif choice < 0.25:
-        cluster.isolate(peer)
-    elif choice < 0.6:
-        cluster.heal()
 
 
 @pytest.mark.further

@@ -24,6 +24,7 @@ from groupkit.timeline.shown_values import MAX_DRAWN_NUMBER, Values, as_number, 
 
 MAX_NUMBERS: Final = 12  # A widget offers at most this many numbers.
 MAX_LABEL_CHANGES: Final = 12  # An attribute that changes more often at one peer does not label the rows.
+MAX_LABEL_ITEMS: Final = 8  # A label gives only the size of a larger container.
 MAX_LABEL_STEPS: Final = 400  # The labels are based on samples if a peer's values change more often than this.
 
 
@@ -75,8 +76,13 @@ def label_names(recorder: Recorder) -> list[str]:
 
 def texts_of(values: Values, names: Sequence[str]) -> list[str]:
     """Returns the text of each attribute in ``names``, which is "" if it is None or missing."""
-    found = map(dict(values).get, names)
-    return ["" if value is None else " ".join(value_text(restored(value)).split()) for value in found]
+    return [_text_of(value) for value in map(dict(values).get, names)]
+
+
+def _text_of(value: object) -> str:
+    if isinstance(value, dict | list | tuple | set | frozenset) and len(value) > MAX_LABEL_ITEMS:
+        return f"{len(value):,} items"
+    return "" if value is None else " ".join(value_text(restored(value)).split())
 
 
 def sample_times(peers: Collection[PeerValues], start: float, end: float, most: int) -> list[float] | None:

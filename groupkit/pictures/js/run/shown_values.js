@@ -17,6 +17,7 @@ import { firstAfter } from "../base/drawing.js";
  */
 
 const MAX_ENLARGEMENT = 2; // Samples are enlarged up to this factor before finer ones are requested.
+const TIME_RESOLUTION = 1e-6;
 const MAX_TIMES = 3000; // With more changes in a period, its lines are sampled.
 
 export class ShownValues {
@@ -113,7 +114,7 @@ export class ShownValues {
         this.#isWaiting = false;
         // The kernel may already have found a further number, which the next update will announce.
         const hasSameFields = values && [store.fork, values.numbers, values.names].join() === this.#subject;
-        if (hasSameFields) this.#detail = { ...values, end: request.high };
+        if (hasSameFields) this.#detail = { ...values, end: request.high + TIME_RESOLUTION };
       },
     );
   }
@@ -129,7 +130,10 @@ function replaced(peers, part, end) {
       const added = part.peers[name] ?? [];
       const earlier = steps.filter(([time]) => time < part.start);
       const next = firstAfter(steps, end);
-      return [name, earlier.concat(added.slice(0, firstAfter(added, end)), steps.slice(next))];
+      const later = steps.slice(next);
+      // The replacement may consist of samples, so its last values must not outlast it.
+      if (next > 0 && end < Infinity) later.unshift([end, steps[next - 1][1], steps[next - 1][2]]);
+      return [name, earlier.concat(added.slice(0, firstAfter(added, end)), later)];
     }),
   );
 }
