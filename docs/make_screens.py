@@ -102,6 +102,31 @@ def dashboard(lab: Lab, path: Path) -> None:
     picture.screenshot(path=path)
 
 
+def machine(lab: Lab, path: Path) -> None:
+    """The bank of machines.md, with a different transfer on each side of a partition."""
+    partition = """
+from groupkit import Cluster
+from groupkit_widgets import Dashboard
+
+cluster = Cluster(5, machine=Bank, seed=7, autopause=True)
+await cluster.clock.advance(5)
+old, other, *majority = sorted(cluster, key=lambda peer: peer.id != cluster.leader())
+await old.group.execute(Transfer("gift", "bob", "ann", 10))
+await cluster.clock.advance(1)
+cluster.partition({old.id, other.id})
+await old.group.feed(Transfer("food", "ann", "bob", 60))
+await cluster.clock.advance(5)
+await majority[0].group.execute(Transfer("rent", "ann", "bob", 70))
+await cluster.clock.advance(2)
+Dashboard(cluster, show="state")
+"""
+    lab.page.set_viewport_size({"width": 1500, "height": 680})
+    notebook = lab.open(lab.write("machine.ipynb", [first_cell("machines.md"), partition]))
+    notebook.run_all()
+    notebook.wait_text(".gk-state-panel", "values differ")
+    notebook.locator(".gk[data-state=waiting]").screenshot(path=path)
+
+
 def stepper(lab: Lab, path: Path) -> None:
     """The first cell of stepper.md, after the election of one leader."""
     steps = '_.take("the election timeout runs out at a", "a -> b", "b -> a");'
@@ -123,6 +148,8 @@ def main(folder: Path) -> None:
         live_plots(lab, folder / "live-plots.png")
         lab.shut()
         dashboard(lab, folder / "dashboard.png")
+        lab.shut()
+        machine(lab, folder / "machine.png")
         lab.shut()
         stepper(lab, folder / "stepper.png")
 

@@ -25,6 +25,7 @@ from groupkit.timeline.short_texts import ABBREVIATED_CLASSES, command_text, has
 
 MAX_WORDS: Final = 12
 MAX_LABEL_LENGTH: Final = 60
+MAX_QUOTED_LENGTH: Final = 32
 MAX_FULL_LENGTH: Final = 400
 _READS_AS_OTHER_TYPE: Final = re.compile(r"|-?[\d.]+|True|False|None|–")
 _MODULES_WITH_SHORT_STR: Final = frozenset({"datetime", "decimal", "fractions", "uuid"})
@@ -63,7 +64,7 @@ def command_label(command: Any, most: int = MAX_LABEL_LENGTH, rivals: Iterable[A
     return shorten_unlike(text_of(best), [" ".join(other.words[best]) for other in others], most)
 
 
-def quoted_label(command: Any, most: int = MAX_LABEL_LENGTH, rivals: Iterable[Any] = ()) -> str:
+def quoted_label(command: Any, most: int = MAX_QUOTED_LENGTH, rivals: Iterable[Any] = ()) -> str:
     """Returns ``command_label`` for use in a sentence. A user's words are quoted, or they would read as prose."""
     label = command_label(command, most, rivals)
     return f"“{label}”" if command_texts(command).words else label

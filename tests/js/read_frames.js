@@ -19,7 +19,6 @@ import {
   fitLabel,
   resultOf,
   shortenUnlike,
-  withoutCommonName,
 } from "../../groupkit/pictures/js/logs/log_commands.js";
 import { rowsOf } from "../../groupkit/pictures/js/logs/log_rows.js";
 import { withVoterChanges } from "../../groupkit/pictures/js/logs/log_voters.js";
@@ -135,7 +134,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       pasts: frame?.pasts?.map((question) => pastOf(store, question)),
       inside: valuesIn(store, latest),
       state: layoutState(store, latest),
-      commands: frame?.commands && [...withoutCommonName(commandsIn([...latest.peers.values()])).values()],
+      commands: frame?.commands && [...commandsIn([...latest.peers.values()]).values()],
       fitted: frame?.fitted?.map(([own, rivals, most]) => fitLabel(own, rivals, [], ({ length }) => length <= most)),
       results: frame?.results?.map((question) => resultOf(store.rows, ...question)),
       layouts: frame?.layouts?.map(layoutOf),

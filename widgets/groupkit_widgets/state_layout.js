@@ -9,11 +9,11 @@ import { runningPeers } from "../../groupkit/pictures/js/run/state_tables.js";
 /** @import {Row, Table} from "../../groupkit/pictures/js/run/state_tables.js" */
 /**
  * A column is *late* if its peers lack only the entries that are on their way. That is normal with a busy client.
- * @typedef {{names: string[], variant: number, isLate: boolean}} Column
+ * @typedef {{names: string[], variant: number, isLate: boolean, weight: number}} Column
  */
 /** @typedef {{text: string, tip: string, span: number, isMarked: boolean}} Cell */
 /** @typedef {{name: string, differs: boolean, cells: Cell[]}} Line */
-/** @typedef {{text: string, note: string, tip: string}} Header */
+/** @typedef {{text: string, note: string, tip: string, weight: number}} Header */
 /** @typedef {{summary: string, headers: Header[], lines: Line[], note: string}} Layout */
 
 const MAX_SINGLE_COLUMNS = 7; // With more peers, those with equal states share a column.
@@ -79,17 +79,19 @@ function columnsOf(store, cluster, { variants, indexes, reference }, hasMachines
     const key = !isCrowd && (isLate || (isFast && !hasMachines)) ? 0 : variant;
     const group = groups.get(key) ?? [];
     if (isCrowd && group.length) group[0].names.push(peer.name);
-    else groups.set(key, [...group, { names: [peer.name], variant, isLate }]);
+    else groups.set(key, [...group, { names: [peer.name], variant, isLate, weight: 1 }]);
   }
-  return [...groups.values()].flat();
+  // A peer that is alone with its values needs a wider column than those that share their cells.
+  return [...groups.values()].flatMap((group) => group.map((column) => ({ ...column, weight: group.length ** -0.6 })));
 }
 
 /** @type {(column: Column, table: Table, cluster: any) => Header} */
-function headerOf({ names }, { indexes }, cluster) {
+function headerOf({ names, weight }, { indexes }, cluster) {
   const [index, ...others] = new Set(names.map((name) => indexes[name]));
   const hasIndex = hasValue(index) && !others.length;
   const crown = names.length === 1 && cluster.health.leaders.includes(names[0]) ? "♛ " : "";
   return {
+    weight,
     text: crown + who(names),
     note: hasIndex ? `#${index}` : "",
     tip: names.join(", ") + (hasIndex ? `: commit index ${index}` : ""),

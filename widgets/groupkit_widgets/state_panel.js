@@ -1,6 +1,6 @@
 // The *State* tab: a table with a row for each value, and a column for each peer. state_layout.js arranges it.
 
-import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
+import { clamp, h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { FULL_SPEED } from "../../groupkit/pictures/js/ring/ring_drawing.js";
 import { layoutState } from "./state_layout.js";
 
@@ -22,11 +22,11 @@ export class StatePanel {
     const title = h("div", { class: "gk-title" }, h("b", {}, "State"), this.summary);
     const box = h(
       "div",
-      { class: "gk-values", tabindex: "0", role: "group", "aria-label": "State" },
+      { class: "gk-state-table", tabindex: "0", role: "group", "aria-label": "State" },
       this.table,
       this.note,
     );
-    this.element = h("div", { class: "gk-values-panel" }, title, box);
+    this.element = h("div", { class: "gk-state-panel" }, title, box);
     /** @type {string[]} The names of the rows, as they were last drawn. */
     this.order = [];
   }
@@ -50,13 +50,12 @@ export class StatePanel {
     setAttribute(this.summary, "title", summary);
     setText(this.note, note);
     this.table.hidden = !lines.length;
-    const nameWidth = Math.ceil(Math.max(0, ...this.order.map(({ length }) => length)) / 4) * 4 + 1;
-    setAttribute(
-      this.table,
-      "style",
-      `--gk-names:${nameWidth}ch;min-width:${(headers.length + 2) * MIN_COLUMN_WIDTH}px`,
-    );
-    update(this.head, [null, ...headers], headerElement);
+    setAttribute(this.table, "style", `min-width:${(headers.length + 2) * MIN_COLUMN_WIDTH}px`);
+    const longestName = Math.max(0, ...this.order.map(({ length }) => length));
+    const ofValues = 100 - clamp(Math.ceil(longestName / 4) * 9, 18, 40); // per cent; in steps, so that columns stay put
+    const weights = headers.reduce((sum, { weight }) => sum + weight, 0);
+    const inPerCent = headers.map((header) => ({ ...header, weight: (ofValues * header.weight) / weights }));
+    update(this.head, [null, ...inPerCent], headerElement);
     update(this.body, lines, rowElement);
   }
 }
@@ -85,7 +84,14 @@ function update(parent, items, create) {
 
 /** @type {(header: Header | null) => Element} */
 const headerElement = (header) =>
-  header ? h("th", { scope: "col", title: header.tip }, `${header.text} `, h("small", {}, header.note)) : h("td", {});
+  header
+    ? h(
+        "th",
+        { scope: "col", title: header.tip, style: `width:${header.weight}%` },
+        `${header.text} `,
+        h("small", {}, header.note),
+      )
+    : h("td", {});
 
 /** @type {(line: Line) => Element} */
 function rowElement({ name, differs, cells }) {

@@ -24,6 +24,7 @@ from groupkit.timeline.content.names import short_name
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.short_texts import value_text
+from groupkit.timeline.shown_values import numbers_in
 
 Counters = Mapping[str, str]  # The value of each peer's counter, as text.
 
@@ -43,7 +44,7 @@ CROWN = (-0.9, -1.1 - 0.95j, -0.48 - 0.5j, -1.2j, 0.48 - 0.5j, 1.1 - 0.95j, 0.9)
 def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientSign], counters: Counters) -> list[str]:
     """Returns the SVG elements for the peers and their links at the end of the run.
 
-    A peer's value is its entry in ``counters`` if there is one, and otherwise its commit index.
+    A peer's value is the first number in its machine's ``shows``, its entry in ``counters``, or its commit index.
     """
     present = present_of(timeline.recorder)
     peers, links = present.peers(), present.state.links
@@ -64,6 +65,11 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     inside = radius >= 5.5 and all(svg.text_width(name, 10) <= 2 * radius for name in peers)
     recent = min(present.group.at(timeline.end - 0.75 * election_time(timeline.meta)), present.group.values[-1])
     has_values = radius >= 10 and "committed" in attributes_of(timeline.recorder)
+    legend = "counters" if counters else "#: commit index"
+    numbers = {name: numbers_in(peer.values) for name, peer in peers.items() if peer.values_kind == "shown"}
+    if first_number := next(chain(*numbers.values()), None):
+        counters = {name: f"{own[first_number]:g}" if first_number in own else "–" for name, own in numbers.items()}
+        legend = short_name(first_number)
     for name, peer in peers.items():
         leads = name in health.leaders
         elements += _peer(peer, spots[name], radius, leads)
@@ -75,7 +81,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
         if inside:
             elements.append(svg.element(_name(name, peer, spots[name] - 0.45j * radius * has_value, radius, leads)))
     if has_values and count <= MAX_PEERS_WITH_VALUES:
-        elements.append(svg.element(Label("counters" if counters else "#: commit index", 60, 50, "quiet")))
+        elements.append(svg.element(Label(legend, 60, 50, "quiet")))
     for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MAX_CLIENTS]):
         elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
     return elements
@@ -167,7 +173,7 @@ def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[t
             yield short_name(peer.role), "ink"
         if peer.term and {peer.term} != {peers[one].term for one in health.leaders}:  # Omit the current leader's term.
             yield f"term {peer.term}", "quiet"
-        for attribute, value in peer.values:
+        for attribute, value in peer.values if peer.values_kind == "values" else ():
             is_old_vote = attribute == "vote" and peer.term and peer.leader  # That election is over.
             if attribute not in ("role", "term") and not is_old_vote:
                 yield short_name(value_text(value)), "quiet"

@@ -1,5 +1,6 @@
 """What a page shows about a user's machine: the *State* tab, the ring, and the commands and results in the logs."""
 
+import math
 import random
 from itertools import count
 from types import SimpleNamespace
@@ -8,12 +9,16 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, KeyValue, Node
 from groupkit.timeline.command_labels import command_label, command_texts
+from groupkit_widgets.dashboard import frame_facts, static_image
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from groupkit_widgets.dashboard.states import observer
 from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.fake_time import in_wall_time
 from tests.helpers import virtual
 from tests.page import Page
 from tests.seeds import seeds
 from tests.timeline.test_command_labels import rival_commands
+from tests.widgets.dashboard.audience import Audience
 from tests.widgets.dashboard.state_pages import Parcels, frame_with_table, rewound, values_by_peer
 from tests.widgets.dashboard.viewer import Viewer
 
@@ -164,9 +169,27 @@ async def test_logs_and_feed_have_short_commands_and_results_from_their_time_on(
     questions = [[now, 1, term], [before, 2, term], [now, 2, term + 1], [now, 2, term], [now, 3, term]]
     page = Page({**frame_with_table(cluster), "results": questions, "commands": True})
     assert page.results == ["", "", "", "1", "2"]
-    assert [command["preferred"] for command in page.commands] == ["book Bonn", "book Kiel"]
+    assert [command["preferred"] for command in page.commands] == ["scan book Bonn", "scan book Kiel"]
     parts = next(line[-1] for line in page.feed if "is committed" in line[3])
     assert (parts["what"], parts["full"]) == ("“scan book Bonn” is committed", "('scan', 'book', 'Bonn')")
+
+
+def test_caption_has_the_short_command_and_its_result_and_the_full_command_as_a_tooltip():
+    async def main(_):
+        cluster = await Audience(3, pace=math.inf, machine=CountedParcels).begin()
+        for depot, ending in ("Bonn", "got its result."), ("Kiel", "got the result 1."):
+            await scan(cluster, "book", depot)
+            frame = frame_facts.status(
+                cluster, cluster.view(), broken=False, caption=slow_motion_of(cluster).sentence().text
+            )
+            assert frame["caption"] == f"“scan book {depot}” is committed. The client at a {ending}"
+            assert frame["story"]["commands"] == [repr(("scan", "book", depot))]
+            await cluster.clock.advance(6)
+        image = static_image.picture(cluster, ("topology",))
+        assert image.count(">2</text>") == 3 and ">scans</text>" in image
+        await cluster.close()
+
+    in_wall_time(main)
 
 
 def test_page_drops_the_same_fields_as_the_kernel():

@@ -140,7 +140,7 @@ def test_ring_names_a_missing_or_surplus_key_and_shortens_a_long_name():
 
     book = {"status": "in Kiel"}
     table = table_of(state(book=book), state(), state(book=book, pen=5), state(book={"status": "in Bonn"}))
-    assert [list(one.values()) for one in table["differences"][1:]] == [
+    assert [[one["line"], one["expected"]] for (one,) in table["differences"][1:]] == [
         ["no parcels.book", "parcels.book.status = in Kiel"],
         ["parcels.pen = 5", "no parcels.pen"],
         ["book.status = in Bonn", "parcels.book.status = in Kiel"],

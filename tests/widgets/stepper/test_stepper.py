@@ -187,7 +187,7 @@ def test_stepper_shows_a_crown_on_the_leader_and_a_cell_for_its_log_entry(given)
     stepper.take(stepper.choices[1], "a -> b", "b -> a", "a client")
     peers = page_of(stepper)("open")["peers"]
     assert ["gk-crown" in peer["token"] for peer in peers] == [True, False, False]
-    assert peers[0]["log"] == [{"text": "'x'", "term": 1, "colour": "gk-c-1", "committed": False}]
+    assert peers[0]["log"] == [{"text": "'x'", "label": "x", "term": 1, "colour": "gk-c-1", "committed": False}]
 
 
 @pytest.mark.further

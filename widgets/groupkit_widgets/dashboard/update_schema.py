@@ -8,7 +8,7 @@ pages use many of the same keys, and ``groupkit/pictures/page/json_data.py`` des
 ``LiveWidget._send_frame`` adds the frame's number, and the keys that only the widget and its ``Selection`` know about.
 """
 
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, NotRequired, TypedDict
 
 JsonList = list[Any]
 JsonObject = dict[str, Any]
@@ -24,6 +24,7 @@ class Story(TypedDict):
     labels: dict[str, str]  # Short labels to show next to peers, keyed by the peer's name.
     words: dict[str, str] | None  # Labels for the scene's messages, by message number. None lets the page choose.
     snapshots: dict[str, int]  # For each peer that has a snapshot, the last log index that the snapshot covers.
+    commands: NotRequired[list[str]]  # The full text of the commands that the caption shortens.
     reading: bool  # Whether the clock is nearly paused so that the viewer can read the caption.
 
 

@@ -103,7 +103,7 @@ function cell(entry, index) {
   return h(
     "div",
     { class: entry.colour, "data-entry": state, title },
-    h("span", {}, entry.text === "no-op" ? "–" : entry.text),
+    h("span", {}, entry.text === "no-op" ? "–" : entry.label),
   );
 }
 

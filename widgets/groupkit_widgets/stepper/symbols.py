@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, TypeGuard
 
 from groupkit.experiments.explore.manual.position import Position
@@ -18,6 +18,7 @@ class PeerSigns(NamedTuple):
     log: list[tuple[int, str]] | None = None  # The term and text of each entry.
     committed: int = 0
     values: Mapping[str, str] = {}  # The attributes that have no symbol, as text.
+    commands: Sequence[object] = ()  # Those of the entries in ``log``.
 
 
 def signs(position: Position, peer: str) -> PeerSigns:
@@ -31,6 +32,7 @@ def signs(position: Position, peer: str) -> PeerSigns:
     node, values = model.view(state), model.attributes(state)
     role, term, log, committed = (getattr(node, name, None) for name in ("role", "term", "log", "committed"))
     with_sign: dict[str, Any] = {}
+    commands = []
     if isinstance(role, str):
         with_sign["role"] = role
     if _is_count(term):
@@ -38,12 +40,13 @@ def signs(position: Position, peer: str) -> PeerSigns:
     # An empty list counts as a Raft log only if the node also has a term.
     if type(log) is list and all(map(_is_entry, log)) and (log or "term" in with_sign):
         with_sign["log"] = [term_and_text(entry) for entry in log]
+        commands = [command for _, command, *_ in log]
         if _is_count(committed) and committed <= len(log):
             with_sign["committed"] = committed
     if isinstance(model, RaftModel):  # The built-in Raft's other attributes are names of peers.
         values = {name: "–" if text == "None" else text.strip("'") for name, text in values.items()}
     without_sign = {name: text for name, text in values.items() if name not in with_sign}
-    return PeerSigns("", values=without_sign)._replace(**with_sign)
+    return PeerSigns("", values=without_sign, commands=commands)._replace(**with_sign)
 
 
 def _is_count(value: Any) -> TypeGuard[int]:

@@ -5,7 +5,7 @@
 
 /**
  * @typedef {{label: string, step: string}} Fault
- * @typedef {{text: string, term: number, colour: string, committed: boolean}} Entry
+ * @typedef {{text: string, label: string, term: number, colour: string, committed: boolean}} Entry
  * @typedef {{name: string, value: string, before: string}} Value
  * @typedef {{name: string, token: string, role: string, term: number | null, acted: boolean, log: Entry[] | null, values: Value[], faults: Fault[]}} Peer
  * @typedef {{step: string, kind: string, faults: Fault[], waits: string}} Choice

@@ -15,6 +15,7 @@ from groupkit.experiments.explore.manual.effects import effects
 from groupkit.experiments.explore.manual.position import Board, Effect, Position
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.notes import overtaken
+from groupkit.timeline.command_labels import command_label
 from groupkit_widgets.stepper.diagram import Diagram, term_class, token
 from groupkit_widgets.stepper.symbols import PeerSigns, signs
 
@@ -22,6 +23,7 @@ QUICK_SEARCH: Final = 200  # The number of states that are searched after each s
 FEW_CELLS: Final = 6  # If a log is longer than this, the prefix that all peers share is collapsed.
 FAULT_LABELS: Final = {"lose": "lose", "repeat": "twice", "restart": "crash", "stop": "stay down"}
 Data = dict[str, Any]
+MAX_LABEL_LENGTH = 15  # The number of characters that fit into a cell of a log.
 
 
 def view(board: Board, positions: Sequence[Position], place: int, story: Sequence[str] = ()) -> Data:
@@ -43,7 +45,8 @@ def view(board: Board, positions: Sequence[Position], place: int, story: Sequenc
     if now.error:
         notes.append("The peers are shown as they were before this step.")
     done = [Effect("state", line) for line in story] if story and not place else effects(positions[: place + 1])
-    folded = _folded([signs(now, peer).log for peer in model.peers])
+    everyone = [signs(now, peer) for peer in model.peers]
+    folded = _folded([one.log for one in everyone])
     # The browser keeps one peer in view: the peer of the last step or, at the initial position, that of the next step.
     step = max(place, 1)
     peer_in_view = positions[step].actions[-1].peer if step < len(positions) else None
@@ -57,7 +60,7 @@ def view(board: Board, positions: Sequence[Position], place: int, story: Sequenc
         "violation": board.titled(violation),
         "notes": notes,
         "checks": list(_checks(board, now, stuck)),
-        "peers": [_peer(peer, positions[max(place - 1, 0)], now, folded) for peer in model.peers],
+        "peers": [_peer(peer, positions[max(place - 1, 0)], now, folded, everyone) for peer in model.peers],
         "folded": folded,
         "events": _events(model, now),
         "left": ", ".join(
@@ -95,7 +98,7 @@ def _folded(logs: Sequence[Sequence[tuple[int, str]] | None]) -> int:
     return folded if folded > 1 else 0  # A single entry is not worth collapsing.
 
 
-def _peer(peer: str, before: Position, now: Position, folded: int) -> Data:
+def _peer(peer: str, before: Position, now: Position, folded: int, everyone: list[PeerSigns]) -> Data:
     """Returns the data for a peer's card: symbols, attributes before and after the last step, and fault buttons."""
     old, new = signs(before, peer), signs(now, peer)
     faults = [
@@ -109,7 +112,7 @@ def _peer(peer: str, before: Position, now: Position, folded: int) -> Data:
         "role": new.role,
         "term": new.term,
         "acted": now is not before and now.actions[-1].peer == peer and now.actions[-1].kind != "lose",
-        "log": None if new.log is None else list(_log_cells(new))[folded:],
+        "log": None if new.log is None else list(_log_cells(new, everyone))[folded:],
         "values": [
             {"name": name, "value": value, "before": old.values.get(name, "not set")}
             for name, value in new.values.items()
@@ -118,9 +121,16 @@ def _peer(peer: str, before: Position, now: Position, folded: int) -> Data:
     }
 
 
-def _log_cells(peer: PeerSigns) -> Iterator[Data]:
+def _log_cells(peer: PeerSigns, everyone: list[PeerSigns]) -> Iterator[Data]:
     for index, (term, text) in enumerate(peer.log or (), 1):
-        yield {"text": text, "term": term, "colour": term_class(term), "committed": index <= peer.committed}
+        rivals = [other.commands[index - 1] for other in everyone if index <= len(other.commands)]
+        yield {
+            "text": text,
+            "label": command_label(peer.commands[index - 1], MAX_LABEL_LENGTH, rivals),
+            "term": term,
+            "colour": term_class(term),
+            "committed": index <= peer.committed,
+        }
 
 
 def _event(step: str, action: Action, faults: list[Data], waits: str = "") -> Data:

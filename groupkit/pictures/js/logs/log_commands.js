@@ -48,18 +48,6 @@ export function commandsIn(logs) {
 export const withoutName = ({ full, words: [, ...words] }) => ({ full, preferred: words.join(" "), words });
 
 /**
- * Returns the commands without their first word if they all have the same one, since it would only take up space.
- * @type {(commands: Map<string, Command>) => Map<string, Command>}
- */
-export function withoutCommonName(commands) {
-  const all = [...commands.values()];
-  const isDroppable = (/** @type {Command} */ { preferred, words }) =>
-    words.length > 2 && words[0] === all[0].words[0] && preferred === words.join(" ");
-  if (all.length < 2 || !all.every(isDroppable)) return commands;
-  return new Map(all.map((command) => [command.full, withoutName(command)]));
-}
-
-/**
  * Returns a label that `fits`, by the rule of `command_label` in timeline/command_labels.py. Among the labels that
  * distinguish `own` from its `rivals`, it prefers those that also distinguish it from its `neighbours` in the log.
  * @type {(own: Command, rivals: Command[], neighbours: Command[], fits: (text: string) => boolean) => string}

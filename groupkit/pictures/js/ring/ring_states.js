@@ -11,16 +11,19 @@ import { counterOf } from "./ring_values.js";
 
 /**
  * `up` holds the running members, and `furthest` is the leader, or else the peer that has committed the most.
- * @type {(store: Store, cluster: any, up: any[], furthest: any) => MachineWords}
+ * `inside` names the number that is shown inside the peers, which another difference takes precedence over.
+ * @type {(store: Store, cluster: any, up: any[], furthest: any, inside?: string) => MachineWords}
  */
-export function machineWords(store, cluster, up, furthest) {
+export function machineWords(store, cluster, up, furthest, inside) {
   const table = up.every(counterOf) ? null : store.states.shown(cluster);
   if (table?.problem === "unknown") return { differenceOf: () => "", lineBelow: () => "State: unknown at this time" };
   if (!table || table.problem) return fromShortTexts(up, furthest);
 
   // The table of a large state can lag behind the ring.
-  const differenceAt = (/** @type {any} */ { name, committed }) =>
-    table.indexes[name] === committed ? table.differences[table.variants[name]] : null;
+  const differenceAt = (/** @type {any} */ { name, committed }) => {
+    const differences = table.indexes[name] === committed ? table.differences[table.variants[name]] : undefined;
+    return differences?.find((difference) => difference.name !== inside) ?? differences?.[0];
+  };
   return {
     differenceOf: (peer) => differenceAt(peer)?.line ?? "",
     lineBelow(differing) {

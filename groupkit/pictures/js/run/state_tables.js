@@ -16,8 +16,8 @@ import { firstAfter } from "../base/drawing.js";
  * @property {string} reference
  * @property {Record<string, number>} variants By peer. A peer is missing if it is down or its state is unknown.
  * @property {Record<string, number | null>} indexes The commit index of each running peer.
- * @property {({line: string, expected: string} | null)[]} differences For each variant: one of its values that differs,
- *   and the same value in variant 0.
+ * @property {{name: string, line: string, expected: string}[][]} differences For each variant, up to two values that
+ *   differ. `expected` describes the same value in variant 0, and `name` is its label among the shown numbers.
  * @property {string[]} summary A few values of variant 0.
  * @property {Row[]} [rows] In the present, these are sent only while the *State* tab is open.
  * @property {boolean} [more] Whether further rows were left out.

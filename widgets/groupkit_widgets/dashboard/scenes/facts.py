@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple
@@ -14,13 +15,16 @@ from groupkit.timeline.analysis.majority import Quorum, quorum, serves, voter_se
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.command_labels import command_texts
 from groupkit.timeline.recording import rules_off
 from groupkit.timeline.schema import SENT_AT, TIME, is_builtin_raft
 from groupkit_widgets.dashboard.machines import hosts_of
+from groupkit_widgets.dashboard.scenes.words import short_command
 
 SHORTEST_FLIGHT = 1e-6  # Links without latency would otherwise result in a pace of 0.
 # The logs stay safe if these rules are switched off.
 OPTIONAL_RULES = frozenset({"pre_vote", "check_quorum", "timers_randomised", "read_index"})
+MAX_QUOTED = 20
 
 
 class Mail(NamedTuple):
@@ -59,6 +63,19 @@ class Facts:
         # or with a safety rule switched off, they describe only what the peers show.
         self.knows_reasons = self.meta.get("quorum") == "members" and OPTIONAL_RULES.issuperset(rules_off(self.meta))
         self.confirms_reads = "read_index" not in rules_off(self.meta)
+        # The commands that recent captions may quote: (text in the caption, full text).
+        self._quoted: deque[tuple[str, str]] = deque(maxlen=MAX_QUOTED)
+
+    def quote(self, command: object, rivals: Sequence[object]) -> str:
+        """Returns ``short_command``, and remembers the full command for the caption's tooltip."""
+        text, (full, _, words) = short_command(command, rivals), command_texts(command)
+        if words:
+            self._quoted.append((text, full))
+        return text
+
+    def commands_in(self, caption: str) -> list[str]:
+        """Returns the full text of each command that a caption quotes."""
+        return [full for text, full in dict(self._quoted).items() if text in caption]
 
     @property
     def now(self) -> float:

@@ -30,6 +30,7 @@ MAX_ITEMS: Final = 200_000  # A larger state is not shown, since copying it woul
 MAX_SAMPLES: Final = 2000
 CPU_SHARE: Final = 0.05  # Comparisons are postponed if they take more than this share of the wall time...
 BUDGET_PERIOD: Final = 2.0  # ...over this many seconds.
+UNREAD: Final = {"problem": "unread"}
 CHANGING_KINDS: Final = frozenset({"state", "committed", "applied", "values", "shown"})  # rows that affect the table
 
 
@@ -82,8 +83,9 @@ class StateObserver:
         self._ready_at = -math.inf  # in wall time
 
     def invalidate(self) -> None:
-        """Notes that the states may have changed."""
-        self._options = None
+        """Notes that the states may have changed. States that were too large to read are assumed to remain so."""
+        if self._table != UNREAD:
+            self._options = None
 
     def take_table(self, network: Network, view: JsonObject, options: StateOptions) -> JsonObject:
         """Returns the current table, regardless of the cost."""
@@ -112,7 +114,7 @@ class StateObserver:
             copies = copy_states(states, before, MAX_ITEMS if options.reads_large else MAX_SMALL_ITEMS)
         except TooLarge:
             self._latest = None
-            return {"problem": "large" if options.reads_large else "unread"}
+            return {"problem": "large"} if options.reads_large else UNREAD
 
         recent = changed_paths(before, next(iter(copies.values())), latest.recent) if latest else ()
         texts = {peer: view["peers"][peer].get("machine", ()) for peer in indexes}

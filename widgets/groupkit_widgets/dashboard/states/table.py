@@ -7,9 +7,11 @@ then those that changed most recently. ``js/run/state_tables.js`` describes the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import reduce
 from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
+from groupkit.timeline.shown_values import label_of
 from groupkit_widgets.dashboard.states.copies import MISSING, Record, State
 from groupkit_widgets.dashboard.states.texts import Path, distinct, distinct_texts, path_text, text_of
 from groupkit_widgets.dashboard.update_schema import JsonObject
@@ -32,6 +34,10 @@ class Row(NamedTuple):
         """Whether any two values differ."""
         return self.values.count(self.values[0]) < len(self.values)
 
+    def has_container(self) -> bool:
+        """Whether any value is a list, a set or a dict, whose text tends to be long."""
+        return any(isinstance(value, list | frozenset | dict) for value in self.values)
+
 
 def changed_paths(before: State, after: State, earlier: Sequence[Path]) -> tuple[Path, ...]:
     """Returns the paths that changed between two states, followed by the ``earlier`` ones, up to ``MAX_ROWS``."""
@@ -46,7 +52,7 @@ def table_as_json(states: Mapping[str, State], recent: Sequence[Path], *, with_r
     table = {
         "reference": next(iter(states)),
         "variants": {peer: variants.index(state) for peer, state in states.items()},
-        "differences": [None, *(_difference(variants[0], other, recent, names) for other in variants[1:])],
+        "differences": [[], *(_differences(variants[0], other, recent, names) for other in variants[1:])],
         "summary": _summary(variants[:1], recent, names),
     }
     if with_rows:
@@ -116,34 +122,40 @@ class _Names:
 
 def _row_as_json(row: Row, names: _Names) -> JsonObject:
     values = distinct(row.values)
+    length = max(CELL_LENGTH // len(values), RING_VALUE_LENGTH) if row.has_container() else CELL_LENGTH
     return {
         "name": names.full(row.path),
         "cells": [values.index(value) for value in row.values],
-        "texts": distinct_texts(values, CELL_LENGTH),
+        "texts": distinct_texts(values, length),
         "tips": ["missing" if value is MISSING else text_of(value, TOOLTIP_LENGTH) for value in values],
     }
 
 
 def _summary(states: list[State], recent: Sequence[Path], names: _Names) -> list[str]:
     """Returns the first values of one state, as in "x = 5". If those are all, their order does not change."""
-    rows = _first_rows(states, recent, ROWS_IN_RING + 1)
+    rows = sorted(_first_rows(states, recent, ROWS_IN_RING + 1), key=Row.has_container)
     texts = [f"{names.full(path)} = {text_of(value, CELL_LENGTH)}" for path, (value,) in rows]
     return sorted(texts) if len(texts) <= ROWS_IN_RING else [*texts[:ROWS_IN_RING], "…"]
 
 
-def _difference(reference: State, state: State, recent: Sequence[Path], names: _Names) -> JsonObject:
-    """Describes one difference between two states. A single value makes a shorter line than a container."""
+def _differences(reference: State, state: State, recent: Sequence[Path], names: _Names) -> list[JsonObject]:
+    """Describes two differences between the states, since the ring may already show one of them inside the peer."""
     rows = [row for row in _first_rows([reference, state], recent, ROWS_IN_RING) if row.differs]
-    path, values = min(rows, key=lambda row: any(isinstance(value, list | frozenset | dict) for value in row.values))
+    return [_difference(row, reference, state, names) for row in sorted(rows, key=Row.has_container)[:2]]
+
+
+def _difference(row: Row, reference: State, state: State, names: _Names) -> JsonObject:
+    path, values = row
     _, own = distinct_texts(values, RING_VALUE_LENGTH)
     if (absent := _absent_part(state, path)) is not None:
         line = f"no {names.brief(absent, RING_LINE_LENGTH - len('no '))}"
     else:
         line = f"{names.brief(path, RING_LINE_LENGTH - len(f' = {own}'))} = {own}"
     if (absent := _absent_part(reference, path)) is not None:
-        return {"line": line, "expected": f"no {names.full(absent)}"}
-    expected, _ = distinct_texts(values, CELL_LENGTH)
-    return {"line": line, "expected": f"{names.full(path)} = {expected}"}
+        expected = f"no {names.full(absent)}"
+    else:
+        expected = f"{names.full(path)} = {distinct_texts(values, CELL_LENGTH)[0]}"
+    return {"name": reduce(label_of, path), "line": line, "expected": expected}
 
 
 def _absent_part(state: State, path: Path) -> Path | None:
