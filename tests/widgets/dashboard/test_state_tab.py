@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, KeyValue, Node
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.command_labels import command_label, command_texts
 from groupkit_widgets.dashboard import frame_facts, static_image
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
@@ -169,6 +170,7 @@ async def test_logs_and_feed_have_short_commands_and_results_from_their_time_on(
     questions = [[now, 1, term], [before, 2, term], [now, 2, term + 1], [now, 2, term], [now, 3, term]]
     page = Page({**frame_with_table(cluster), "results": questions, "commands": True})
     assert page.results == ["", "", "", "1", "2"]
+    assert not any(Page({**whole_run(cluster.timeline), "results": questions}).results)
     assert [command["preferred"] for command in page.commands] == ["scan book Bonn", "scan book Kiel"]
     parts = next(line[-1] for line in page.feed if "is committed" in line[3])
     assert (parts["what"], parts["full"]) == ("“scan book Bonn” is committed", "('scan', 'book', 'Bonn')")
