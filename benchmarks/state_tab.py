@@ -1,7 +1,7 @@
 """``python -m benchmarks.state_tab``: the share of a core that the *State* tab takes in the kernel.
 
-Five peers hold 10,000 keys, and a client writes 50 times a second, in real time. Three writers build 20 updates a
-second for the same cluster: one that does not compare states at all, one with a closed tab, and one with an open tab.
+Five peers hold 10,000 keys, one of them is isolated, and a client writes 50 times a second, in real time. Three writers
+build 20 updates a second: one that does not compare states at all, one with a closed tab, and one with an open tab.
 """
 
 from __future__ import annotations
@@ -28,7 +28,8 @@ async def measure(name: str, value_of: Callable[[int], object]) -> None:
     async with Cluster(5, machine=KeyValue, seed=7) as cluster:
         await cluster["a"].group.execute_many([KeyValue.Put(key, value_of(key)) for key in range(KEYS)])
         await cluster.when().converged()
-        cluster.client(every=0.02)
+        cluster.isolate(next(peer for peer in cluster if peer.id != cluster.leader()))
+        cluster.client(every=0.02, peer=cluster.leader())
         # The extra writer goes first and is not reported, because it fills the caches that all writers share.
         writers = [FrameWriter(cluster, says=True, messages=True, states=on) for on in (False, False, True, True)]
         _, without, closed, opened = writers

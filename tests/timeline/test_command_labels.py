@@ -2,7 +2,6 @@
 
 import enum
 import random
-from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, NamedTuple
 
@@ -12,13 +11,7 @@ from groupkit import Counter, KeyValue
 from groupkit.plain import BLANK, checked, decode, encode
 from groupkit.timeline.command_labels import command_label, result_label
 from tests.seeds import seeds
-
-
-@dataclass(frozen=True)
-class Book:
-    seat: Any
-    who: Any
-    pin: int = field(default=1234, repr=False)
+from tests.timeline.rival_commands import Book, rival_commands
 
 
 class Bid(NamedTuple):
@@ -67,16 +60,6 @@ def test_handwritten_text_wins_if_it_fits_and_does_not_raise(method: str) -> Non
     assert command_label(seat("C3", "Erin"), 15) == "C3 goes to Erin"
     assert command_label(seat("C3", "Erin"), 14) == "Seat C3 Erin"
     assert command_label(seat(3, "Erin")) == "Seat 3 Erin"
-
-
-def rival_commands(draw: random.Random) -> list[Any]:
-    """Returns two commands of the same shape that differ in one field."""
-    pool = ["ann", "bob", 1, "1", 70, "x" * 70 + "a", "x" * 70 + "b", "C3", None, (1, 2), "New York"]
-    one = draw.choices(pool, k=draw.randint(2, 14))
-    other, position = one.copy(), draw.randrange(min(len(one), 4))
-    other[position] = draw.choice([value for value in pool if value != one[position]])
-    shape: Any = draw.choice([tuple, lambda row: dict(zip("pqrs", row)), lambda row: Book(row[0], tuple(row[1:4]))])
-    return [shape(one), shape(other)]
 
 
 @pytest.mark.parametrize("seed", seeds(2))

@@ -8,7 +8,7 @@ In JSON, a line is ``[time, kind, peers involved, sentence, term]``. A line abou
 - ``[summary, count, until]``. ``summary`` is the sentence to use when several such lines are merged, and ``count`` is
   the number of commands. ``until`` is the time of the last write if the line was merged, and otherwise None.
 - The parts of the sentence, as returned by ``write_parts``. If the sentence names commands, the extra key ``commands``
-  holds their checksum, because two long commands can be abbreviated to the same text. For a user's commands, the key
+  holds their checksum, because two long commands can be abbreviated to the same text. For shortened commands, the key
   ``full`` holds their unabbreviated text.
 
 The feed is limited in length, and is shortened in a way that keeps its counts correct. First, older writes are
@@ -260,7 +260,7 @@ def _line_as_json(line: _Line) -> list[Any]:
     text = ": ".join(parts.values())
     if text != summary and line.alike:
         parts["commands"] = checksum([opened(command) for command in line.commands])
-        if full := [texts.full for texts in map(command_texts, line.commands[:3]) if texts.words]:
+        if full := [texts.full for texts in map(command_texts, line.commands[:3]) if texts.full not in text]:
             parts["full"] = "\n".join(full)
     elif text != summary:
         text, parts = summary, {"what": summary}

@@ -383,7 +383,9 @@ def test_page_shows_peer_names_commands_and_the_failed_write_of_a_repair_scene()
         assert page.words["e"][-1]["text"] == "log differs"
 
         await asyncio.sleep(60)
-        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "d: write failed", "look": "bold", "mayWrap": True}]
+        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [
+            {"text": "d: write failed", "look": "bold", "mayWrap": True}
+        ]
         cluster.kill("e")
         assert slow_motion_of(cluster).sentence() is None
 

@@ -18,7 +18,7 @@ from tests.fake_time import in_wall_time
 from tests.helpers import virtual
 from tests.page import Page
 from tests.seeds import seeds
-from tests.timeline.test_command_labels import rival_commands
+from tests.timeline.rival_commands import rival_commands
 from tests.widgets.dashboard.audience import Audience
 from tests.widgets.dashboard.state_pages import Parcels, frame_with_table, rewound, values_by_peer
 from tests.widgets.dashboard.viewer import Viewer
@@ -147,6 +147,21 @@ async def test_large_state_is_read_only_for_an_open_tab_and_within_its_share_of_
     monkeypatch.setattr(observer, "MAX_ITEMS", 599)
     await cluster["a"].group.execute(KeyValue.Put("y", tuple(range(600))))
     assert writer.delta(cluster)["state"]["problem"] == "large"
+
+
+@virtual
+async def test_ring_reads_a_large_state_during_a_fault_unless_a_client_is_writing():
+    def is_read():
+        return "summary" in FrameWriter(cluster, says=False, messages=False).full(cluster)["state"]
+
+    cluster = Cluster(3, machine=KeyValue)
+    await cluster["a"].group.execute(KeyValue.Put("x", tuple(range(600))))
+    cluster.isolate("b")
+    assert is_read()
+    cluster.client()
+    assert not is_read()
+    cluster.clock.pause()
+    assert is_read()
 
 
 @virtual

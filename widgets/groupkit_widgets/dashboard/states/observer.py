@@ -1,7 +1,8 @@
 """``StateObserver``: compares the peers' current states for a widget's updates.
 
 Small states are copied whenever an update finds them changed. The copies show which values changed last, and the newest
-ones are kept as *samples* for rewinding. Large states are read only while the *State* tab is open or a fault lasts.
+ones are kept as *samples* for rewinding. Large states are read only while the *State* tab is open, or during a
+fault while no client is writing.
 """
 
 from __future__ import annotations
