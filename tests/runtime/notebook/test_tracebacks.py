@@ -70,6 +70,10 @@ async def test_only_the_first_display_of_a_mistake_is_shortened_and_each_include
     except TypeError:
         [first] = display(*arguments)
     [again] = display(*arguments)
+    try:
+        raise AttributeError  # IPython 7 is handling such an error even during %tb.
+    except AttributeError:
+        assert display(*arguments) == [again]
     if cell == "len(5)":
         assert first == again == ["heading", "<module>", "TypeError"]
     else:

@@ -8,7 +8,7 @@ import sys
 from ast import unparse
 from collections.abc import Iterator
 from types import MethodType, NoneType
-from typing import Final
+from typing import Any, Final
 
 from groupkit.cluster.groups.group import Group
 from groupkit.cluster.network import Network
@@ -62,6 +62,8 @@ def unknown_attribute(failure: Failure) -> str:
         return _no_result(source)
     if owner.kind.__name__ == "Axes":
         return f"`{source}` is a matplotlib `Axes`, which a notebook displays. To save it, use `.figure.savefig(path)`."
+    if not (owner.is_class or is_own_class(owner.kind)):
+        return ""
     if elsewhere := _elsewhere(failure, owner, source, name):
         return elsewhere
     if "Did you mean" in failure.message and misspellings(name, owner.public_names()):
@@ -156,7 +158,7 @@ def _contents(owner: Inferred, source: str) -> str:
 
 
 def _no_result(source: str) -> str:
-    return f"`{source}` returns None. Write it as a separate statement."
+    return f"`{source}` is None, because the call returns nothing. Write the call as a separate statement."
 
 
 def read_only_attribute(failure: Failure) -> str:
@@ -195,8 +197,8 @@ def unknown_column(failure: Failure) -> str:
             owner = failure.infer(node)
         case _:
             return ""
-    data_frame = getattr(sys.modules.get("pandas"), "DataFrame", NoneType)
-    if not (owner.is_own and data_frame is not NoneType and issubclass(owner.kind, data_frame)):
+    data_frame: Any = getattr(sys.modules.get("pandas"), "DataFrame", ())
+    if not (owner.is_own and issubclass(owner.kind, data_frame)):
         return ""
     for frame in failure.callee_variables:
         if issubclass(type(frame), data_frame):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 import traceback
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from groupkit.cluster.network import Network, run_of
@@ -19,6 +19,7 @@ class Failure:
 
     error: BaseException
     node: ast.AST
+    module: ast.Module  # the cell or the file that contains ``node``
     variables: dict[str, Any]  # those that ``node`` can see
     callee_variables: list[Any]  # the values in the library frames that ``node`` called, outermost first
 
@@ -29,12 +30,14 @@ class Failure:
         if not users:
             return None
         entry = users[-1]
-        node = _node_at(traceback.extract_tb(entry, limit=1)[0])
+        [position] = traceback.extract_tb(entry, limit=1)
+        module = ast.parse("".join(linecache.getlines(position.filename)))
+        node = _node_at(module, position)
         if node is None:
             return None
         variables = {**entry.tb_frame.f_globals, **entry.tb_frame.f_locals}
         in_callees = [value for callee in entries_of(entry.tb_next) for value in callee.tb_frame.f_locals.values()]
-        return cls(error, node, variables, in_callees)
+        return cls(error, node, module, variables, in_callees)
 
     @property
     def message(self) -> str:
@@ -43,7 +46,20 @@ class Failure:
 
     def infer(self, node: ast.AST) -> Inferred:
         """Returns what is known about the value of ``node``."""
-        return infer(node, self.variables)
+        subject = infer(node, self.variables)
+        if isinstance(node, ast.Name) and not subject.is_own:
+            return replace(subject, is_own=self._holds_own_result(node.id, subject.kind))
+        return subject
+
+    def _holds_own_result(self, name: str, kind: type) -> bool:
+        """Whether the cell assigns a result of groupkit to the variable, as in ``ax = timeline.plot()``."""
+        for statement in self.module.body:
+            match statement:
+                case ast.Assign([ast.Name(target)], value) if target == name:
+                    assigned = infer(value, self.variables)
+                    if assigned.is_own and assigned.kind is kind:
+                        return True
+        return False
 
     def operands(self) -> list[ast.expr]:
         """Returns the expressions whose values the failed operation has used."""
@@ -76,13 +92,13 @@ def peer_names(network: Network) -> list[str]:
     return sorted(map(str, run_of(network).world.processes))
 
 
-def _node_at(position: traceback.FrameSummary) -> ast.AST | None:
+def _node_at(module: ast.Module, position: traceback.FrameSummary) -> ast.AST | None:
     """Returns the smallest expression or statement that covers ``position``."""
     if position.colno is None:
         return None
     start, end = (position.lineno, position.colno), (position.end_lineno, position.end_colno)
     smallest = None
-    for node in ast.walk(ast.parse("".join(linecache.getlines(position.filename)))):  # Parents come first.
+    for node in ast.walk(module):  # Parents come first.
         if not isinstance(node, ast.expr | ast.stmt) or (isinstance(smallest, ast.JoinedStr) and _is_text_part(node)):
             continue
         if (node.lineno, node.col_offset) <= start and end <= (node.end_lineno, node.end_col_offset):
