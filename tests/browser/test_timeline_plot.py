@@ -378,3 +378,29 @@ def test_run_all_does_not_scroll_to_the_plot(notebook):
     Plot(nb).has_height(460)
     nb.page.evaluate("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
     assert nb.page.evaluate("window.revealed") == 0
+
+
+def test_rewound_plot_announces_a_new_fault_and_grows_in_presentation_mode(notebook):
+    nb = on_laptop(notebook, [PAUSED + "plot"])
+    nb.run_cell(0)
+    plot = Plot(nb)
+    plot.shows(0, 20)
+    notice = plot.root.locator(".gk-news")
+
+    nb.command("application:toggle-presentation-mode")
+    try:
+        expect(plot.root).to_have_css("zoom", "1.2")
+        assert plot.root.bounding_box()["width"] <= plot.root.locator("..").bounding_box()["width"] + 1
+    finally:
+        nb.command("application:toggle-presentation-mode")
+    expect(plot.root).to_have_css("zoom", "1")
+
+    plot.drag(15, 4, on_axis=True)
+    expect(plot.root).to_have_attribute("data-state", "past", timeout=PATIENCE)
+    expect(notice).to_be_hidden()  # The first crash came before the rewind.
+
+    ask(nb, "cluster.kill(cluster.leader())")
+    expect(notice).to_have_text(re.compile("Something new has happened. Now: no leader", re.I), timeout=PATIENCE)
+    assert float(ask(nb, "plot.time")) == pytest.approx(4, abs=0.2)
+    nb.click("Back to now")
+    expect(notice).to_be_hidden()
