@@ -14,6 +14,7 @@ import { chosenCurve, valueSigns } from "./value_curve.js";
 /** @import {Lane} from "../chart/chart_lanes.js" */
 /** @import {Places} from "../chart/chart_layout.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
+/** @import {Rows} from "./peer_rows.js" */
 /** @import {Shape} from "../base/shapes.js" */
 /** @import {RowStrip} from "./tall_chart.js" */
 /** @import {TallView} from "./tall_view.js" */
@@ -57,7 +58,7 @@ export function rowsAboveCurve(view, options) {
     usualHeight: rows.usualHeight + gap + USUAL_CURVE,
     lanes: [
       ...originalLanes(view),
-      ...lanesOfOtherFaults(view, rows.rows),
+      ...lanesOfOtherFaults(view, rows),
       ...clientLanes(view),
       ...eventsBelowCurve(view),
     ],
@@ -72,7 +73,7 @@ export function rowsAlone(view, peerRows) {
   return {
     leastHeight: rows.leastHeight,
     usualHeight: rows.usualHeight,
-    lanes: lanesBelowRows(view, rows.rows),
+    lanes: lanesBelowRows(view, rows),
     signs: rows.signs,
     draw: ({ top, bottom }) => ({
       shapes: rowShapes(view, { top, bottom }, rows),
@@ -96,7 +97,7 @@ export function curveAlone(view, shownTime) {
   };
 }
 
-/** @type {(view: TallView, rows: PeerRow[]) => Lane[]} */
+/** @type {(view: TallView, rows: Rows) => Lane[]} */
 function lanesBelowRows(view, rows) {
   // Discarded entries concern the logs rather than the roles, so they are shown only when zoomed in.
   const marks = view.marks.filter(({ subject }) => subject !== "discard" || view.isZoomed);

@@ -11,7 +11,7 @@ import { area, boldLabel, line, pill, rectangle, stripes } from "../base/shapes.
 /** @import {Point, Shape} from "../base/shapes.js" */
 
 export const LEAST_OUTLINED = 6; // A bar narrower than this has no space for an outline.
-const CUT_EDGE = 3; // The width of the dark edge at which a peer is cut off.
+const CUT_EDGE = 3; // The width of the solid edge at which a peer is cut off.
 const [CROSS_WIDTH, CROWN_WIDTH] = [9, 14];
 const CROWN = [[-4, 3], [-4.5, -2.5], [-2, 0], [0, -3.5], [2, 0], [4.5, -2.5], [4, 3], [-4, 3]]; // prettier-ignore
 
@@ -49,7 +49,7 @@ const cross = ({ left, right, y }) =>
 /** @type {(box: Box) => Shape[]} */
 export const cutOffBar = (box) => filled(box, "amber", 0.26);
 
-/** @type {(box: Box) => Shape} Returns the dark edge that marks when a peer was cut off. */
+/** @type {(box: Box) => Shape} Returns the solid edge that marks when a peer was cut off. */
 export const cutOffEdge = ({ left, right, y, half }) =>
   pill(left, y - half, Math.min(right, left + CUT_EDGE), y + half, "amber_text", 1, 0);
 

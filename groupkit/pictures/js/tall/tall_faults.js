@@ -10,7 +10,8 @@ import { SIZE } from "../base/shapes.js";
 
 /** @import {Lane, Piece, Tone} from "../chart/chart_lanes.js" */
 /** @import {Bar} from "../chart/chart_layout.js" */
-/** @import {PeerRow, Spell} from "../run/peer_roles.js" */
+/** @import {Spell} from "../run/peer_roles.js" */
+/** @import {Rows} from "./peer_rows.js" */
 /** @import {View} from "../chart/chart_view.js" */
 
 /**
@@ -30,6 +31,7 @@ const NETWORK_FAULTS = new Set(["split", "cut", "isolated", "loss", "latency", "
 const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers already show these.
 const MOST_LANES = 5;
 const MOST_NAMES = 4; // A label lists up to this many peers per side of a partition. Above that, they are counted.
+const MIN_LABELLED = 48; // A bar of this width has space for the label "cut off".
 const PADDING = 8; // The total padding around a label on a bar.
 const AFTER_TEXT = 21; // The gap between two bars, in addition to the width of the label between them.
 
@@ -49,7 +51,7 @@ export function lanesOfFaults(faults, view, name) {
 
 /**
  * Returns the lanes for the faults that the rows of the peers do not show.
- * @type {(view: View, rows: PeerRow[]) => Lane[]}
+ * @type {(view: View, rows: Rows) => Lane[]}
  */
 export function lanesOfOtherFaults(view, rows) {
   const faults = view.content.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
@@ -62,13 +64,12 @@ export function lanesOfOtherFaults(view, rows) {
 }
 
 /**
- * Whether the rows say all about a partition or an isolation: exactly the peers of one side are cut off throughout it.
- *
- * This is not enough in a split brain, where it does not explain why such a peer leads. Nor is it for a leader that is
- * cut off alone, because its bar needs the space to say that it believes it leads.
- * @type {(view: View, fault: Bar, rows: PeerRow[]) => boolean}
+ * Whether the rows say all about a partition or an isolation: exactly the peers of one side are cut off throughout it,
+ * and a label says so at its start. This is not enough in a split brain, where it does not explain why they have a
+ * leader.
+ * @type {(view: View, fault: Bar, rows: Rows) => boolean}
  */
-function isShownByRows({ time }, { subject, start, end, lasts, members, sides, isPartlyHealed }, rows) {
+function isShownByRows({ time }, { subject, start, end, lasts, members, sides, isPartlyHealed }, { rows, bars }) {
   const candidates = subject === "isolated" ? [members] : sides?.length === 2 ? sides : [];
   /** @type {(spell: Spell) => boolean} A fault that has just begun has no length yet. */
   const isDuring = (spell) =>
@@ -80,7 +81,9 @@ function isShownByRows({ time }, { subject, start, end, lasts, members, sides, i
   const names = cutOff.flatMap((row) => row.names);
   const isOneSide = candidates.some((side) => side.length === names.length && side.every((one) => names.includes(one)));
   const isPlain = cutOff.every(({ roles }) => roles.every(({ isCutOff, kind }) => isCutOff && kind !== "leads"));
-  return !isPartlyHealed && isOneSide && isPlain && cutOff.some(({ roles }) => roles[0].kind !== "believes");
+  const hasJustBegun = Boolean(lasts) && time.apart(start, end) < MIN_LABELLED; // A lane would only flash up.
+  const isLabelled = bars.flat().some((bar) => bar.namesCutOff && bar.start === Math.max(start, time.low));
+  return !isPartlyHealed && isOneSide && isPlain && (isLabelled || hasJustBegun);
 }
 
 /**

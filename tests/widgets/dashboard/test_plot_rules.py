@@ -1,0 +1,176 @@
+"""Tests the rules of the live plots and their static images: label the exceptions, and state each fact once."""
+
+import random
+from functools import cache
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.internal.colours import colour_of_leader
+from groupkit.pictures.shapes import Area, Label, Line, Scale
+from groupkit.pictures.static import peer_rows, static_roles
+from tests.helpers import virtual
+from tests.page import Page
+from tests.seeds import seeds
+from tests.widgets.dashboard.plot_shapes import GUTTER, cause_something, cut_off, frame_of, page_of, texts_of
+
+pytestmark = pytest.mark.further
+
+SPLIT, HEAL, END = 14.35, 21.35, 24.6
+
+
+@cache
+def two_faults():
+    """Returns the update and the timeline of a run like the README's: a leader crash, and then a partition."""
+
+    async def main():
+        cluster = Cluster(5, machine=Counter, seed=7)
+        cluster.client(every=0.2)
+        cluster.at(5.25, "kill", "d")
+        cluster.at(11, "restart", "d")
+        cluster.at(SPLIT, "partition", ["a", "e"], ["b", "c", "d"])
+        cluster.at(HEAL, "heal")
+        await cluster.clock.advance(END)
+        return frame_of(cluster), cluster.timeline
+
+    return run(main)
+
+
+def chart_of(frame, start=0, end=END, width=490, **options):
+    return Page(
+        {**frame, "tall": [start, end, width, None, False, {"show": "both", "height": 350, **options}]}
+    ).combined
+
+
+def row_labels(chart):
+    """Returns the labels in each peer's row, from left to right."""
+    labels = [(names[0], shape["x"], shape["text"]) for shape, names in zip(chart["shapes"], chart["named"]) if names]
+    return {name: [text for row, x, text in sorted(labels) if row == name and x > GUTTER] for name, _, _ in labels}
+
+
+def legend_of(chart):
+    return [shape["text"] for shape in chart["shapes"] if shape.get("y", 0) > chart["axis"] + 20]
+
+
+def static_rows(timeline, time):
+    """Returns the shapes in each peer's row of a static image, without its name."""
+    rows = peer_rows(timeline, time.low, time.high)
+    by_peer = {}
+    for shape in static_roles.row_shapes(rows, (), time, 0, 20 * len(rows)):
+        if isinstance(shape, Label) and shape.bold:
+            shapes = by_peer[shape.text] = []
+        else:
+            shapes.append(shape)
+    return by_peer
+
+
+def labels_in(shapes):
+    return [label.text for label in sorted((one for one in shapes if isinstance(one, Label)), key=lambda one: one.x)]
+
+
+def box_of(shape):
+    xs, ys = zip(*shape.points)
+    return pytest.approx((min(xs), min(ys), max(xs), max(ys)), abs=0.1)
+
+
+def test_narrow_plot_states_each_fact_once_and_gives_the_curve_100_pixels():
+    chart = chart_of(two_faults()[0])
+    texts = texts_of(chart["shapes"])
+    assert row_labels(chart)["b"] == row_labels(chart)["c"] == []
+    assert [text for text in texts if "client" in text.lower() or "cut off" in text] == ["Client stuck", "cut off"]
+    assert legend_of(chart)[-5:] == ["follows", "waits", "candidate", "elected", "believes it leads"]
+
+    heights = [y for shape in chart["shapes"] if shape.get("width") == 2.5 for _, y in shape["points"]]
+    assert max(heights) - min(heights) >= 100
+
+
+def test_zoom_adds_the_words_that_now_fit_and_drops_their_legend_entries():
+    chart = chart_of(two_faults()[0], 13, 22, width=900)
+    assert row_labels(chart) == {
+        "a": ["leads term 2", "still believes it leads", "cut off, stepped down", "candidate"],
+        "b": [],
+        "c": [],
+        "d": ["times out", "leads term 3"],
+        "e": ["cut off", "candidate"],
+    }
+    assert legend_of(chart) == ["follows", "waits", "elected"]
+
+
+def test_leader_and_follower_are_cut_off_for_exactly_as_long_as_the_partition_lasts():
+    bars = [shape["points"] for shape in chart_of(two_faults()[0])["shapes"] if shape.get("opacity") == 0.26]
+    time = Scale(0, END, GUTTER, 487)
+    assert [(bar[0][0], bar[1][0]) for bar in bars] == [(round(time.pixel(SPLIT)), round(time.pixel(HEAL)))] * 2
+
+
+def test_partition_gets_a_lane_if_no_row_has_space_to_name_it():
+    assert "Network" not in texts_of(chart_of(two_faults()[0])["shapes"])
+    assert "Network" in texts_of(chart_of(two_faults()[0], width=330)["shapes"])
+
+
+def test_period_of_the_heading_is_marked_and_explained():
+    chart = chart_of(two_faults()[0], focus={"low": END / 2, "high": END}, width=491)
+    tint, *_ = (shape["points"] for shape in chart["shapes"] if shape["colour"] == "accent")
+    assert (tint[0][0], tint[1][0]) == (281, 488) and "heading's period" in legend_of(chart)
+
+
+@virtual
+async def test_lane_of_a_stuck_client_also_shows_the_wait_that_the_ring_reports_during_an_outage():
+    cluster = Cluster(5, machine=Counter, seed=7)
+    cluster.client(every=0.2)
+    await cluster.clock.advance(5)
+    cluster.freeze("a")
+    await cluster.clock.advance(9)
+    cluster.kill("c", "d")
+    await cluster.clock.advance(7)
+
+    page = page_of(cluster, signs=[21])
+    [[sign]] = page.signs
+    assert sign["fails"] and f"{sign['waited']:.1f} s" in texts_of(page.commit_plot)
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+def test_static_image_has_the_row_labels_of_the_live_plot(seed, monkeypatch):
+    monkeypatch.setattr(static_roles, "text_width", lambda text, size: 0.6 * size * len(text))
+    draw = random.Random(seed)
+
+    async def main():
+        cluster, frozen = Cluster(5, machine=Counter, **({"quorum": "bonded"} if seed % 2 else {})), set()
+        await cluster.clock.advance(5)
+        cut_off(cluster, draw.sample("abcde", 2))
+        for seconds in 12, 4, 4:
+            await cluster.clock.advance(seconds)
+            cause_something(cluster, draw, frozen)
+        await cluster.clock.advance(5)
+        return frame_of(cluster), cluster.timeline
+
+    frame, timeline = run(main, seed=seed)
+    static = static_rows(timeline, Scale(0, 30, GUTTER, 4000 - GUTTER))
+    assert {peer: labels_in(shapes) for peer, shapes in static.items()} == row_labels(chart_of(frame, 0, 30, 4000))
+
+
+def test_static_image_draws_ribbons_for_followers_and_one_bar_while_a_peer_is_cut_off():
+    rows = static_rows(two_faults()[1], Scale(10, 24, 1000, 2400))
+
+    def areas(peer, colour):
+        return [box_of(one) for one in rows[peer] if isinstance(one, Area) and one.colour.startswith(colour)]
+
+    assert areas("a", "amber") == [(1435, 2, 2134, 18), (1435, 2, 1438, 18)]
+    assert areas("e", "amber") == [(1435, 82, 2134, 98), (1435, 82, 1438, 98)]
+    assert (1000, 27.5, 1434, 32.5) in areas("b", colour_of_leader(2)) and (1000, 2, 1434, 18) in areas(
+        "a", colour_of_leader(2)
+    )
+    lines = {peer: sorted((one.colour, one.dashed) for one in rows[peer] if isinstance(one, Line)) for peer in "be"}
+    assert set(lines["b"]) == {("idle", False)} and ("quiet", True) in lines["e"]
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "width", "expected"),
+    [
+        (12, 14, 800, ["follows"]),
+        (0, END, 2000, ["follows", "waits", "elected"]),
+        (0, END, 100, ["leads", "follows", "waits", "candidate", "believes it leads", "down", "elected", "cut off"]),
+    ],
+)
+def test_legend_of_a_static_image_has_the_symbols_that_no_label_explains(start, end, width, expected):
+    rows = peer_rows(two_faults()[1], start, end)
+    assert labels_in(static_roles.legend_shapes(rows, Scale(start, end, 0, width), 0)) == expected
