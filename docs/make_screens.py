@@ -19,9 +19,8 @@ DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
     "cluster = Cluster(5, machine=Counter, seed=7, autopause=True)\ncluster.client(every=0.2)\nDashboard(cluster)",
-    "cluster.kill(cluster.leader())",
-    "await cluster.when().leader_changed()",
-    "cluster.timeline.plot(figsize=(6, 2.5));",
+    "cluster.kill(cluster.leader())\nawait cluster.when().leader_changed()",
+    "cluster.timeline.plot(figsize=(6, 3.5));",
 ]
 
 
@@ -49,7 +48,7 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    for cell in (1, 2, 3):
+    for cell in (1, 2):
         notebook.run_cell(cell)
     notebook.outputs()  # waits until they are drawn
     notebook.click("Explain")

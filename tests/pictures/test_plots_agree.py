@@ -192,8 +192,8 @@ class Pictures:
             assert spells == [(spell.start, spell.role.kind, spell.cause) for spell in saved.spells]
 
         longest = self.outages.loc[self.outages.duration.idxmax()]
-        for since in (0, longest.end + 0.1):
-            for text in ElementTree.fromstring(still(self.timeline, since=since, chart="roles")).itertext():
+        for since, chart in (0, "roles"), (longest.end + 0.1, "roles"), (0, "tall"):
+            for text in ElementTree.fromstring(still(self.timeline, since=since, chart=chart)).itertext():
                 if said := re.match(r"longest outage ([\d.]+ m?s)", text):
                     assert seconds_in(said[1]) == pytest.approx(longest.duration, abs=0.06)
                 if said := re.fullmatch(r"(\w) down ([\d.]+ m?s)", text):

@@ -24,6 +24,9 @@ LEGEND: Final = 20.0  # The height of the legend.
 HALF_BAR: Final = 8.0
 HALF_RIBBON: Final = 2.5
 DIAMOND: Final = 7.0
+CROWN: Final = ((-4, 3), (-4.5, -2.5), (-2, 0), (0, -3.5), (2, 0), (4.5, -2.5), (4, 3), (-4, 3))
+CROWN_WIDTH: Final = 14.0
+MIN_DASHED: Final = 6.0  # A narrower dashed outline would be just a speck.
 MIN_RIVALRY: Final = 12.0  # Followers name their leader if it has a rival for at least this long.
 THINNEST: Final = 1.5  # Spells in ``ALWAYS_SEEN`` are widened to at least this. Other spells are omitted if narrower.
 
@@ -150,11 +153,12 @@ def _visible_spells(row: PeerRow, claims: Sequence[Spell], time: Scale) -> list[
         else:
             start = spells.pop()[0].start if spells and spells[-1][0].role == ONLY_CUT_OFF else spell.start
             spells.append((Spell(start, spell.end, ONLY_CUT_OFF), []))
-    return [
-        (spell, texts)
-        for spell, texts in spells
-        if spell.role.kind in ALWAYS_SEEN or time.apart(spell.start, spell.end) >= THINNEST
-    ]
+    return [(spell, texts) for spell, texts in spells if _can_be_seen(spell, time)]
+
+
+def _can_be_seen(spell: Spell, time: Scale) -> bool:
+    min_width = MIN_DASHED if spell.role.kind == "candidate" else THINNEST
+    return spell.role.kind in ALWAYS_SEEN or time.apart(spell.start, spell.end) >= min_width
 
 
 def _has_rival(spell: Spell, claims: Sequence[Spell], time: Scale) -> bool:
@@ -218,7 +222,9 @@ def _role_shapes(role: Role, colour: str, left: float, right: float, y: float, t
 
     corners = rectangle(left, y - HALF_BAR, right, y + HALF_BAR)
     if role.kind == "believes":
-        yield Line([*corners, corners[0]], colour, 1.5)
+        yield Line([*corners, corners[0]], colour, 1.0)
+        if not text and right - left >= CROWN_WIDTH:
+            yield Line([((left + right) / 2 + dx, y + dy) for dx, dy in CROWN], colour, 1.2)
     elif role.kind == "candidate":
         yield Line([*corners, corners[0]], "quiet", 1.0, dashed=True)
 

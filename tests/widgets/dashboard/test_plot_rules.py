@@ -2,6 +2,7 @@
 
 import random
 from functools import cache
+from xml.etree import ElementTree
 
 import pytest
 
@@ -9,6 +10,8 @@ from groupkit import Cluster, Counter, run
 from groupkit.internal.colours import colour_of_leader
 from groupkit.pictures.shapes import Area, Label, Line, Scale
 from groupkit.pictures.static import peer_rows, static_roles
+from groupkit.pictures.static.static_timeline import timeline_still
+from groupkit.timeline.content.findings import Window
 from tests.helpers import virtual
 from tests.page import Page
 from tests.seeds import seeds
@@ -113,6 +116,12 @@ def test_period_of_the_heading_is_marked_and_explained():
     assert (tint[0][0], tint[1][0]) == (281, 488) and "heading's period" in legend_of(chart)
 
 
+@pytest.mark.parametrize(("since", "has_lane"), [(HEAL, True), (HEAL + 1, False)])
+def test_entries_discarded_before_the_latest_experiment_get_no_lane(since, has_lane):
+    chart = chart_of(two_faults()[0], focus={"low": since, "high": END})
+    assert ("Events" in texts_of(chart["shapes"])) == has_lane
+
+
 @virtual
 async def test_lane_of_a_stuck_client_also_shows_the_wait_that_the_ring_reports_during_an_outage():
     cluster = Cluster(5, machine=Counter, seed=7)
@@ -174,3 +183,38 @@ def test_static_image_draws_ribbons_for_followers_and_one_bar_while_a_peer_is_cu
 def test_legend_of_a_static_image_has_the_symbols_that_no_label_explains(start, end, width, expected):
     rows = peer_rows(two_faults()[1], start, end)
     assert labels_in(static_roles.legend_shapes(rows, Scale(start, end, 0, width), 0)) == expected
+
+
+def test_static_image_centres_its_labels_and_symbols():
+    timeline, time = two_faults()[1], Scale(10, 24, 500, 920)
+    a, e = (static_rows(timeline, time)[peer] for peer in "ae")
+    split, won = time.pixel(SPLIT), time.pixel(timeline.leadership().start.iloc[-1])
+    places = {shape.text: shape.x for shape in a + e if isinstance(shape, Label)}
+    assert (places["leads term 2"], places["cut off"]) == pytest.approx(((500 + split) / 2, split + 6), abs=1)
+
+    outline, crown = (shape for shape in a if isinstance(shape, Line) and shape.colour == colour_of_leader(2))
+    middle = (outline.points[0][0] + outline.points[2][0]) / 2
+    assert box_of(crown) == (middle - 4.5, 6.5, middle + 4.5, 13)
+    *_, diamond, hole = static_rows(timeline, time)["d"]
+    assert (box_of(diamond), box_of(hole)) == ((won - 7, 63, won + 7, 77), (won - 4.5, 65.5, won + 4.5, 74.5))
+
+
+def test_entries_in_the_legend_of_a_static_image_alternate_with_their_symbols_without_overlap():
+    reached = symbol_end = 0
+    for shape in static_roles.legend_shapes(peer_rows(two_faults()[1], 0, END), Scale(0, END, 0, 100), 0):
+        if isinstance(shape, Label):
+            assert reached < symbol_end < shape.x
+            reached = shape.x + static_roles.text_width(shape.text, shape.size)
+        else:
+            assert min(x for x, _ in shape.points) >= reached
+            symbol_end = max(x for x, _ in shape.points)
+
+
+@pytest.mark.parametrize("halves", [["leadership"], ["leadership", "commits"]])
+def test_static_image_has_its_legend_below_the_axis_and_no_lane_for_a_crash(halves):
+    image = ElementTree.fromstring(timeline_still(Window.of(two_faults()[1]), 0, moment=None, halves=halves, title=""))
+    chart = image[-1]
+    heights = {element.text: float(element.get("y")) for element in chart if element.text}
+    top = float(chart.get("transform").split()[1].rstrip(")"))
+    assert heights["20 s"] + 14 < heights["follows"] < float(image.get("height")) - top
+    assert any("split" in text for text in heights) and not any("d down " in text for text in heights)

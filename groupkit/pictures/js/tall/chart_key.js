@@ -14,7 +14,7 @@ import { SIZE, label } from "../base/shapes.js";
  */
 
 const SAMPLE = 16;
-const [BEFORE_TEXT, AFTER_TEXT] = [4, 12];
+const [BEFORE_TEXT, AFTER_TEXT] = [4, 10];
 const LINE = 18;
 
 /**

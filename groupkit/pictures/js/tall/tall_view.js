@@ -63,7 +63,9 @@ export class TallView extends View {
     this.isZoomed = isZoomed;
     this.isPaused = isPaused;
     this.isCrowded = isCrowded;
-    this.marks = content.marks.filter(({ subject }) => subject !== "discard" || !this.isCrowded);
+    // Discarded entries are harmless, so those of earlier experiments do not get a lane.
+    const discardsFrom = isCrowded ? Infinity : (setting.focus?.low ?? -Infinity);
+    this.marks = content.marks.filter(({ subject, start }) => subject !== "discard" || start >= discardsFrom);
     this.waits = this.bands.filter(({ look }) => look === "stuck");
 
     const leaders = (content.leaders ?? []).map(({ leader }) => leader);

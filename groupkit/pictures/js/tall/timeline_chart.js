@@ -5,7 +5,7 @@
 // that is too little for the labels in the rows or for the curve, the chart grows.
 
 import { curveAlone, rowsAboveCurve, rowsAlone } from "./chart_bodies.js";
-import { TallChart, arrangeLanes, frameShapes, frameSigns, keyBelow, stack } from "./tall_chart.js";
+import { TallChart, arrangeLanes, frameShapes, frameSigns, keyBelow, nothingSeen, stack } from "./tall_chart.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Body} from "./chart_bodies.js" */
@@ -21,9 +21,11 @@ import { TallView } from "./tall_view.js";
 export function timelineChart(setting, options) {
   const view = new TallView(setting, options.rows);
   const body = bodyOf(view, options);
-  const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
+  // A paused chart does not move, so the body gets the space that was reserved for earlier lanes and legend entries.
+  const earlier = view.isPaused ? nothingSeen() : setting.seen;
+  const { shown, known } = arrangeLanes(view, body.lanes, earlier);
   const signs = [...body.signs, ...frameSigns(view)];
-  const seen = { ...setting.seen, lanes: known };
+  const seen = { ...earlier, lanes: known };
 
   const withoutBody = keyBelow(view, stack(0, 0, shown), signs, seen).bottom;
   const places = stack(0, Math.max(body.leastHeight, options.height - withoutBody), shown);
