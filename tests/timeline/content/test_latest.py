@@ -106,6 +106,7 @@ WITHOUT_SAFEGUARDS = {
     "split de | write d | write a": "Write “+1” at a returned 1 / Earlier write “+1” at d still waiting. *",
     "split de | heal": "Network healed: d stepped down*",
     "split de | write d | write a | heal": "Network healed: d and e discarded 1 * / Earlier write “+1” at d failed. *",
+    "set_loss 0.4 | 70": "With 40 % packet loss: # outages, # s in all / * In term #, ? was elected.",
     "isolate b | heal": "Peer b reconnected: a higher term deposed d; ? elected after *",
 }
 
