@@ -355,6 +355,19 @@ async def test_modes_depend_on_what_the_peers_can_answer():
     assert modes_of(Cluster(1, node=Bystander)) == []
 
 
+@pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
+@virtual
+async def test_form_reports_that_every_peer_is_down(protocol):
+    viewer = await Viewer().start(**protocol)
+    for peer in viewer.cluster:
+        viewer.cluster.kill(peer)
+    texts = dict.fromkeys(await viewer.fields("value"), "x")
+    assert "every peer is down" in (await viewer.send(texts))["text"]
+    await viewer.send(texts, peer="b")
+    assert viewer.lines[0][2].startswith("Offline: ")
+    assert list((await viewer.fields("suggestions")).values()) == [["x"]]
+
+
 # -- Keep writing, and Copy as cell
 
 

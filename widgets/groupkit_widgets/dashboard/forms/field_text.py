@@ -30,7 +30,7 @@ from groupkit.plain.text import is_named_tuple
 QUOTED: Final = r"""(?<!\w)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""  # The apostrophe in O'Hara starts no string.
 NUMBER: Final = r"[-+]?(0|[1-9]\d*)(\.\d+)?(e[-+]\d+)?"  # Without a hint, 007 and 1e5 are more likely to be names.
 CONSTANTS: Final = {"None": None, "True": True, "False": False}
-BRACKETS: Final = {list: "[]", tuple: "()", set: "{}", frozenset: "{}", dict: "{}"}
+BRACKETS: Final[dict[Any, str]] = {list: "[]", tuple: "()", set: "{}", frozenset: "{}", dict: "{}"}
 CONCRETE_TYPES: Final = {abc.Sequence: tuple, abc.Iterable: tuple, abc.Set: frozenset, abc.Mapping: dict}
 
 

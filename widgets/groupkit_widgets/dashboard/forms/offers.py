@@ -23,7 +23,11 @@ from groupkit_widgets.dashboard.machines import machines_of
 
 MAX_CALLS = 10_000  # How many of the latest recorded calls are searched for requests.
 MAX_REQUESTS = 200  # How many of the requests in them count as recent.
-BUILT_IN_QUERIES = {Counter: [Counter.Value], Register: [Register.Read], KeyValue: [KeyValue.Get, KeyValue.Items]}
+BUILT_IN_QUERIES: dict[type, list[type]] = {
+    Counter: [Counter.Value],
+    Register: [Register.Read],
+    KeyValue: [KeyValue.Get, KeyValue.Items],
+}
 
 
 class Offer(NamedTuple):

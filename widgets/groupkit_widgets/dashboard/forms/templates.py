@@ -175,7 +175,8 @@ def _with_subclasses(base: Any) -> list[Any]:
     """Returns ``base`` and the records that extend it, as for ``commands = Command``. A mere base class is omitted."""
     if not isinstance(base, type) or base.__module__ in ("builtins", "typing"):
         return [base]
-    records = [kind for child in base.__subclasses__() for kind in _with_subclasses(child) if is_record(kind)]
+    children: list[type] = base.__subclasses__()
+    records = [kind for child in children for kind in _with_subclasses(child) if is_record(kind)]
     has_fields = is_record(base) and parameters_of(base)
     return [*records, base] if has_fields or not records else records
 
@@ -200,7 +201,7 @@ def _from_examples(shape: str, examples: Sequence[Any]) -> Template:
     parts = {}
     for key in oldest if kind is dict else range(len(oldest)):
         values = [example[key] for example in examples]
-        parts[key] = Field(key if kind is dict else f"[{key}]", hint_of(values), values)
+        parts[key] = Field(str(key) if kind is dict else f"[{key}]", hint_of(values), values)
     content = Composite(parts, lambda values: values if kind is dict else kind(values.values()))
     return Template(shape, f"like {command_label(oldest, MAX_TITLE_LENGTH)}", content)
 
