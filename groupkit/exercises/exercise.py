@@ -213,12 +213,14 @@ class Exercise:
             parts, advice, remarks = run(self._check, solution, seed, seed=0)
         likely = [text for cls in solution for text in likely_mistakes(cls)]  # independent of the warning filters
         asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # in a whole protocol, check all methods
+        # A lecturer's own exercise may build on a class from a lesson.
+        examples = filter(is_packaged_answer, solution[0].__mro__ if self._built_in else ())
         grade = Grade(
             self.name,
             parts,
             taken=taken(solution[0], asked_for),
             classes=tuple([cls.__name__ for cls in solution]),
-            inherited=self.inherited(solution[0]),
+            inherited=(*self.inherited(solution[0]), *[f"{cls.__module__}.{cls.__name__}" for cls in examples]),
             shared=global_state.changed(),
             warnings=tuple(dict.fromkeys([*likely, *self._warnings, *warned, *advice])),
         )
@@ -326,9 +328,6 @@ class Exercise:
 
     def _why_unusable(self, solution: tuple[Any, ...]) -> str:
         """Returns the reason why this solution cannot be run at all, or "" if it can."""
-        answer = next(filter(is_packaged_answer, solution[0].__mro__), None)
-        if answer is not None and self._built_in:
-            return f"{answer.__name__} is an example from a lesson. Write a class that does not inherit from it."
         if why := self.unwritten(solution[0]) or wrong_parameters(solution[0], self._called_methods):
             return why
         try:

@@ -142,7 +142,7 @@ class Grade(_FeedbackSlot):
         The names of the classes that were checked.
     inherited : tuple of str
         The methods and attributes that the student was asked to write, but that the solution inherits from
-        ``groupkit.textbook.Raft``.
+        ``groupkit.textbook.Raft``. If it inherits an answer from ``groupkit_lessons``, that class's full name follows.
     shared : str
         The name of a variable that the nodes share and have modified, such as a global variable or a class attribute,
         or "" if none was found.
@@ -171,7 +171,8 @@ class Grade(_FeedbackSlot):
         """
         # Inherited answers or shared variables may have earned points unfairly. That cannot be so if the score is 0.
         if self.inherited and self.score:
-            return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
+            names = ", ".join(self.inherited)
+            return self._example_text or f"{self.classes[0]} inherits {names} from groupkit.textbook.Raft"
         if self.shared and self.score:
             return self._sharing_text
         failed = [part for part in self.parts if not part.passed]
@@ -231,6 +232,11 @@ class Grade(_FeedbackSlot):
         return all(part.passed for part in self.parts)
 
     @property
+    def _example_text(self) -> str:
+        example = next((name for name in self.inherited if name.startswith("groupkit_lessons.")), "")
+        return example and f"{self.classes[0]} takes its code from {example}, which is an example from a lesson"
+
+    @property
     def _sharing_text(self) -> str:
         return f"all peers share {self.shared} and change it, which real servers cannot: keep it in self"
 
@@ -249,6 +255,8 @@ class Grade(_FeedbackSlot):
             notes.append(f'One bug can fail several parts. Fix "{with_bugs[0].name}" first.')
         notes += [f"Warning: {text}" for text in self.warnings]
         notes += getattr(self, "_feedback", None) or ()  # see ``with_notes``
+        if self._example_text:
+            notes.append(f"Not graded: {self._example_text}")
         if self.shared:
             notes.append(f"Not graded: {self._sharing_text}")
         if self.taken:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import IPython.display
 
-from groupkit import Cluster, CommandError, QueryError
+from groupkit import Cluster, CommandError, Node, QueryError
 from groupkit_widgets import Dashboard
 
 RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
@@ -33,7 +33,7 @@ class BaseLesson:
         if stopped := [peer.id for peer in cluster if not peer.alive and peer.id not in but]:
             for name in stopped:
                 cluster.restart(name)
-            print(f"This experiment needs {listed(stopped)}, which it has restarted. {RERUN}")
+            print(f"Restarted {listed(stopped)} for this experiment.\n{RERUN}")
 
     @contextmanager
     def catch_failure(self) -> Iterator[None]:
@@ -41,7 +41,7 @@ class BaseLesson:
         try:
             yield
         except (CommandError, QueryError) as error:
-            print(f"The request ended with {type(error).__name__}. {RERUN}")
+            print(f"The request ended with {type(error).__name__}.\n{RERUN}")
 
     async def _replace(self, cluster: Cluster, **options: Any) -> None:
         """Shows a cluster in a dashboard with these options, and closes the one that this method showed before."""
@@ -49,6 +49,13 @@ class BaseLesson:
         if previous is not None:
             await previous.close()
         show_dashboard(cluster, **options)
+
+    async def _start_slowly(self, size: int, node: type[Node]) -> Cluster:
+        """Replaces the cluster in the panel with new nodes, whose messages are slow enough to watch."""
+        cluster = Cluster(size, node=node, seed=1, latency=0.3, pace=0.5, autopause=True)
+        await self._replace(cluster)
+        await cluster.clock.sleep(1)  # gives the panel time to open
+        return cluster
 
 
 def display(output: object) -> None:

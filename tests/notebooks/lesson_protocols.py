@@ -1,4 +1,4 @@
-"""Loads the classes and functions of a lesson without running its other statements."""
+"""Loads the set-up, classes and functions of a lesson without running its other statements."""
 
 import ast
 import re
@@ -22,7 +22,8 @@ class Lesson:
         for cell in cells:
             if cell.cell_type == "code":
                 tree = compile(cell.source, name, "exec", flags=flags)
-                tree.body = [statement for statement in tree.body if isinstance(statement, DEFINITIONS)]
+                if "setup" not in cell.metadata.get("tags", ()):
+                    tree.body = [statement for statement in tree.body if isinstance(statement, DEFINITIONS)]
                 exec(compile(tree, name, "exec"), self.names)
 
     def solved(self, gap: str, solution: str) -> type:

@@ -4,10 +4,12 @@ import ast
 import inspect
 from functools import cache
 from math import inf
+from unittest.mock import patch
 
 from groupkit import Cluster
+from groupkit_lessons import base
 from tests.notebooks.definitions import cells_of, definitions
-from tests.notebooks.lesson_cells import LESSONS, prose_of
+from tests.notebooks.lesson_cells import LESSONS, module_of, prose_of
 from tests.notebooks.reading import captured_output, read_for
 
 cells = cache(cells_of)
@@ -57,7 +59,11 @@ class Student:
         tree = ast.parse(source.replace(words, instead or words))
         # The imports have already run. Repeating them would restore the real ``Cluster`` and ``Dashboard``.
         tree.body = [statement for statement in tree.body if not isinstance(statement, ast.ImportFrom)]
-        with captured_output() as printed:
+        with (
+            patch.multiple(base, Cluster=self._cluster, Dashboard=self._show),
+            patch.object(module_of(cells(self.number)[1]), "Cluster", self._cluster, create=True),
+            captured_output() as printed,
+        ):
             result = eval(compile(tree, "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), self.names)
             if inspect.iscoroutine(result):
                 await result

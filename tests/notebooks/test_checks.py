@@ -13,11 +13,9 @@ A lesson's module in ``right_answers/`` has up to three tables, in which its tas
 import ast
 import importlib.util
 import inspect
-import io
 import runpy
 import sys
 import warnings
-from contextlib import redirect_stdout
 from copy import deepcopy
 
 import matplotlib.pyplot as plt
@@ -27,6 +25,7 @@ import groupkit
 from tests.exercises.mutation.changes import mutants, replacements
 from tests.notebooks.definitions import cells_of, definitions
 from tests.notebooks.lesson_cells import HERE, PASSED, is_a, solution_of, with_separate_checks
+from tests.notebooks.reading import captured_output
 
 pytestmark = pytest.mark.further
 
@@ -51,7 +50,7 @@ class Task:
         self.solution = solution_of(cells[place], cells[place:])
         self._check = next(cell.source for cell in cells[place:] if is_a("check", cell))
         self.names = definitions(lesson)
-        self.names["display"] = lambda widget: None  # The functions of the set-up cell use this namespace too.
+        self.names["display"] = lambda widget: None
         needed = TABLES.get(lesson, {}).get("NEEDED_CELLS", {}).get(number, ())
         self._before = [cell.source for cell in cells if any(words in cell.source for words in needed)]
 
@@ -65,7 +64,7 @@ class Task:
                 if inspect.iscoroutine(result):
                     await result
 
-        with redirect_stdout(io.StringIO()) as printed, warnings.catch_warnings(action="ignore"):
+        with captured_output() as printed, warnings.catch_warnings(action="ignore"):
             try:
                 groupkit.run(main)
             except Exception as error:

@@ -3,6 +3,7 @@
 import pytest
 
 from groupkit import Counter, Timeline
+from groupkit_lessons import real_outages
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
@@ -12,14 +13,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 @virtual
 async def test_lesson_15_one_cut_link_repeatedly_deposes_the_same_leader():
-    run = await definitions(15)["record"]("cloudflare")
+    run = await definitions(15)["lesson"].record("cloudflare")
     assert len(run.outages()) >= 8 and set(run.leadership()["leader"]) == {"a"}
     assert set(run.elections()["peer"]) == {"a", "b"}
 
 
 @virtual
 async def test_lesson_15_with_check_quorum_alone_the_only_outage_starts_after_the_link_is_repaired():
-    run = await definitions(15)["record"]("cloudflare", check_quorum=True)
+    run = await definitions(15)["lesson"].record("cloudflare", check_quorum=True)
     (start,) = run.outages()["start"]
     assert start >= run.faults().query("verb == 'cut'")["end"].max()
     assert "clock" not in run.outages()["why"].iloc[0]
@@ -29,8 +30,8 @@ async def test_lesson_15_with_check_quorum_alone_the_only_outage_starts_after_th
 async def test_lesson_15_slow_clock_alone_causes_no_outage():
     says(15, "the clock of peer `c` at one fifth of normal speed", "The slow clock alone does not cause an outage")
     lesson = definitions(15)
-    assert (await lesson["record"]("cloudflare")).faults().iloc[0][["verb", "peer"]].tolist() == ["drift", "c"]
-    async with await lesson["start"]() as cluster:
+    assert (await lesson["lesson"].record("cloudflare")).faults().iloc[0][["verb", "peer"]].tolist() == ["drift", "c"]
+    async with await lesson["lesson"].start() as cluster:
         cluster.client(every=0.2, peer="c", timeout=20)
         cluster.drift("c", 1 / 5)
         await cluster.clock.advance(52)
@@ -39,7 +40,7 @@ async def test_lesson_15_slow_clock_alone_causes_no_outage():
 
 @virtual
 async def test_lesson_15_slow_disks_prevent_elections_and_commits_unless_the_election_timeout_is_long():
-    record = definitions(15)["record"]
+    record = definitions(15)["lesson"].record
     run, cured = await record("etcd"), await record("etcd", election_timeout=5)
     outcomes = run.elections().query("4 < end < 60")["outcome"]
     assert len(outcomes) >= 20 and "won" not in set(outcomes)
@@ -51,7 +52,7 @@ async def test_lesson_15_slow_disks_prevent_elections_and_commits_unless_the_ele
 @virtual
 async def test_lesson_15_election_is_listed_one_disk_write_after_its_timer_expires():
     says(15, "The election timer of `b` expires at 5.14 s", "its election is listed as starting at 9.14 s")
-    run = await definitions(15)["record"]("etcd")
+    run = await definitions(15)["lesson"].record("etcd")
     expired = run.timers().query("peer == 'b' and ran_out")["due"].min()
     started = run.elections().query("peer == 'b'")["start"].min()
     assert (round(expired, 2), round(started, 2)) == (5.14, 9.14)
@@ -59,7 +60,7 @@ async def test_lesson_15_election_is_listed_one_disk_write_after_its_timer_expir
 
 @virtual
 async def test_lesson_15_one_power_cut_loses_a_committed_command_if_disk_syncs_are_delayed():
-    cluster = await definitions(15)["start"](sync_delay=120)
+    cluster = await definitions(15)["lesson"].start(sync_delay=120)
     cluster.isolate("b")
     assert (await cluster["a"].group.execute(Counter.Increment(100))).result == 100
     cluster.kill("c")
@@ -84,12 +85,12 @@ async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct
 ):
     says(15, "Once your diagnosis is right, the check plots the run and shows the card", "of the longest outage")
     lesson, cards, plotted = definitions(15), [], []
-    lesson["display"] = cards.append
+    monkeypatch.setattr(real_outages, "display", cards.append)
     monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
-    run = await lesson["record"](case)
-    lesson["check_cause"](run, **wrong)
+    run = await lesson["lesson"].record(case)
+    lesson["lesson"].check_cause(run, **wrong)
     assert not cards and not plotted
 
-    lesson["check_cause"](run, **right)
+    lesson["lesson"].check_cause(run, **right)
     (card,) = cards
     assert card.end - card.start == pytest.approx(run.outages()["duration"].max()) and plotted == [run]

@@ -11,6 +11,7 @@ import pytest
 
 from groupkit import Cluster, Counter, exercises
 from groupkit.textbook import Raft
+from groupkit_lessons import two_phase_commit
 from tests.exercises.mutation.changes import replacements
 from tests.helpers import virtual
 from tests.notebooks.lesson_protocols import Lesson
@@ -80,7 +81,7 @@ ASKS_ALWAYS = """
 
 
 async def verdict_of_lesson_16(lesson, source):
-    return await lesson.names["judge_restart"](lesson.solved("Coordinator", source))
+    return await two_phase_commit.judge_restart(lesson.solved("Coordinator", source), lesson.names["Worker"])
 
 
 @virtual
@@ -102,7 +103,9 @@ async def test_lesson_16_check_requires_the_coordinator_to_abort_promptly_after_
         if vote == "yes":
             return super().on_vote(sender, vote)
         {at_no}"""
-    assert await lesson.names["aborts_at_once"](lesson.solved("Coordinator", source)) == is_right
+    assert (
+        await two_phase_commit.aborts_at_once(lesson.solved("Coordinator", source), lesson.names["Worker"]) == is_right
+    )
 
 
 @pytest.mark.parametrize("timer", ["pass", "self.after(1.0, self.on_start)"])
@@ -131,7 +134,7 @@ async def test_lesson_16_check_detects_a_response_to_a_request_that_was_lost_in_
             self.broadcast("decided", decision=decision)
             if {condition}:
                 self.answer(self.request, decision)"""
-    error = await lesson.names["error_after_restart"](lesson.solved("Coordinator", source))
+    error = await two_phase_commit.error_after_restart(lesson.solved("Coordinator", source), lesson.names["Worker"])
     assert "TypeError" in str(error) if fails else error is None
 
 

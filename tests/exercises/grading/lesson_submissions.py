@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 
 from groupkit.exercises.grading.file_formats import read
+from groupkit_lessons.paxos import Paxos
+from groupkit_lessons.two_phase_commit import Coordinator
 from tests.exercises.solutions import append, commit, disk, timeout, vote
 from tests.repository import tree
 
@@ -14,6 +16,7 @@ PARTS = {
     "vote": vote.StepByStep, "timeout": timeout.TenTimes, "append": append.Slices, "commit": commit.Median,
     "disk": disk.FigureTwo,
 }  # fmt: skip
+ANSWERS = PARTS | {"two_phase_commit": Coordinator, "paxos": Paxos}
 TASKS = {
     "04": {"two_phase_commit": "MyCoordinator"},
     "05": {name: f"My{name.title()}" for name in PARTS},
@@ -30,6 +33,6 @@ def definitions(path, solved=()):
     classes = {one.name: one for one in statements if isinstance(one, ast.ClassDef)}
     for name in solved:
         gap = TASKS[path.stem][name]
-        answer = ast.parse(inspect.getsource(PARTS[name])).body[0] if name in PARTS else classes[gap[2:]]
+        answer = classes.get(gap[2:]) or ast.parse(inspect.getsource(ANSWERS[name])).body[0]
         classes[gap].body += answer.body
-    return [ast.unparse(one) for one in statements]
+    return ["from typing import Any", *map(ast.unparse, statements)]  # for the annotations of the answers

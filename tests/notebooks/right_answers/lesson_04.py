@@ -1,9 +1,11 @@
 """Answers that the checks of lesson 4 must accept. ``test_checks.py`` describes the tables."""
 
 STYLES = [
-    (0, "election_timeout=0.2", "election_timeout=0.3"),
-    (1, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
-    (1, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
-    (1, 'cause = "slow messages"', 'slow_peer, since, cause = "C", 18.4, "Slow messages"'),
+    (0, ".sum()", ".sum().round(1).to_dict()"),
+    (0, ".sum()", ".sum().reset_index()"),
+    (1, "election_timeout=0.2", "election_timeout=0.3"),
+    (2, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
+    (2, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
+    (2, 'cause = "slow messages"', 'slow_peer, since, cause = "C", 18.4, "Slow messages"'),
 ]
-NEEDED_CELLS = {1: ["await second_day()"]}
+NEEDED_CELLS = {0: ["bad_cluster = ", "copy = fork(", "stuck = "], 2: ["lesson.second_day()"]}

@@ -31,7 +31,7 @@ async def commits_with(reader, kept):
     for one, other in combinations("abcde", 2):
         if one + other not in kept:
             cluster.cut(one, other)
-    await reader.run("await report(")
+    await reader.run("check_cuts(")
     before = max(counters(cluster))
     for name in leaders(cluster):
         await cluster[name].group.execute(ONE, timeout=5)
@@ -46,8 +46,8 @@ async def commits_with(reader, kept):
 @virtual
 async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut():
     reader, cluster = await start_section('("feed")\ncluster.cut(')
-    reader.reads("The others refuse the pre-vote", "There is no election", "keeping the term of `a` unchanged")
-    await reader.run("guess_cut.reveal")
+    reader.reads("The others refuse the pre-vote", "There is no election", "keeping the term unchanged")
+    await reader.run("reveal_cut")
     votes = cluster.timeline.votes().query("time > 3 and voter != candidate")
     assert len(votes) and votes["pre"].all() and not votes["granted"].any()
     assert {peer.group.term() for peer in cluster} == {1}
@@ -55,7 +55,7 @@ async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_li
 
 def progress(reader):
     with captured_output() as printed:
-        reader["check_discarded"](reader["cluster"])
+        reader["lesson"].check_discarded(reader["cluster"])
     return printed.getvalue()
 
 
@@ -94,7 +94,7 @@ async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_term
     reader, cluster = await start_section("cluster.freeze(")
     reader.reads("the two leaders are in different terms", "It becomes a follower")
     assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
-    await reader.run("guess_reads.reveal")
+    await reader.run("reveal_reads")
     assert (reader["weak"].result, reader["strong"].result, cluster["e"].group.role()) == (0, 10, "follower")
 
 
@@ -102,9 +102,10 @@ async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_term
 @virtual
 async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves():
     reader, cluster = await start_section("align_timers()")
-    reader.reads("Each candidate got only its own vote")
-    await reader.run("guess_winner.reveal")
-    assert [peer.group.term() for peer in cluster if peer.alive] == [2] * 4 and not leaders(cluster)
+    reader.reads("No candidate got a majority", "Look at the dashed candidates")
+    await reader.run("reveal_winner")
+    assert [peer.group.term() for peer in cluster if peer.alive] == [2] * 4
+    assert [peer.group.role() for peer in cluster if peer.alive] == ["candidate"] * 4 and cluster.in_flight()
     await cluster.clock.settle()
     elections = cluster.timeline.elections().query("term > 1 and not pre")
     assert elections.query("term == 2")["votes_for"].tolist() == [1] * 4
@@ -115,11 +116,11 @@ async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_re
 @virtual
 async def test_lesson_02_timed_out_write_is_committed_and_random_faults_cause_no_violation():
     reader, cluster = await start_section("Increment(1000)")
-    reader.reads("Two logs still have the entry. `a` cannot win their votes", "Can you cause a violation?")
+    reader.reads("cannot win the votes of those that have it", "Can you cause a violation?")
     assert cluster.timeline.entries()["copies"].tolist() == [2]
     reader.reads("`e` has stepped down")
     assert not leaders(cluster)
-    await reader.run("guess_counter.reveal")
+    await reader.run("reveal_counter")
     assert cluster.leader() in "de" and counters(cluster) == [1000] * 3
     cluster.random_faults(seed=1)
     cluster.client(every=1)
@@ -148,7 +149,7 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
     await reader.run("# Set-up")
 
     async def start_over():
-        reader.names["cluster"] = await reader["start_over"]("timeline")
+        reader.names["cluster"] = await reader["lesson"].start_over("timeline")
         assert reader["cluster"].leader() == "e"
         return reader
 
@@ -167,21 +168,21 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
     assert not await commits_with(reader, ["ab", "ac", "de"])
 
     cluster.kill("a")
-    await reader.run("await report(")
+    await reader.run("check_cuts(")
     assert reader.printed.startswith("Only cuts count")
 
 
 @virtual
 async def test_lesson_02_check_quorum_without_pre_vote_protects_the_leader_only_until_the_repair():
-    reader, cluster = await start_section('without=["pre_vote"]')
-    reader.reads("`a` has started one term after another", "The repair causes the outage")
-    await cluster.clock.advance(7.9)
+    reader, cluster = await start_section("without=off")
+    reader.reads("has started one term after another", "The repair causes the outage")
+    await cluster.clock.advance(9.9)
     assert cluster["a"].group.term() > 3 and cluster["e"].group.term() == 1 and cluster.timeline.outages().empty
     await cluster.clock.advance(0.8)
     assert not cluster["e"].group.is_leader()
 
-    reader.reads("`a` and `e` take turns")
-    cluster = await reader["start_over"]("timeline", without=["pre_vote", "check_quorum"])
+    reader.reads("they take turns to lead")
+    cluster = await reader["lesson"].start_over("timeline", without=["pre_vote", "check_quorum"])
     cluster.cut("e", "a")
     await cluster.clock.advance(8)
     assert "".join(cluster.timeline.leadership()["leader"]).startswith("eaea")

@@ -14,6 +14,8 @@ async def start_lesson():
     reader = SlowReader(3)
     await reader.run("# Set-up")
     await reader.run("import pprint")
+    await reader.run("def my_shop")
+    await reader.run("def safe_shop")
     return reader
 
 
@@ -26,17 +28,17 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
     reader = await start_lesson()
     assert reader["cluster"].leader() is None
     for _ in TWICE:
-        await reader.run("await your_shop()")
+        await reader.run("your_shop(my_shop)")
         cluster = reader["cluster"]
         assert cluster.leader() == "c" and cluster.clock.paused
 
         reader.reads("only `c` has it, and it is pale and dashed because it is not committed")
-        await reader.run("guess_response.reveal")
+        await reader.run("reveal_response")
         assert [(one.log_position.index, one.committed) for one in statuses(reader)] == [(0, 0), (0, 0), (1, 0)]
         assert cluster["c"].group.is_online()
 
         reader.reads("Two logs **conflict** if they have different entries at the same index")
-        await reader.run("guess_duration.reveal")
+        await reader.run("reveal_duration")
         assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
         reader.reads("which is now struck through in the log of `c`")
@@ -48,8 +50,8 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
 @virtual
 async def test_lesson_03_first_shop_stays_open_for_two_seconds_after_the_cut():
     reader = await start_lesson()
-    reader.reads("Your shop would confirm every order during those two seconds")
-    await reader.run("await your_shop()")
+    reader.reads("Your shop would confirm every order during that time")
+    await reader.run("your_shop(my_shop)")
     cluster = reader["cluster"]
     cut = cluster.clock.now
     await cluster["c"].group.when().offline()
@@ -64,8 +66,8 @@ async def test_lesson_03_experiments_use_the_students_shop_only_if_it_passes():
         await reader.run('cluster.at(delay, "heal")')
         assert (reader["shop"] is solved[name]) == passes == ("does not pass" not in reader.printed)
     reader.names["my_shop"] = solved["safe_shop"]
-    await reader.run("await your_shop()")
-    await reader.run("guess_response.reveal")
+    await reader.run("your_shop(my_shop)")
+    await reader.run("reveal_response")
     assert "The result was “confirmed”" in reader.printed
 
 
@@ -74,7 +76,7 @@ async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leade
     reader = await start_lesson()
     reader.reads("The last one is sent between 1.5 and 1.75 seconds after the cut", 'Only "unknown" is true in both')
     for delay in [quarters / 4 for quarters in range(1, 13)]:
-        reader["slider"].value = delay * (1 - 1e-15)  # A browser sends values with rounding errors.
+        reader["lesson"].slider.value = delay * (1 - 1e-15)  # A browser sends values with rounding errors.
         await reader.run('cluster.at(delay, "heal")')
         assert ("You saved the tea" in reader.printed) == (delay <= 1.5)
         assert reader["response"] == ("confirmed" if delay < 1 else "unknown")
@@ -89,7 +91,7 @@ async def test_lesson_03_clock_waits_while_only_the_leader_knows_that_the_milk_i
     reader = await start_lesson()
     reader.reads("A majority has the milk in its logs")
     await reader.run("# c leads again")
-    await reader.run("guess_milk.reveal")
+    await reader.run("reveal_milk")
     assert [one.committed for one in statuses(reader)] == [0, 0, 1]
     assert sum(one.log_position.index for one in statuses(reader)) >= 2
 

@@ -30,7 +30,7 @@ async def test_lesson_04_outage_after_a_crash_lasts_about_one_election_timeout()
     assert run.timers()["timeout"].between(0.8, 1.2).all()
 
     reader.reads("only the heartbeat gets shorter. The followers still wait for the whole election timeout")
-    outages = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).timeline.outages()
+    outages = (await reader["bad_day"](replace(reader["lesson"].quick, heartbeat_interval=0.05))).timeline.outages()
     (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
 
@@ -38,7 +38,7 @@ async def test_lesson_04_outage_after_a_crash_lasts_about_one_election_timeout()
 @virtual
 async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers_can_win():
     reader, run = await bad_day()
-    reader.reads("about 50 writes", "the new leader, `b`, keeps its majority")
+    reader.reads("have missed the writes during the partition", "if it separates the leader from the majority")
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
     reader.reads("does not cause committed writes to be lost")
@@ -63,11 +63,11 @@ async def test_lesson_04_downtime_is_mostly_split_votes_if_the_election_jitter_i
 
     assert usual["outage"].nunique() == small["outage"].nunique() == 10
 
-    reader.reads("The downtime is about four times as long")
+    reader.reads("has to wait for another timeout")
     assert round(small["duration"].sum() / usual["duration"].sum()) == 4
     assert share(usual, "timeout") > 0.9 and share(usual, "failed_election") == 0
 
-    reader.reads("Failed elections now take about three quarters of the downtime", "the votes split")
+    reader.reads("the votes split")
     assert 0.7 < share(small, "failed_election") < 0.8
     assert set(small.query("phase == 'failed_election'")["reason"]) == {"split_vote"}
 
@@ -86,7 +86,7 @@ async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
 @virtual
 async def test_lesson_04_table_of_writes_updates_to_the_time_range_selected_in_the_plot():
     reader, _ = await bad_day()
-    reader.reads("from about 17 to 25 seconds", "Only at `b`, `c` and `d`")
+    reader.reads("from about 17 to 25 seconds", "if their outcome is *offline*", "only at `b`, `c` and `d`")
     shown = []
     reader.names["display"] = lambda *outputs: shown.append(outputs[0])
     await reader.run("def count_writes")
@@ -96,6 +96,7 @@ async def test_lesson_04_table_of_writes_updates_to_the_time_range_selected_in_t
         reader["live_plot"].window = window
         committed = shown[-1].loc["committed"]
         assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
+        assert shown[-1].loc["offline", ["a", "e"]].all()
     reader["live_plot"].window = (0.1, 0.2)  # no write yet
     assert shown[-1].empty
 

@@ -3,6 +3,7 @@
 import pytest
 
 from groupkit import fork, sweep
+from groupkit_lessons import what_if
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -16,21 +17,20 @@ async def test_lesson_05_peer_with_the_earliest_timer_wins_unless_it_asks_too_so
     await reader.run("# Set-up")
     await reader.run("def story")
     run = reader["run"]
-    reader.reads("The last messages arrived at about 5.92 seconds, and `c` drew the shortest timeout")
+    reader.reads("The successor had already drawn the timer that would expire first")
     timers = run.timers().query("time < 6 and peer != 'd'").drop_duplicates("peer", keep="last").set_index("peer")
     assert set(timers["time"].round(2)) == {5.92}
     assert timers["timeout"].idxmin() == timers["due"].idxmin() == "c"
 
-    reader.reads("`c` wins about a quarter of the runs. With it, `c` never wins")
+    reader.reads("A real cause changes *how often* something happens")
     solved = definitions(5)
-    solved["run"] = run
+    solved.update(run=run, old="d", successor="c")
     for seeds in (range(30), range(100, 130)):
         trials = sweep(solved["trial"], {"cut": [False, True]}, seeds)
-        wins = trials[trials["c wins"]]
+        wins = trials[trials["leader"] == "c"]
         assert 5 <= len(wins) <= 10 and not wins["cut"].any()
 
-    reader.reads("Its timer does expire first", "refuse its pre-vote, because they have recently heard from `d`")
-    reader.reads("Another peer wins before `c` retries")
+    reader.reads("Its timer gets a head start", "a peer that has recently heard from a leader refuses a pre-vote")
     for seed in range(5):
         async with fork(run, 5, seed=seed) as other:
             other.cut("d", "c")
@@ -51,12 +51,12 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     reader.reads("`d` leads until it crashes. For two seconds, nothing is committed")
     assert run.leadership()["leader"].tolist() == ["d", "c"] and run.outages()["duration"].round().tolist() == [2]
 
-    reader.reads("identical for the first 6 seconds", "The other three peers elect a leader")
-    await reader.run("guess_partition.reveal")
+    reader.reads("identical for the first 6 seconds", "The majority elects a leader")
+    await reader.run("reveal_partition")
     assert reader["other"].timeline.until(5.999).committed().equals(run.until(5.999).committed())
     assert reader["other"].leader() in "ace"
 
-    reader.reads("It would be 32", "Only the 12 writes from before the partition are committed, instead of 24")
+    reader.reads("It would be 32", "Only the writes from before the partition are committed")
     calm = fork(run, without=reader["crash"])
     await calm.clock.advance(5)
     assert [reader["writes"](one) for one in (calm.timeline, reader["other"].timeline, run)] == [32, 12, 24]
@@ -75,7 +75,7 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     assert again.timeline.digest() == calm.timeline.digest()
 
     reader.reads("Their timers are not reset again, and that of `a` happens to expire first")
-    rigged = await reader["rigged"](run, ["da", "dc", "de"], seed=0)
+    rigged = await what_if.rigged(run, ["da", "dc", "de"], seed=0)
     first = rigged.timeline.timers().query("due > 5 and ran_out").sort_values("due").iloc[0]
     assert first["peer"] == "a" and first["time"] < 5
 
@@ -84,8 +84,8 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     next_leader = reader["next_leader"]
     assert sum([await next_leader(seed) != await next_leader(seed, extra=True) for seed in range(40)]) == 28
 
-    reader.reads("`c` has missed a second of committed writes, so the voting rule excludes it")
-    await reader.run("guess_votes.reveal")
+    reader.reads("It has missed the writes that were committed after the cut, so the voting rule excludes it")
+    await reader.run("reveal_votes")
     assert reader["replies"]["reason"].tolist() == ["log_behind"] * 3
     assert reader["other"]["c"].group.status().log_position.index < reader["other"]["a"].group.committed()
 

@@ -5,6 +5,7 @@ import pytest
 
 from groupkit import Cluster, Node, explore
 from groupkit.check import Linearizable
+from groupkit_lessons import what_can_fail
 from tests.helpers import virtual
 from tests.notebooks.statements.common import READ, variant
 from tests.notebooks.student import Student, lesson, says
@@ -38,10 +39,10 @@ async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_d
 async def test_lesson_06_goal_is_a_silence_above_the_longest_gap_and_fails_with_another_seed():
     says(6, "Find the shortest `silence` that raises no false alarm", "No: try it with `seed=2`")
     student = Student(6)
-    _, timeline = await student["watch_detector"](1, seed=1)
+    _, timeline = await what_can_fail.watch_detector(student["Detector"], 1, seed=1)
     gaps = timeline.messages().query("dst == 'a' and fate == 'delivered'")["arrived"].diff()
     for silence in (4.75, 1.75, 2.25):
-        student["slider"].value = silence + 1e-12
+        student["lesson"].slider.value = silence + 1e-12
         printed = await student.run("slider.value, seed=1")
         assert f"→ {silence} s, false alarms: {(gaps > silence).sum()}\n" in printed
         assert ("✓" in printed) == (silence == 2.25)

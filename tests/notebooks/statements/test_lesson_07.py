@@ -15,9 +15,9 @@ from tests.notebooks.student import Student, lesson, says
 async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_link_gives_two_primaries():
     says(7, "Each server assumes that the other has crashed, and continues as a primary", "Do the roles change?")
     student = Student(7)
-    assert student["your_pair"]().__name__ == "Careful"
-    await student["check_pair"](student["MyPair"])
-    assert student["your_pair"]() is student["MyPair"]
+    assert student["lesson"].your_pair(student["MyPair"]).__name__ == "Careful"
+    await student["lesson"].check_pair(student["MyPair"])
+    assert student["lesson"].your_pair(student["MyPair"]) is student["MyPair"]
     assert "no promise is broken" in await student.run("guess_careful.reveal")
     plt.close("all")
     for clicks in (False, True):
@@ -28,13 +28,13 @@ async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_l
             cluster.cut("a", "b")
             await student.read()
         for seat in (2, 3):
-            assert "split brain" in await student.run("guess_tickets.reveal")
+            assert "split brain" in await student.run("reveal_tickets")
             assert student["at_a"] == student["at_b"] == seat
             cluster.recover()
             await cluster.clock.advance(60)
             assert [peer.node.role for peer in cluster] == ["primary", "primary"]
     await student.run("class Patient")
-    assert "never arrives" in await student.run("guess_patient.reveal")
+    assert "never arrives" in await student.run("reveal_patient")
     assert [peer.alive for peer in student.shown] == [True, False] and not student.shown["a"].node.alone
 
 

@@ -27,15 +27,15 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
 async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
     says(9, "nobody sends the write again", "watch your `finish_read` at work")
     student = Student(9)
-    assert student["your_quorum"]().__name__ == "WriteBack"
-    await student["check_read"](student["MyQuorum"])
-    assert student["your_quorum"]() is student["MyQuorum"]
-    assert await student.run("two_reads(your_quorum())") == "The reads return 7, then 7\n"
+    assert student["lesson"].your_quorum(student["MyQuorum"]).__name__ == "WriteBack"
+    await student["lesson"].check_read(student["MyQuorum"])
+    assert student["lesson"].your_quorum(student["MyQuorum"]) is student["MyQuorum"]
+    assert await student.run("The reads return") == "The reads return 7, then 7\n"
     plt.close("all")
     for _ in range(2):
-        assert await student.run("(your_quorum())\ncluster.partition") == "write: ok\n"
-        assert "CAP theorem" in await student.run("guess_partition.reveal")
-        await student.run("guess_copy.reveal")
+        assert await student.run("class Server") == "write: ok\n"
+        assert "CAP theorem" in await student.run("reveal_partition")
+        await student.run("reveal_copy")
         assert [peer.node.copy for peer in student.shown] == [(1, 7), (1, 7), (0, 0)]
         assert await student.run("read at c:") == "read at c: 7\n"
         assert student.shown["c"].node.copy == (1, 7)

@@ -5,12 +5,13 @@ from itertools import product
 import pytest
 
 from groupkit import Situation
+from groupkit_lessons import read_the_logs
 from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
 
 def logs_of(cluster):
-    return [lesson(10)["log_of"](peer) for peer in cluster if peer.alive]
+    return [read_the_logs.log_of(peer) for peer in cluster if peer.alive]
 
 
 @pytest.mark.further
@@ -18,17 +19,17 @@ def logs_of(cluster):
 async def test_lesson_10_entry_on_a_majority_survives_only_with_a_later_entry_and_the_voting_rule():
     says(10, "`e` wins, and repairs the other logs", "Again, `e` is the first candidate", "lambda mine, theirs: True")
     student = Student(10)
-    assert student["your_vote"]() is student["would_vote"]
+    assert student["lesson"].your_vote(student["would_vote"]) is student["would_vote"]
     await student.run("given = ")
     assert [*student["given"].elections()["votes"]] == ["a b c d e", "b c d", "b c d", "d", "b c d e"]
-    await student.run("guess_majority.reveal")
+    await student.run("reveal_majority")
     assert student.shown.leader() == "e" and logs_of(student.shown) == ["1 3"] * 4
 
-    says(10, "only those three peers can win")
+    says(10, "only those peers can win")
     await student.run("later = ")
     assert [*student["later"].elections()["can win"]] == [True, True, True, False, False]
-    for vote, log in [("your_vote()", "1 2 4"), ("lambda mine, theirs: True", "1 3")]:
-        await student.run("rule = your_vote()", f"rule = {vote}")
+    for vote, log in [("lesson.your_vote(would_vote)", "1 2 4"), ("lambda mine, theirs: True", "1 3")]:
+        await student.run("rule = lesson.your_vote(would_vote)", f"rule = {vote}")
         assert student.shown.timeline.messages().query("kind == 'request_vote'")["src"].iloc[0] == "e"
         assert student.shown.clock.paused and logs_of(student.shown) == [log] * 4
 
@@ -36,15 +37,15 @@ async def test_lesson_10_entry_on_a_majority_survives_only_with_a_later_entry_an
 @pytest.mark.further
 @virtual
 async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_new_command():
-    says(10, "with the vote of `b`", "They are safe here", "`c` keeps its two extra entries", "from 0 to 4")
+    says(10, "with the vote of `b`", "They are safe here", "keeps any extra entries", "from 0 to 4")
     student = Student(10)
     await student.run("uneven = ")
     assert student["uneven"].elections()["votes"]["a"] == "a b"
     assert [*student["uneven"].entries()["fate"][:3]] == ["safe"] * 3
-    await student.run("guess_commit.reveal")
+    await student.run("reveal_commit")
     assert logs_of(student.shown) == ["1 2 2", "1 2 2", "1 2 2 3 3"]
     assert student.shown["a"].node.match == dict.fromkeys("abc", 3) and student.shown["a"].node.committed == 0
-    await student.run("guess_extra.reveal")
+    await student.run("reveal_extra")
     assert logs_of(student.shown) == ["1 2 2 4"] * 3
     assert [peer.node.committed for peer in student.shown] == [4, 4, 4]
 
@@ -65,7 +66,7 @@ async def test_lesson_10_practice_check_accepts_only_the_answer_that_follows_fro
     winners = [name for name in shown if rank[name] >= sorted(rank.values())[2]]
     last_safe = sum(len(set(terms)) == 1 for terms in zip(*(shown[name] for name in winners)))
     for names, index in product([winners, winners[1:]], [last_safe - 1, last_safe, last_safe + 1]):
-        verdict = student["judge_practice"](student["question"], names, index)
+        verdict = read_the_logs.judge_practice(student["question"], names, index)
         assert verdict.startswith("Right") == (names == winners and index == last_safe), verdict
 
 

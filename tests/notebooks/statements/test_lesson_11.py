@@ -2,7 +2,6 @@
 
 import inspect
 
-import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, exercises
@@ -37,7 +36,7 @@ async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
 async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(is_right):
-    says(11, "Only the server that was never killed", "has kept the 7", "and reaches 8", "its log is out of date")
+    says(11, "Only the server that was never killed", "has kept the first command", "its log is out of date")
     student = Student(11)
     student.names["grade"] = is_right
     await student.run("Replicated = ")
@@ -47,25 +46,8 @@ async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_elect
     restarted = cluster[student["first"]].node
     assert cluster.clock.paused and restarted.role == "candidate" and restarted.term > cluster[other].node.term
     assert restarted.value == 0 and [command for _, command in restarted.log] == [7]
-    assert "The result was “the other server”" in await student.run("guess_winner.reveal")
+    assert "The result was “the other server”" in await student.run("reveal_winner")
     assert cluster.leader() == other and [peer.node.value for peer in cluster if peer.alive] == [8, 8]
-
-
-@pytest.mark.in_ci
-@pytest.mark.slow
-@virtual
-async def test_lesson_11_minimized_fault_storm_shows_a_vote_for_a_candidate_with_an_older_last_term():
-    says(11, "`b` has the committed entry, yet it voted for `a`, whose last entry is from an older term")
-    student = Student(11)
-    student.names["grade"] = True
-    report = await student.run("deep=deep")
-    assert "MyRaft, deep=False: 3 of 3 passed\nMyRaft, deep=True: 3 of 3 passed" in report
-    await student.run(".shrunk()")
-    plt.close("all")
-    a, b, c = (peer.node for peer in student["failed"].cluster)
-    assert (a.role, b.vote, c.role) == ("leader", "a", "leader") and c.term < a.term
-    assert c.log[c.committed - 1] in b.log and b.log[-1][0] > a.log[-1][0]
-    assert student["failed"].cluster.timeline.faults().query("open")["args"].tolist() == ["c | a b"]
 
 
 @pytest.mark.further
@@ -75,7 +57,7 @@ def test_lesson_11_predictions_about_appending_and_committing_match_the_solution
     follower.take(1, [(1, "x")])
     assert [term for term, _ in follower.log] == [1, 1, 2]
 
-    says(11, "| 4 | 4 | 3 | 3 | 1 |", "Once a third server stores entry 4")
+    says(11, "| 4 | 4 | 3 | 3 | 1 |", "Once a majority stores an entry")
     leader = rules([1, 2, 2, 4], term=4, peers="abcde", match=dict(zip("abcde", [4, 4, 3, 3, 1])))
     assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
     leader.match["c"] = 4
@@ -100,7 +82,7 @@ def test_lesson_11_always_yes_voter_votes_twice_and_causes_two_leaders_in_one_te
 @pytest.mark.further
 @virtual
 async def test_lesson_11_equal_election_timeouts_split_every_vote():
-    says(11, "exactly 200 ms", "each votes for itself. Nobody gets a majority")
+    says(11, "with_timeout(0.2, 0.2)", "each server votes for itself")
     cluster = Cluster(5, node=variant(Raft, election_timeout=lambda self: (0.2, 0.2)))
     await cluster.clock.advance(4.1)
     assert all((peer.node.role, peer.node.term, peer.node.vote) == ("candidate", 20, peer.id) for peer in cluster)
@@ -151,7 +133,9 @@ def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attr
 @pytest.mark.slow
 @pytest.mark.parametrize("extra", [(), ("committed",)])
 def test_lesson_11_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, capsys):
-    assert lesson(11)["run_exercise"](exercises.disk, variant(exercises.disk.Start, durable=(*Raft.durable, *extra)))
+    assert lesson(11)["lesson"].run_exercise(
+        exercises.disk, variant(exercises.disk.Start, durable=(*Raft.durable, *extra))
+    )
     assert ("one attribute fewer" in capsys.readouterr().out) == bool(extra)
 
 
@@ -169,5 +153,5 @@ def with_random_maximum(node):
 @virtual
 async def test_lesson_11_requires_the_election_timeout_to_depend_on_the_latency(rule, is_right, capsys):
     node = variant(exercises.timeout.Start, election_timeout=rule)
-    assert bool(await lesson(11)["check_timeout"](node, exercises.timeout.check(node))) == is_right
+    assert bool(await lesson(11)["lesson"].check_timeout(node, exercises.timeout.check(node))) == is_right
     assert ("Use self.latency" in capsys.readouterr().out) != is_right

@@ -3,6 +3,7 @@
 import matplotlib.pyplot as plt
 import pytest
 
+from groupkit_lessons import work_that_only_the_leader_does
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -36,16 +37,18 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         await cluster.clock.advance(2)
         assert count("has started;") == lines
     await reader.run("class Store")
+    await reader.run("def replace_leader")
+    await reader.run("class MyStore")
 
     reader.reads("The job stopped when its server crashed", "drops back for one write")
     for _ in TWICE:
         (kept,) = (await experiment("after a crash")).values()
         assert kept == sorted(kept) and len(set(kept)) == 2
     for _ in TWICE:
-        await reader.run("guess_job.reveal")
+        await reader.run("reveal_job")
         assert len(cluster.apps["report"].peers) == 2 and cluster.clock.paused
-        (kept,) = (await experiment("guess_stale.reveal")).values()
-        assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["count_stale_writes"]()
+        (kept,) = (await experiment("reveal_stale")).values()
+        assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["lesson"].count_stale(reader["store"])
 
     reader.reads("The refused write is the red cross")
     for refusals in (1, 2):
@@ -54,13 +57,17 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         assert count("fenced") == refusals
 
     reader.reads("This write is not stale", "while the new leader is still preparing its first report")
-    await reader.run("guess_early.reveal")
+    await reader.run("reveal_early")
     first, *later = [peer for peer, _ in reader["store"].writes[reader["count"] :]]
-    assert first == reader["old"] and set(later) == {cluster.leader()} and reader["count_stale_writes"]() == 0
+    assert (
+        first == reader["old"]
+        and set(later) == {cluster.leader()}
+        and reader["lesson"].count_stale(reader["store"]) == 0
+    )
 
 
 def test_lesson_13_experiments_use_the_students_store_once_it_passes():
     names = definitions(13)
-    assert names["your_store_class"]() is names["MyStore"]
+    assert names["lesson"].your_store_class(names["MyStore"]) is names["MyStore"]
     names["MyStore"] = names["Store"]
-    assert names["your_store_class"]() is names["FencedStore"]
+    assert names["lesson"].your_store_class(names["MyStore"]) is work_that_only_the_leader_does.FencedStore

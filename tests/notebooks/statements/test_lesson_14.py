@@ -4,7 +4,7 @@ from itertools import combinations, product
 
 import pytest
 
-from groupkit import Counter, KeyValue, schedules
+from groupkit import Counter, schedules
 from tests.helpers import INC, led, others, virtual
 from tests.notebooks.student import Student, lesson, says
 
@@ -22,12 +22,37 @@ async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_ad
     says(14, "It receives the log, but it has no vote yet")
     student = Student(14)
     await student.run("cluster = Cluster(3")
-    for voters in ("abcd", "abcde"):
-        assert await student.run("new = cluster.add_peer()") == f"{voters[-1]} is an observer\n"
-        new = student["new"].group
-        assert new.role() == "observer" and new.committed() == student["group"].committed() >= 5
-        for _ in range(2):
-            assert await student.run("add_voter(new)") == f"voters: {' '.join(voters)}\n"
+    for _ in range(2):
+        assert await student.run("add_peer(") == "the role of d: observer\n"
+    assert student.shown["d"].group.committed() == student["group"].committed() >= 5
+    for _ in range(2):
+        assert await student.run("add_voter(") == "voters: a b c d\n"
+        assert await student.run("add_peer(") == "the role of d: follower\n"
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_stopping_the_needed_voter_fails_the_joint_change_and_loses_only_the_old_majority():
+    student = Student(14)
+    await student.run("at_leader = ")
+    student.shown.kill("c")
+    assert "rerun this section from its first cell" in await student.run("await change")
+    assert "the majority of the voters a b c is lost" in str(student["change"].exception())
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_14_counting_only_connected_peers_loses_the_commits_of_one_side():
+    says(14, "one side would lose committed commands after the repair")
+    cluster, _ = await led(5, quorum="bonded")
+    cluster.partition({"a", "d"})
+    await cluster.clock.advance(20)
+    for name in "ab":
+        await cluster[name].group.execute(INC(1))
+    reverted = [cluster[name].group.when().committed().reverted() for name in "ab"]
+    cluster.heal()
+    await cluster.clock.advance(20)
+    assert sorted(wait.cancel() for wait in reverted) == [False, True]
 
 
 @pytest.mark.slow
@@ -47,7 +72,7 @@ async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_throug
 
         says(14, "as soon as the leader `a` has appended the entry with both lists", "a majority of only the new list")
         await student.run("at_leader = ")
-        await student.run("guess_joint.reveal")
+        await student.run("reveal_joint")
         paused = student.shown
         assert paused.clock.paused and [len(paused[name].node.log) for name in "acd"] == [2, 1, 1]
         assert paused.timeline.voters().query("peer == 'a'")["before"].iloc[-1] == "a b c"
@@ -71,29 +96,6 @@ async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers(
         old, new = student.shown.timeline.leadership().itertuples()
         assert (old.leader, new.leader) == ("d", "a") and 0 < new.start - old.end < 0.1
         assert [peer.alive for peer in student.shown] == [True] * 5
-
-
-@pytest.mark.slow
-@pytest.mark.in_ci
-@virtual
-async def test_lesson_14_commit_is_reverted_with_a_bonded_quorum_but_not_with_a_members_quorum():
-    says(14, "Both logs end in term 2", "would refuse its orders", "In standard Raft, it would wait for ever")
-    student = Student(14, reading=60)
-    for _ in range(2):
-        await student.run("guess_orders.reveal")
-        groups = [student.shown[name].group for name in "ab"]
-        assert [(group.status().log_position.term, group.committed()) for group in groups] == [(2, 2), (2, 1)]
-        reverted = groups[1].when().committed().reverted()
-        await student.run("guess_repair.reveal")
-        assert reverted.done() and {*student["table"].result} == {"tea", "rice"}
-    await student.run('quorum="bonded"', instead='quorum="members"')
-    assert student["confirmed"] == ["bread"]
-    shop = student.shown
-    shop.heal()
-    waits = [peer.group.when().committed().reverted() for peer in shop]
-    await shop.clock.advance(60)
-    assert all(wait.cancel() for wait in waits)
-    assert [*(await shop["a"].group.query(KeyValue.Items())).result] == ["bread"]
 
 
 @pytest.mark.further
@@ -148,7 +150,7 @@ def test_lesson_14_three_pairs_of_old_and_new_majorities_are_disjoint():
 @pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
 @virtual
 async def test_lesson_14_membership_bug_of_2015_commits_the_stated_voters_and_values_on_each_side(rule, of_b_and_c):
-    says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "is not allowed to remove `a`")
+    says(14, "which removes `a`, and then `+100`", "`+e` and `+10` instead", "is not allowed to remove `a`")
     cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
     for peer in cluster:
         value = (await peer.group.query(Counter.Value(), "weak")).result
@@ -205,33 +207,9 @@ async def test_lesson_14_two_of_five_peers_cannot_change_the_voters_and_may_lack
 
 @pytest.mark.further
 @virtual
-async def test_lesson_14_with_a_bonded_quorum_the_minority_wins_after_a_partition_heals_if_its_term_is_higher():
-    cluster, leader = await led(5, machine=KeyValue, quorum="bonded")
-    small = others(cluster, leader)[:2]
-    cluster.partition(small, others(cluster, *small))
-    await cluster.clock.advance(20)
-    for peer, thing in [(small[0], "tea"), (leader, "bread"), (leader, "rice")]:
-        await cluster[peer].group.execute(KeyValue.Put(thing, 1))
-    assert cluster[small[0]].group.term() > cluster[leader].group.term()
-    cluster.heal()
-    await cluster.clock.advance(20)
-    assert [*(await cluster[leader].group.query(KeyValue.Items())).result] == ["tea"]
-
-
-@pytest.mark.further
-@virtual
-async def test_lesson_14_largest_side_of_a_partition_has_no_leader_without_a_majority():
-    cluster, _ = await led(5)
-    cluster.partition({"a", "b"}, {"c", "d"}, {"e"})
-    await cluster.clock.advance(30)
-    assert not any(peer.group.is_leader() for peer in cluster)
-
-
-@pytest.mark.further
-@virtual
 async def test_lesson_14_dashboard_shows_the_lists_of_voters_of_two_successive_leaders():
     says(14, "Only `a` and `e` have the new list of voters", "Its list of voters is `b`, `c`, `d`")
     student = Student(14)
-    await student.run("await show_two_changes()")
+    await student.run("show_two_changes()")
     assert ["".join(peer.group.voters()) for peer in student.shown] == ["abcde", "bcd", "abcd", "abcd", "abcde"]
     assert student.shown.clock.paused and not student.shown.violations

@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
 @virtual
 async def test_lesson_15_cloudflare_elections_stop_with_pre_vote_and_are_rarer_with_a_long_timeout():
-    reader, record = SlowReader(15), definitions(15)["record"]
+    reader, record = SlowReader(15), definitions(15)["lesson"].record
     reader.reads("its log is out of date", "ours still commits some writes between elections")
     run = await record("cloudflare")
     votes = run.votes().query("candidate == 'b' and voter == 'c'")
@@ -31,10 +31,10 @@ async def test_lesson_15_cloudflare_elections_stop_with_pre_vote_and_are_rarer_w
 @virtual
 async def test_lesson_15_failover_with_slow_disks_often_takes_more_than_a_minute():
     reader, lesson = SlowReader(15), definitions(15)
-    reader.reads("often takes more than a minute", "An election needs two slow disk writes", "causes a split vote")
+    reader.reads("An election then needs two disk writes", "causes a split vote")
     costs, splits = [], 0
     for moment in range(10, 110, 5):
-        async with await lesson["start"](election_timeout=5) as cluster:
+        async with await lesson["lesson"].start(election_timeout=5) as cluster:
             cluster.client(every=0.2, peer="c", timeout=20)
             for peer in cluster:
                 cluster.slow_disk(peer, 4)
@@ -47,14 +47,14 @@ async def test_lesson_15_failover_with_slow_disks_often_takes_more_than_a_minute
     assert min(costs) > 2 * 4 and sum(cost > 60 for cost in costs) >= 5 and splits >= 10, sorted(costs)
 
     reader.reads("The leader really is silent, so the others agree to an election")
-    votes = (await lesson["record"]("etcd", pre_vote=True)).votes()
+    votes = (await lesson["lesson"].record("etcd", pre_vote=True)).votes()
     assert votes.query("pre and term == 2 and voter != candidate")["granted"].any()
 
 
 @virtual
 async def test_lesson_15_leader_that_loses_power_alone_forgets_hundreds_of_writes_and_gets_them_back():
     SlowReader(15).reads("`a` forgets hundreds, but its short log cannot win an election")
-    async with await definitions(15)["start"](sync_delay=120) as cluster:
+    async with await definitions(15)["lesson"].start(sync_delay=120) as cluster:
         cluster.client(every=0.2, peer="c", timeout=20)
         await cluster.clock.advance(150)
         before = len(cluster["a"].node.log)

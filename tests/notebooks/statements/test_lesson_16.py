@@ -49,7 +49,7 @@ async def test_lesson_16_worker_that_misses_the_commit_stays_blocked_after_a_res
 @virtual
 async def test_lesson_16_workers_that_voted_yes_cannot_tell_whether_the_coordinator_committed(lost, decision):
     says(16, "It may have timed out while waiting for a vote", "It may have received all the votes")
-    cluster, response = await Student(16)["pay_and_lose"](*lost)
+    cluster, response = await lesson(16)["lesson"].pay_and_lose(lesson(16)["Coordinator"], lesson(16)["Worker"], *lost)
     assert response == decision
     assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
 
@@ -58,11 +58,11 @@ async def test_lesson_16_workers_that_voted_yes_cannot_tell_whether_the_coordina
 @virtual
 async def test_lesson_16_dashboard_runs_the_students_coordinators():
     student = Student(16)
-    assert student["your_coordinator"]() is student["Coordinator"]
-    await student["check_coordinator"](student["MyCoordinator"], grade=True)
+    assert student["lesson"].your_coordinator(student["MyCoordinator"]) is student["Coordinator"]
+    await student["lesson"].check_coordinator(student["MyCoordinator"], student["Worker"], grade=True)
     await student.run('await cluster["boss"].request')
     assert "<MyCoordinator boss>" in repr(student.shown["boss"].node)
-    assert await student.run("= start(MyRestartedCoordinator") == "the workers decided: abort\n"
+    assert await student.run("start(MyRestartedCoordinator") == "the workers decided: abort\n"
 
 
 @pytest.mark.slow

@@ -19,9 +19,9 @@ def search_two_values(node, **limits):
 async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(name):
     says(17, "only the ballot in `accepted` changes", "`c` still shows no chosen value")
     student = Student(17)
-    student["check"](student[name])
+    student["lesson"].check(student[name], student["agreement"], student["two_clients"])
     for _ in range(2):
-        assert (await student.run("node=your_paxos()")).endswith("x\nx\n")
+        assert (await student.run("your_paxos(")).endswith("x\nx\n")
         assert f"<{name} a>" in repr(student.shown["a"].node)
         assert [peer.node.accepted for peer in student["cluster"]] == [(2, "x")] * 3
         assert [peer.node.chosen for peer in student["cluster"]] == ["x", "x", None]

@@ -1,0 +1,205 @@
+"""The questions, checks and answers of lesson 2, *Break it*."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from itertools import combinations
+from typing import Final
+
+from groupkit import (
+    Cluster,
+    ConsensusConfig,
+    Counter,
+    Rules,
+)
+from groupkit_lessons.base import BaseLesson, list_attempts, listed
+from groupkit_widgets import Predict
+
+__all__ = ["Lesson"]
+
+
+CONFIG: Final = ConsensusConfig(heartbeat_interval=0.4, election_timeout=1.0, election_timeout_jitter=1.0)
+LATENCY: Final = 0.1
+FEWEST_CUTS: Final = 8  # that stop five peers with equal logs
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 2, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._attempts: dict[tuple[tuple[str, str], ...], str] = {}  # by the links that were cut
+        self._first_reads: dict[Cluster, tuple[int, int, int]] = {}  # weak, strong and the latest value
+        self.guess_cut = Predict(
+            "Who leads five seconds after the cut?",
+            ["a", "e", "another peer", "nobody"],
+            why={
+                "a": "`a` can reach a majority, but those peers have no reason to replace their leader.",
+                "another peer": "The others still get heartbeats, so their timers do not expire.",
+                "nobody": "`e` needs only two followers, and it still has three.",
+            },
+            explain={
+                "e": "The others refuse the pre-vote, because they still get heartbeats from the leader. There is no "
+                "election, so only the clients of `a` are affected.",
+            },
+        )
+        self.guess_reads = Predict(
+            "Immediately after the thaw, which reads at `e` include the new write?",
+            ["both", "only the strong read", "neither"],
+            why={
+                "both": "The write is committed, but `e` has not heard of it. It still believes that it leads.",
+                "neither": "A strong read makes `e` contact the others, so it learns of the new term.",
+            },
+            explain={
+                "only the strong read": "The weak read returns the old value, which is called a **stale read**. For "
+                "the strong read, `e` cannot get a majority to confirm that it still leads. It becomes a follower, "
+                "and responds once it has caught up.",
+            },
+        )
+        self.guess_winner = Predict(
+            "Four candidates ask for votes simultaneously. Who wins term 2?",
+            ["nobody", "one of them", "several of them"],
+            why={
+                "one of them": "Raft has no tie-breaker. Each peer has voted for itself before any request arrives.",
+                "several of them": "Each would need three votes, and a peer votes only once per term.",
+            },
+            explain={
+                "nobody": "No candidate got a majority. This is called a **split vote**. Each then waits for a new, "
+                "random length of time, so one starts the next election first, and usually wins it. **This is why "
+                "election timeouts are random.**",
+            },
+        )
+        self.guess_counter = Predict(
+            "Does a strong read after the restart include the write?",
+            ["yes", "no"],
+            why={
+                "no": "The client stopped waiting, but that did not remove the entry from any log.",
+            },
+            explain={
+                "yes": "A peer without the entry cannot win the votes of those that have it. The next leader has the "
+                "entry, and commits it. **A timeout does not mean that the write failed.** The outcome is unknown, "
+                "and a client that simply tries again may end up adding the amount twice.",
+            },
+        )
+        self.guess_deposed = Predict(
+            "With these rules, when does `e` first have to step down?",
+            ["never", "while the link is cut", "after the repair"],
+            why={
+                "never": "Without pre-vote, nothing stops the term of the peer behind the cut from rising.",
+                "while the link is cut": "The others still hear their leader, so they do not vote for anyone else.",
+                "after the repair": "That happens if check-quorum is on and pre-vote is off.",
+            },
+            explain={
+                "after the repair": "The peer behind the cut has started one term after another. Once the leader "
+                "hears of that higher term, it steps down. **The repair causes the outage.** Pre-vote prevents this "
+                "by keeping the term unchanged.",
+                "while the link is cut": "Without check-quorum, the other peers vote although they have a healthy "
+                "leader. The two ends of the cut link cannot hear each other's heartbeats, so **they take turns to "
+                "lead**.",
+                "never": "No peer has raised its term, so the leader has no reason to step down. **A refused pre-vote "
+                "changes nothing.**",
+            },
+        )
+
+    async def start_over(self, view: str, without: Collection[str] = (), slow_motion: bool = False) -> Cluster:
+        """Replaces the previous cluster with one in which e leads, and shows its ring and another view."""
+        rules = Rules().without(*without)
+        cluster = Cluster(5, machine=Counter, config=CONFIG, latency=LATENCY, seed=98, autopause=True, rules=rules)
+        await cluster.clock.advance(3)
+        while cluster.in_flight():
+            await cluster.clock.advance(0.05)
+        cluster.clock.pause(until="await")
+        await self._replace(cluster, show=("ring", view), slow_motion=slow_motion)
+        return cluster
+
+    async def pause_during_election(self, cluster: Cluster) -> None:
+        """Runs the clock until the requests for votes in term 2 have arrived, or for five seconds if there are none."""
+        with suppress(TimeoutError):
+            await cluster.when().holds(lambda nodes: any(node.term > 1 for node in nodes), timeout=5)
+            await cluster.clock.sleep(1.5 * LATENCY)
+        cluster.clock.pause(until="await")
+
+    def reveal_cut(self, cluster: Cluster) -> None:
+        """Marks the prediction of the leader, and counts the pre-votes that were refused."""
+        leader = cluster.leader() or "nobody"
+        refused = len(cluster.timeline.votes().query("term > 1 and pre and not granted"))
+        result = leader if leader in ("a", "e", "nobody") else "another peer"
+        self.guess_cut.reveal(result, measured=f"{refused} pre-votes were refused. {leaders_of(cluster)}")
+
+    def reveal_reads(self, cluster: Cluster, weak: int, strong: int) -> None:
+        """Marks the prediction of the reads. Only a cluster's first reads directly follow the thaw, so they count."""
+        latest = max((peer.node for peer in cluster), key=lambda node: node.committed).machine.value
+        weak, strong, latest = self._first_reads.setdefault(cluster, (weak, strong, latest))
+        fresh = [kind for kind, value in (("weak", weak), ("strong", strong)) if value == latest]
+        result = f"only the {fresh[0]} read" if len(fresh) == 1 else "both" if fresh else "neither"
+        self.guess_reads.reveal(result, measured=f"the first reads after the thaw were weak {weak}, strong {strong}.")
+
+    def reveal_winner(self, cluster: Cluster) -> None:
+        """Marks the prediction about term 2, and shows each candidate's votes."""
+        granted = cluster.timeline.votes().query("term == 2 and granted and not pre")
+        votes = granted.groupby("candidate", observed=True)["voter"].nunique()
+        result = "no election" if votes.empty else "one of them" if votes.max() >= 3 else "nobody"
+        counts = listed((f"`{name}` {count}" for name, count in votes.items()), "none")
+        self.guess_winner.reveal(result, measured=f"the votes in term 2 were {counts}.")
+
+    def reveal_counter(self, cluster: Cluster, value: int) -> None:
+        """Marks the prediction about the write that timed out, and shows the value that was read."""
+        is_committed = (cluster.timeline.entries()["outcome"].head(1) == "committed").any()
+        self.guess_counter.reveal(is_committed, measured=f"the read returned {value}. {leaders_of(cluster)}")
+
+    def reveal_deposed(self, cluster: Cluster) -> None:
+        """Marks the prediction of when the first leader loses its majority, and lists the leaders."""
+        outages = cluster.timeline.outages()["start"]
+        repaired = cluster.timeline.faults().query("verb in ['heal', 'recover']")["time"].min()
+        if outages.empty:
+            self.guess_deposed.reveal("never", measured=f"there was no outage. {leaders_of(cluster)}")
+            return
+        result = "after the repair" if outages.min() >= repaired else "while the link is cut"
+        self.guess_deposed.reveal(
+            result, measured=f"the first outage began at {outages.min():.1f} s. {leaders_of(cluster)}"
+        )
+
+    def check_discarded(self, cluster: Cluster) -> None:
+        """Prints whether an entry has been discarded, or else the next step."""
+        outcomes = set(cluster.timeline.entries()["outcome"])
+        if "discarded" in outcomes:
+            print(f"✓ Your entry was discarded. Safety violations: {len(cluster.violations)}")
+        elif outcomes - {"committed"}:
+            print("Not yet: your entry is still in a log. Wait for a new\nleader, then press Recover.")
+        elif outcomes:
+            print("Not yet: your write reached a majority. Start again,\nwith e on the smaller side.")
+        elif cluster.leader() != "e" and not cluster["e"].group.is_leader():
+            print("Not yet: e no longer leads. Start again, and write\nbefore you press Play.")
+        elif cut_links(cluster):
+            print("Not yet: now write a command at e, and press Play.")
+        else:
+            print("Not yet: draw a line around e and one neighbour.")
+
+    async def check_cuts(self, cluster: Cluster) -> None:
+        """Gives the cluster 20 seconds to recover, and prints whether the cut links have stopped it."""
+        if any(peer.frozen or not peer.alive for peer in cluster):
+            print("Only cuts count. Restart or thaw all the peers.")
+            return
+        await cluster.clock.advance(20)
+        # A test write would make the logs differ, and so change the puzzle for the next attempt.
+        cuts, leader = tuple(cut_links(cluster)), cluster.leader()
+        outcome = f"{leader} leads a majority" if leader else "no leader"
+        self._attempts[cuts] = f"{len(cuts)} of 10 links cut: {outcome}"
+        if leader:
+            print("The cluster still works. Which links does its leader use?")
+        elif len(cuts) > FEWEST_CUTS:
+            print("You stopped the cluster! Can you do it with fewer cuts?")
+        else:
+            print(f"✓ You stopped the cluster with only {len(cuts)} cuts.")
+        print(list_attempts(self._attempts, cuts))
+
+
+def cut_links(cluster: Cluster) -> list[tuple[str, str]]:
+    return [pair for pair in combinations("abcde", 2) if cluster.link(*pair).is_cut]
+
+
+def leaders_of(cluster: Cluster) -> str:
+    """Returns a sentence that lists the leaders so far."""
+    terms = cluster.timeline.leadership().itertuples()
+    return f"Leaders so far: {listed(f'`{row.leader}` in term {row.term}' for row in terms)}."

@@ -1,0 +1,225 @@
+"""The questions, checks and answers of lesson 14, *Changing the members*."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from math import inf
+from typing import Any
+
+from groupkit import (
+    Cluster,
+    Counter,
+    Group,
+    GroupkitError,
+    schedules,
+)
+from groupkit_lessons.base import BaseLesson, listed, show_dashboard, subsets
+from groupkit_lessons.checks import async_verdict_of, verdict_of
+from groupkit_widgets import Predict
+
+__all__ = ["Lesson"]
+
+
+Replace = Callable[[Group, str, str], Awaitable[object]]
+Update = Callable[[Cluster, str], Awaitable[object]]
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 14, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.guess_changes = Predict(
+            "Which changes allow an old and a new majority with no peer in common?",
+            ["add d", "add d and e", "remove c", "replace c with d"],
+            multiple=True,
+            why=dict.fromkeys(
+                ["add d", "add d and e", "remove c", "replace c with d"],
+                "Add up the sizes of the two majorities. They must overlap if the sum exceeds the number of peers "
+                "involved.",
+            ),
+            explain=dict.fromkeys(
+                subsets(["add d and e", "replace c with d"]),
+                "Two majorities with no peer in common could each elect a leader. Whether a change of two voters "
+                "allows this depends on the size of the cluster. A **single change** adds or removes only one voter, "
+                "and the majorities then always overlap. It must be committed before the next change begins.",
+            ),
+        )
+        self.guess_joint = Predict(
+            "Whose acknowledgement must `a` wait for before it can commit this entry?",
+            ["b", "c", "d"],
+            multiple=True,
+            why={
+                "b": "A voter need not agree to its removal. Otherwise, you could never replace a dead one.",
+                "c": "Without `c`, only one of the three old voters has the entry.",
+                "d": "The entry needs a majority of the new voters, not all of them.",
+            },
+            explain={
+                ("c",): "`a` and `c` are a majority of **both** lists. `a` and `d` are a majority of only the new "
+                "list.",
+            },
+        )
+        self.guess_rule = Predict(
+            "How does the run end with this rule?",
+            ["a loses the election", "a wins, and a commit is lost", "a wins, and no commit is lost"],
+            why={
+                "a loses the election": "`d` would refuse its vote if it had an entry of term 2, but it has none.",
+                "a wins, and a commit is lost": "`b` and `c` are only two of four voters, so they cannot commit.",
+            },
+            explain={
+                "a wins, and no commit is lost": "`b` must first commit an entry of term 2, which takes `b`, `c` and "
+                "`d`. If `d` receives it, `d` refuses to vote for `a`. If `d` does not receive it, `a` can still win, "
+                "as it does here. But then `b` has committed nothing, and is not allowed to remove `a`.",
+            },
+        )
+
+    async def damaged_cluster(self, pace: float = 1) -> Cluster:
+        """Returns a cluster in which a leads, b is dead, and d is an observer."""
+        damaged = Cluster(3, machine=Counter, seed=7, pace=pace, autopause=True)
+        await damaged.clock.advance(5)  # a is elected
+        damaged.kill("b")
+        damaged.add_peer("d")
+        await damaged.clock.advance(5)
+        return damaged
+
+    async def commits_without(self, peer: str) -> bool:
+        """Returns whether a can commit the entry with both lists while it is cut off from this peer."""
+        async with await self.damaged_cluster(pace=inf) as trial:
+            group = trial["a"].group
+            change = group.change_voters(add=["d"], remove=["b"])
+            await group.when().voters_changed()
+            index = group.status().log_position.index
+            trial.cut("a", peer)
+            await trial.clock.advance(1)
+            change.cancel()
+            return group.committed() >= index
+
+    async def show_two_changes(self) -> None:
+        """Shows a paused cluster in which a has begun to add e, and b has begun to remove a."""
+        split = schedules.own_term_before_change.cluster()
+        split.timeout_now("a")
+        await split.clock.advance(1)
+        await split["a"].group.execute(Counter.Increment(1))
+        await split.clock.advance(1)
+        split.partition({"a", "e"}, {"b", "c", "d"})
+        adding = split["a"].group.add_voter("e")
+        split.timeout_now("b")
+        await split.clock.advance(1)
+        removing = split["b"].group.remove_voter("a")
+        await split["b"].group.when().voters_changed()
+        adding.cancel()
+        removing.cancel()
+        split.clock.pause()
+        split.clock.pace = 1
+        show_dashboard(split, show=("ring", "logs"))
+
+    async def check_replace(self, replace: Replace) -> None:
+        """Prints whether a function replaces a dead voter with a spare peer."""
+        print(await async_verdict_of(judge_replace, replace))
+
+    async def check_update(self, update: Update) -> None:
+        """Prints whether a rolling restart with this function avoids election timeouts."""
+        print(await async_verdict_of(judge_update, update))
+
+    def check_majorities(self, first: Iterable[object], second: Iterable[object]) -> None:
+        """Prints whether these are majorities of the two lists, with no peer in common."""
+        print(verdict_of(judge_majorities, first, second))
+
+    def reveal_changes(self, disjoint: Mapping[str, tuple[Sequence[str], Sequence[str]]]) -> None:
+        """Marks the prediction of the unsafe changes. Pass an old and a new majority for each of them."""
+        lines = [
+            f"\n{change}: `{' '.join(old)}` is an old majority, and `{' '.join(new)}` is a new one."
+            for change, (old, new) in disjoint.items()
+        ]
+        self.guess_changes.reveal(list(disjoint), measured="".join(lines) or "all old and new majorities overlap.")
+
+    def reveal_joint(self, commits: Mapping[str, bool]) -> None:
+        """Marks the prediction of who is needed. Pass whether the entry is committed without each peer."""
+        outcomes = listed(
+            f"{'committed' if done else 'not committed'} without `{peer}`" for peer, done in commits.items()
+        )
+        self.guess_joint.reveal([peer for peer in commits if not commits[peer]], measured=f"the entry was {outcomes}.")
+
+    def reveal_rule(self, played: schedules.Played) -> None:
+        """Marks the prediction of how the schedule ends, and shows the counters."""
+        counters = listed(f"`{peer.id}` {peer.node.machine.value}" for peer in played.cluster)
+        self.guess_rule.reveal(outcome_of(played), measured=f"the counters are {counters}.")
+
+
+def outcome_of(played: schedules.Played) -> str:
+    if not played.cluster["a"].group.is_leader():
+        return "a loses the election"
+    return "a wins, and a commit is lost" if played.harm else "a wins, and no commit is lost"
+
+
+async def replace_once(replace: Replace, dead: str, spare: str) -> str | None:
+    async with Cluster(3, machine=Counter, seed=7, pace=inf) as trial:
+        leader = await trial.when().leader_elected()
+        group = trial[leader].group
+        second = next(peer.id for peer in trial if peer.id not in (leader, dead))
+        trial.client(every=0.1, peer=leader)
+        trial.kill(dead)
+        trial.add_peer(spare)
+        await replace(group, dead, spare)
+        voters = set(group.voters())
+        await trial.clock.advance(2)
+        if set(group.voters()) != voters:
+            return "Not yet: your function returns before the change is complete. Is an await missing?"
+        if voters != {leader, second, spare}:
+            names = " ".join(group.voters())
+            return f"Not yet: {spare} should replace {dead}, but the voters are {names}"
+        trial.kill(second)
+        await trial.clock.advance(2)
+        await group.execute(Counter.Increment(1), timeout=5)
+    return None
+
+
+async def judge_replace(replace: Replace) -> str:
+    if problem := await replace_once(replace, "b", "d"):
+        return problem
+    try:
+        problem = await replace_once(replace, "c", "e")
+    except GroupkitError as error:
+        problem = f"Not yet: e should replace c, but your function raises {type(error).__name__}"
+    if problem:
+        return f"{problem}.\nUse the arguments dead and spare, rather than fixed names"
+    return "Right: the cluster still commits after a second failure"
+
+
+async def judge_update(update: Update) -> str:
+    async with Cluster(5, machine=Counter, seed=7, pace=inf) as trial:
+        await trial.when().converged()
+        await trial["a"].group.transfer_leadership("a")
+        await trial.when().converged()
+        began = trial.clock.now
+        for name in "abcde":
+            await update(trial, name)
+        leaders = trial.timeline.leadership()
+        leaders = leaders[leaders["end"] >= began]
+        restarted = set(trial.timeline.faults().query("verb == 'restart'")["peer"])
+    if len(restarted) < 5:
+        return "Not yet: each of the five peers must be restarted"
+    # the time between each leader and the next
+    gaps = [max(0, start - end) for end, start in zip(leaders["end"], leaders["start"][1:])]
+    result = f"the cluster was without a leader for {sum(gaps):.2f} s"
+    if sum(gaps) < 0.1:
+        return f"Right: {result}"
+    if max(gaps) > 0.5:
+        stopped = leaders["leader"].iloc[gaps.index(max(gaps))]
+        return (
+            f"Not yet: {result}.\n{stopped} was still the leader when it was stopped. "
+            "First await a transfer to another peer.\n"
+            f"A transfer from {stopped} to itself changes nothing"
+        )
+    return f"Not yet: {result}.\nTransfer the leadership less often"
+
+
+def judge_majorities(first: Iterable[Any], second: Iterable[Any]) -> str:
+    first, second = set(first), set(second)
+    if Ellipsis in first | second:
+        return "Not written yet"
+    if not (first <= set("abcde") and len(first) >= 3):
+        return "Not yet: first is not a majority of a b c d e"
+    if not (second <= set("bcd") and len(second) >= 2):
+        return "Not yet: second is not a majority of b c d"
+    return f"Not yet: both contain {' '.join(sorted(first & second))}" if first & second else "Right"

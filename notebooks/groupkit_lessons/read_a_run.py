@@ -1,0 +1,216 @@
+"""The questions, checks and answers of lesson 4, *Read a run*."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from math import inf
+from typing import Any
+
+import pandas as pd
+
+from groupkit import (
+    Cluster,
+    ConsensusConfig,
+    Counter,
+    Timeline,
+)
+from groupkit_lessons.base import BaseLesson, listed
+from groupkit_lessons.checks import not_yet, verdict_of
+from groupkit_widgets import Predict
+
+__all__ = ["Lesson"]
+
+
+BadDay = Callable[[ConsensusConfig], Awaitable[Cluster]]
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 4, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.quick = ConsensusConfig(heartbeat_interval=0.2, election_timeout=0.8, election_timeout_jitter=0.4)
+        self._attempts: dict[tuple[float, float, float], float] = {}  # the outage, by heartbeat, timeout and jitter
+        self.guess_outage = Predict(
+            "For about how many seconds in total is the cluster unable to commit anything?",
+            ["0", "1 or 2", "5", "11", "15"],
+            why={
+                "0": "A majority is always running, but it needs time to notice the crash.",
+                "5": "The others do not wait for the crashed leader to come back.",
+                "11": "The partition leaves three peers together, and they are a majority.",
+                "15": "That is how long the faults last. For most of that time, a majority still has a leader.",
+            },
+            explain={
+                "1 or 2": "The crash costs one election timeout. A partition only causes an outage if it separates "
+                "the leader from the majority, and then only until the next election. **A fault is not the same as an "
+                "outage.**",
+            },
+        )
+        self.guess_winners = Predict(
+            "Which peers can become the next leader?",
+            ["a", "c", "d", "e"],
+            multiple=True,
+            why={
+                "a": "It is a candidate already, but only `a` and `e` would vote for it.",
+                "e": "It is a candidate already, but only `a` and `e` would vote for it.",
+                "c": "Its log is up to date, so any of the others can vote for it.",
+                "d": "Its log is up to date, and voters do not hold an earlier crash against it.",
+            },
+            explain={
+                ("c", "d"): "`a` and `e` have missed the writes during the partition, and **a peer does not vote for "
+                "a candidate whose log is behind its own.** This is why a lagging peer does not cause committed "
+                "writes to be lost.",
+            },
+        )
+        self.guess_jitter = Predict(
+            "What happens to the total downtime with the new jitter?",
+            ["it falls", "it hardly changes", "it rises a little", "it more than doubles"],
+            why={
+                "it falls": "With less jitter, the first timer does expire sooner, but so do all the others. With "
+                "more jitter, it expires later.",
+            },
+            explain=dict.fromkeys(
+                ["it falls", "it hardly changes", "it rises a little", "it more than doubles"],
+                "The jitter is a trade-off. If it is too small, the timers expire almost simultaneously, so **the "
+                "votes split**, and the cluster has to wait for another timeout. If it is too large, even the first "
+                "timer expires late.",
+            ),
+        )
+
+    def reveal_outage(self, timeline: Timeline) -> None:
+        """Marks the prediction of the downtime, and lists the outages."""
+        outages = timeline.outages()
+        seconds = round(outages["duration"].sum())
+        causes = listed((f"{row.duration:.2f} s ({row.why})" for row in outages.itertuples()), "no outage")
+        self.guess_outage.reveal("1 or 2" if seconds in (1, 2) else seconds, measured=f"{causes}.")
+
+    def reveal_winners(self, winners: Sequence[str | None]) -> None:
+        """Marks the prediction of who can win. ``winners`` has the leader of each fork."""
+        names = sorted({name for name in winners if name})
+        wins = listed((f"`{name}` won {winners.count(name)}" for name in names), "nobody won any")
+        self.guess_winners.reveal(names, measured=f"{wins} of the {len(winners)} forks.")
+
+    def reveal_jitter(self, before: pd.DataFrame, after: pd.DataFrame) -> None:
+        """Marks the prediction about the jitter. Pass the ``downtime()`` of both runs."""
+        old, new = before["duration"].sum(), after["duration"].sum()
+        if new > 1.05 * old:
+            result = "it more than doubles" if new > 2 * old else "it rises a little"
+        else:
+            result = "it falls" if new < 0.95 * old else "it hardly changes"
+        failed = after.query("phase == 'failed_election'")["duration"].sum()
+        measured = f"the downtime went from {old:.1f} s to {new:.1f} s, of which failed elections took {failed:.1f} s."
+        self.guess_jitter.reveal(result, measured=measured)
+
+    def check_stuck(self, function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> None:
+        """Prints whether a function adds up the durations of each peer's rows."""
+        print(verdict_of(judge_stuck, function, stuck))
+
+    async def check_config(self, config: ConsensusConfig, bad_day: BadDay) -> None:
+        """Repeats the bad day with these settings, and prints whether its outage is short enough."""
+        try:
+            print(await self._judge_config(config, bad_day))
+        except Exception as error:
+            print(not_yet(error))
+            return
+        for (heartbeat, timeout, jitter), seconds in self._attempts.items():
+            print(f"  heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}: {seconds:.2f} s")
+
+    async def second_day(self) -> Timeline:
+        """Returns the recording of a day with a hidden fault."""
+        async with Cluster(5, machine=Counter, config=self.quick, seed=3, pace=inf) as cluster:
+            await cluster.when().leader_elected()
+            for peer in cluster:
+                cluster.client(every=0.5, peer=peer, timeout=2)
+            await cluster.clock.sleep(17)
+            cluster.set_latency((0.1, 0.2), "c")
+            await cluster.clock.sleep(23)
+            for client in cluster.clients:
+                client.stop()
+            await cluster.clock.sleep(1)
+        return cluster.timeline
+
+    def check_second_day(self, second: Timeline, slow_peer: object, since: object, cause: object) -> None:
+        """Prints whether you have found the hidden fault, and plots the run if you have."""
+        print(verdict_of(judge_second_day, second, slow_peer, since, cause))
+
+    async def _judge_config(self, config: object, bad_day: BadDay) -> str:
+        if not isinstance(config, ConsensusConfig):
+            return "Not yet: the answer must be a ConsensusConfig"
+        timeout = config.election_timeout
+        hint = "Simultaneous candidates split the votes. Is the jitter large enough?"
+        if timeout < 0.05:
+            hint = "A message and its reply take about 0.03 s. Is the timeout long enough for them?"
+        try:
+            day = (await bad_day(config)).timeline
+        except TimeoutError:
+            return f"Not yet: no leader is elected.\n{hint}"
+        outages = day.outages()
+        crash = outages.query("reason == 'kill'").duration.sum()
+        self._attempts[config.heartbeat_interval, timeout, config.election_timeout_jitter] = crash
+        crashed_at = day.faults()["time"].min()
+        day.plot(start=crashed_at - 1, end=crashed_at + max(2, crash + 1), figsize=(6, 3))
+        cost = f"the outage lasts {crash:.2f} s"
+        if crash >= 0.5:
+            no_split = day.leadership()["term"].diff().max() == 1
+            if timeout >= 0.5 or no_split:
+                hint = "Which setting controls how long a follower waits for the leader?"
+            return f"Not yet: {cost}. {hint}"
+        longest = timeout + config.election_timeout_jitter
+        if longest > 0.5:
+            return f"Not yet: {cost}, but only by luck.\nAn election timer can run for {longest:g} s"
+        if config.heartbeat_interval > timeout / 2:
+            return f"Not yet: {cost}, but one late heartbeat\ncould cause an election. Send heartbeats more often"
+        if not outages.reason.isin(["kill", "partition"]).all():
+            return "Not yet: there are outages without a fault.\nThe timeout or its jitter is too short"
+        return f"Right: {cost}"
+
+
+def judge_stuck(function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> str:
+    doubled = stuck.assign(duration=2 * stuck["duration"], end=stuck["end"] + stuck["duration"])
+    for rows in (stuck, doubled):  # Numbers that were copied by hand fit only the first.
+        if problem := problem_with_totals(function(rows.copy()), rows):
+            return f"Not yet: {problem}"
+    totals = stuck.groupby("peer", observed=True)["duration"].sum()
+    return "Right: " + ", ".join(f"{peer} {total:.1f} s" for peer, total in totals.items())
+
+
+def problem_with_totals(answer: Any, stuck: pd.DataFrame) -> str:
+    """Returns what is wrong with an answer, or "" if it has each peer's total."""
+    if answer is Ellipsis:
+        return "replace the three dots with your code"
+    if isinstance(answer, pd.DataFrame):
+        answer = (answer.set_index("peer") if "peer" in answer else answer).squeeze("columns")
+    if hasattr(answer, "ngroups"):
+        return "these are only the groups. Say what to compute for each one"
+    if isinstance(answer, pd.DataFrame):
+        return "you return several columns. Select the one with the seconds"
+    if not isinstance(answer, pd.Series | dict) or any(peer not in answer for peer in stuck["peer"]):
+        return "return one number for each peer. Group by peer"
+    durations = stuck.groupby("peer", observed=True)["duration"]
+    for name in ("sum", "max", "mean", "count"):
+        if all(abs(answer[str(peer)] - value) < 0.06 for peer, value in durations.agg(name).items()):
+            return "" if name == "sum" else f"that is the {name} of each peer's rows. Add up their durations"
+    return "these are not the totals. Add up the column duration of the DataFrame that is passed in"
+
+
+def judge_second_day(second: Timeline, slow_peer: object, since: Any, cause: object) -> str:
+    causes = ("peer down", "lost messages", "slow messages")
+    if slow_peer is Ellipsis:
+        return "Not yet: start with slow_peer"
+    if not isinstance(slow_peer, str):
+        return 'Not yet: slow_peer must be one name, such as "a".\nidxmax() returns the label of the largest value'
+    slow_peer, cause = slow_peer.strip().lower(), str(cause).strip().lower()
+    if slow_peer != "c":
+        return f"Not yet: it is not {slow_peer}. Compare the mean wait at each origin"
+    if not pd.api.types.is_number(since):
+        return "Not yet: the peer is right, but since must be one number, in seconds"
+    if not 17 <= since <= 19:  # type: ignore[operator]
+        return "Not yet: the peer is right. When was its first slow write submitted?"
+    if cause not in causes:
+        return f"Not yet: only the cause is left. It must be one of {causes}"
+    if cause == "peer down":
+        return "Not yet: look at status().alive. Was any peer ever down?"
+    if cause == "lost messages":
+        return "Not yet: count the values of fate. Was any message lost?"
+    second.plot(figsize=(6, 3.5))
+    return "Right: the messages to and from c became slow"

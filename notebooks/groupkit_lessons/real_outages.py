@@ -1,0 +1,187 @@
+"""The questions, checks and answers of lesson 15, *Real outages*."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from math import inf
+from typing import Any
+
+from groupkit import (
+    Cluster,
+    ConsensusConfig,
+    Counter,
+    Rules,
+    Timeline,
+)
+from groupkit_lessons.base import BaseLesson, display, listed
+from groupkit_lessons.checks import async_verdict_of, is_right, verdict_of
+from groupkit_widgets import Predict
+
+__all__ = ["Lesson"]
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 15, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.guess_failover = Predict(
+            "How long does it take to elect a new leader, on average?",
+            ["under 10 s", "10 to 30 s", "over 30 s"],
+            why={
+                "under 10 s": "That covers only the election timeout.",
+                "10 to 30 s": "That is the time for a timeout and one or two slow elections.",
+                "over 30 s": "It takes that long only if several elections fail.",
+            },
+            explain=dict.fromkeys(
+                ["under 10 s", "10 to 30 s", "over 30 s"],
+                "A follower first waits for its election timeout. An election then needs two disk writes in a row: "
+                "the candidate stores its vote, and then the voter does. With slow disks, the voter often times out "
+                "meanwhile, which causes a split vote. **The longer timeout is only a workaround.**",
+            ),
+        )
+        self.guess_leader = Predict(
+            "How many acknowledged writes are lost?",
+            ["none", "only the last few", "hundreds"],
+            why={
+                "only the last few": "A write is acknowledged only once a follower has it too.",
+                "hundreds": "`a` forgets hundreds, but its short log cannot win an election.",
+            },
+            explain={
+                "none": "The followers still have the writes in memory. A test like this one would miss the problem.",
+            },
+        )
+
+    async def start(
+        self, election_timeout: float = 1.0, pre_vote: bool = False, check_quorum: bool = False, sync_delay: float = 0
+    ) -> Cluster:
+        """Starts three peers with these settings, and waits until a leads."""
+        timers: dict[str, Any] = {"election_timeout": election_timeout, "election_timeout_jitter": election_timeout}
+        config = ConsensusConfig(heartbeat_interval=0.1, **timers)
+        rules = Rules(pre_vote=pre_vote, check_quorum=check_quorum)
+        cluster = Cluster(3, machine=Counter, config=config, rules=rules, seed=7, pace=inf)
+        await cluster.when().converged()  # a is the leader
+        for peer in cluster if sync_delay else ():
+            cluster.unsynced_disk(peer, sync_delay)
+        return cluster
+
+    async def record(self, case: str, **cure: Any) -> Timeline:
+        """Returns the recording of a failure. Keyword arguments change its settings."""
+        cases: dict[str, tuple[dict[str, Any], list[Any]]] = {  # each fault starts with its time in seconds
+            "cloudflare": ({}, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "recover")]),
+            "etcd": ({}, [*[(2, "slow_disk", peer, 4) for peer in "abc"], (62, "recover")]),
+            "nats": ({"sync_delay": 120}, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")]),
+            "nats, leader only": ({"sync_delay": 120}, [(150, "kill", "a"), (151, "recover")]),
+        }
+        settings, faults = cases[case]
+        async with await self.start(**settings | cure) as cluster:
+            cluster.client(every=0.2, peer="c", timeout=20)
+            for fault in faults:
+                cluster.at(*fault)
+            await cluster.clock.advance(faults[-1][0] + 20)
+        return cluster.timeline
+
+    def plot_commits(self, run: Timeline) -> None:
+        """Plots the commit index of each peer, and shades the outages."""
+        outages = run.outages()
+        for ax in run.committed(resets=False).plot(subplots=True, sharey=True, ylabel="committed", figsize=(7, 4)):
+            for outage in outages.itertuples():
+                ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
+
+    async def failover_time(self, crash_after: float, disk: float) -> float:
+        """Returns how long the etcd cluster, with the solution's setting, takes to replace its leader."""
+        async with await self.start(election_timeout=5) as cluster:
+            cluster.client(every=0.2, peer="c", timeout=20)
+            for peer in cluster:
+                cluster.slow_disk(peer, disk)
+            await cluster.clock.advance(crash_after)
+            crash, changed = cluster.clock.now, cluster.when().leader_changed()
+            cluster.kill("a")
+            await changed
+            return cluster.clock.now - crash
+
+    def reveal_failover(self, times: Sequence[float]) -> None:
+        """Marks the prediction of the average failover. Pass the seconds that each run took."""
+        average = sum(times) / len(times)
+        result = "under 10 s" if average < 10 else "10 to 30 s" if average <= 30 else "over 30 s"
+        self.guess_failover.reveal(
+            result, measured=f"it took {listed(map(round, times))} s, or {average:.1f} s on average."
+        )
+
+    def reveal_leader(self, run: Timeline) -> None:
+        """Marks the prediction of the lost writes."""
+        outcomes = run.commands()["outcome"]
+        lost, kept = sum(outcomes == "reverted"), sum(outcomes == "committed")
+        result = "none" if lost == 0 else "only the last few" if lost < 100 else "hundreds"
+        self.guess_leader.reveal(result, measured=f"{lost} of {lost + kept} acknowledged writes were lost.")
+
+    def check_cause(self, run: Timeline, **answers: object) -> None:
+        """Prints whether your diagnosis is right. If it is, explains and plots the run."""
+        verdict = verdict_of(judge_cause, run, answers)
+        print(verdict)
+        if is_right(verdict):
+            display(run.explain())
+            run.plot()
+
+    async def check_cure(self, case: str, cure: object) -> None:
+        """Repeats a failure with one changed setting, and prints whether that has fixed it."""
+        print(await async_verdict_of(self._judge_cure, case, cure))
+
+    async def _judge_cure(self, case: str, cure: object) -> str:
+        names = ["election_timeout", "pre_vote", "check_quorum", "sync_delay"]
+        if cure is Ellipsis:
+            return "Not written yet"
+        if not isinstance(cure, dict) or not cure or set(cure) - set(names):
+            return f"Not yet: cure must be a dict with one of the keys {names}"
+        if len(cure) > 1:
+            return f"Not yet: change only one setting, not {len(cure)}"
+        if not 0.5 <= cure.get("election_timeout", 1) <= 10:
+            return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
+        if cure.get("sync_delay") and (case != "nats" or cure["sync_delay"] < 0.5):
+            return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
+        (run := await self.record(case, **cure)).plot()
+        outages, lost = run.outages()["duration"], sum(run.commands()["outcome"] == "reverted")
+        verdict = "Not yet" if lost or (len(outages) and case != "nats") else "Right"
+        if verdict == "Right" and case == "etcd" and cure["election_timeout"] < 4.1:
+            return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
+        return f"{verdict}. Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
+
+
+def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:
+    tests: dict[str, tuple[Callable[[Any], bool], str, str]] = {
+        "link": (
+            lambda x: set(x) == {"a", "b"},
+            "the broken link",
+            "Which peer never answers the candidate of term 2?",
+        ),
+        "travel": (
+            lambda x: 0.014 <= x <= 0.02,
+            "the longest travel time in seconds",
+            "Take the maximum of arrived minus sent",
+        ),
+        "silence": (
+            lambda x: 3.9 <= x <= 4.2,
+            "the leader's longest silence",
+            "Keep only a's messages in term 1. Use diff()",
+        ),
+        "lost": (
+            lambda x: x == sum(run.commands()["outcome"] == "reverted"),
+            "the number of lost writes",
+            "Count the reverted rows",
+        ),
+        "age": (
+            lambda x: 119 <= x <= 121,
+            "the age of the oldest lost write",
+            "Compare the oldest lost write with the outage's start",
+        ),
+    }
+    for name, answer in answers.items():
+        many = name != "link" and hasattr(answer, "__len__")
+        fits, meaning, hint = tests[name]
+        if answer is Ellipsis:
+            return "Not written yet"
+        if many:
+            return f"Not yet: `{name}` must be a single number, {meaning}"
+        if not fits(answer):
+            return f"Not yet: your value of `{name}` is not {meaning}.\n{hint}"
+    return "Right. Compare your diagnosis with groupkit's explanation of the longest outage:"

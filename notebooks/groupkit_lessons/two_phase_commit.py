@@ -1,0 +1,272 @@
+"""The questions, checks and answers of lesson 16, *Two-phase commit*."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from math import inf
+from typing import Any
+
+from groupkit import (
+    Cluster,
+    Node,
+    NodeFailed,
+)
+from groupkit.exercises import Exercise, Grade
+from groupkit_lessons.base import BaseLesson, display, listed, show_dashboard
+from groupkit_lessons.checks import async_verdict_of, not_yet, own_or_solution, run_exercise
+from groupkit_widgets import Predict
+
+__all__ = ["Coordinator", "Lesson", "Phase1"]
+
+
+class Phase1(Node):
+    """The first half of the coordinator. The lesson lists this class."""
+
+    decision: str | None
+    request: Any
+    votes: set[str]
+    decide: Callable[..., None]
+
+    durable = ("asked", "decision")
+    shows = ("votes", "decision")
+
+    def __init__(self) -> None:
+        self.asked, self.decision = False, None
+        self.request, self.votes = None, set()
+
+    def on_client_request(self, request: Any, value: Any) -> None:
+        if self.asked:
+            self.refuse(request, "one payment only")
+            return
+        self.asked, self.request = True, request
+        self.broadcast("prepare", no=value)
+        # time out, in case a worker is down and never votes
+        self.after(1.0, self.decide, "abort")
+
+
+class Coordinator(Phase1):
+    """A solution to the first task."""
+
+    def on_vote(self, sender: str, vote: str) -> None:
+        if vote == "no":
+            self.decide("abort")
+            return
+        self.votes.add(sender)
+        if self.votes == self.others:
+            self.decide("commit")
+
+    def decide(self, decision: str) -> None:
+        if self.decision is None:
+            self.decision = decision
+            self.broadcast("decided", decision=decision)
+            if self.request:  # None after a crash
+                self.answer(self.request, decision)
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 16, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._passed: set[type[Node]] = set()
+        self.guess_hour = Predict(
+            "What will the workers have decided after an hour?",
+            ["commit", "abort", "nothing"],
+            why={
+                "commit": "A worker knows only its own vote.",
+                "abort": "A worker that has voted yes must not time out: another one may have committed.",
+                "nothing": "A message that has been sent still arrives if its sender crashes.",
+            },
+            explain={
+                "nothing": "All three are **blocked**. Real databases would keep both accounts locked for all this "
+                "time. The client does not know the outcome either.",
+                "commit": "The coordinator had sent its decision, so the workers no longer need it. **Only a crash "
+                "between the two phases blocks them.**",
+            },
+        )
+        self.guess_told = Predict(
+            'The workers ask each other, and find that they have all voted "yes" and heard nothing since. What may '
+            "the coordinator have told the client?",
+            ["commit", "abort"],
+            multiple=True,
+            why={
+                "commit": "It may have received all the votes, and crashed before its decision got through.",
+                "abort": "It may have timed out while waiting for a vote.",
+            },
+            explain={
+                ("commit", "abort"): "The experiment ran two payments that look the same to the workers, so **neither "
+                "decision is safe for them**. The only record is on the coordinator's disk.",
+            },
+        )
+        self.guess_lost = Predict(
+            "Which losses leave a worker waiting for ever?",
+            ["prepare", "vote", "decided"],
+            multiple=True,
+            why={
+                "prepare": "The worker has promised nothing, and the coordinator times out.",
+                "vote": 'The timer of the coordinator expires, and it decides "abort".',
+                "decided": "Nobody sends this message again.",
+            },
+            explain={
+                ("decided",): "The timeout covers only phase 1. The same happens to a worker that is down when this "
+                "message arrives, and restarts later.",
+            },
+        )
+        self.guess_worker = Predict(
+            "Can a worker that stays down block the other workers?",
+            ["yes", "no"],
+            why={
+                "yes": "A commit needs every vote, but an abort needs none.",
+            },
+            explain={
+                "no": "If a vote is missing, the coordinator aborts. Unlike a worker that has voted yes, it is free "
+                "to decide alone.",
+            },
+        )
+
+    def start(self, boss: type[Node], worker: type[Node]) -> Cluster:
+        """Starts a coordinator and three workers, and shows them in slow motion."""
+        cluster = new_cluster(boss, worker)
+        show_dashboard(cluster, show=("ring", "messages"))
+        return cluster
+
+    async def pay_and_lose(self, boss: type[Node], worker: type[Node], *kinds: str) -> tuple[Cluster, str]:
+        """Runs a payment that loses all messages of these kinds. Returns the cluster and the response."""
+        cluster = new_cluster(boss, worker)
+        lose(cluster, kinds)
+        response = cluster["boss"].request([])
+        await cluster.clock.advance(60)
+        return cluster, response.result() if response.done() else "no response"
+
+    async def show_crash(self, peers: Mapping[str, type[Node]]) -> None:
+        """Shows a payment among these peers, paused some time after boss has crashed."""
+        cluster = Cluster(peers, latency=0.3, seed=1, pace=0.2, autopause=True)
+        cluster["boss"].request([])
+        cluster.at(0.45, "kill", "boss")
+        await cluster.clock.advance(4.45)
+        cluster.clock.pause(until="await")
+        show_dashboard(cluster, show=("ring", "messages"))
+
+    def decisions_of_workers(self, cluster: Cluster) -> str:
+        """Returns what the workers have decided, or "nothing"."""
+        return " and ".join(sorted({cluster[name].node.decision or "nothing" for name in "abc"}))
+
+    def run_exercise(self, exercise: Exercise, *classes: type[Node]) -> Grade | None:
+        """Checks your classes, and returns the report for ``check_coordinator``."""
+        return run_exercise(exercise, *classes)
+
+    async def check_coordinator(self, boss: type[Node], worker: type[Node], grade: Grade | None) -> None:
+        """Shows the report, unless the coordinator fails one of the lesson's further tests."""
+        if grade is None:
+            return
+        try:
+            if not grade:
+                print("Not yet: the report below shows what went wrong")
+                display(grade)
+            elif not await aborts_at_once(boss, worker):
+                print('Not yet: after a "no", your coordinator waits for its timeout. Abort immediately')
+            elif failure := await error_after_restart(boss, worker):
+                print("Not yet: your coordinator fails if the votes arrive just after a restart.")
+                print(f"The crash has reset self.request to None.\n{failure}")
+            else:
+                self._passed.add(boss)
+                display(grade)
+        except Exception as error:
+            print(not_yet(error))
+
+    async def check_restart(self, coordinator: type[Node], worker: type[Node]) -> None:
+        """Prints whether the workers get a decision after the coordinator has restarted."""
+        print(await async_verdict_of(judge_restart, coordinator, worker))
+
+    def your_coordinator(self, boss: type[Node]) -> type[Node]:
+        """Returns your class if it has passed the check, or else the solution."""
+        return own_or_solution(boss, Coordinator, boss in self._passed)
+
+    def reveal_hour(self, cluster: Cluster) -> None:
+        """Marks the prediction of the workers' decision, and shows their votes."""
+        votes = listed(f"`{name}` {cluster[name].node.vote or 'none'}" for name in "abc")
+        measured = f"the votes were {votes}. The coordinator had decided {cluster['boss'].node.decision or 'nothing'}."
+        self.guess_hour.reveal(self.decisions_of_workers(cluster), measured=measured)
+
+    def reveal_told(self, first: str, second: str) -> None:
+        """Marks the prediction of what the client was told. Pass the responses of the two payments."""
+        self.guess_told.reveal([first, second], measured=f"the first client got {first!r}, and the second {second!r}.")
+
+    def reveal_lost(self, decisions: Mapping[str, str]) -> None:
+        """Marks the prediction about lost messages. Pass the workers' decision for each kind that was lost."""
+        blocking = [kind for kind, decision in decisions.items() if decision == "nothing"]
+        outcomes = listed(f"{decision} without `{kind}`" for kind, decision in decisions.items())
+        self.guess_lost.reveal(blocking, measured=f"the workers decided {outcomes}.")
+
+
+def new_cluster(boss: type[Node], worker: type[Node]) -> Cluster:
+    peers = {"boss": boss, "a": worker, "b": worker, "c": worker}
+    return Cluster(peers, latency=(0.3, 0.4), seed=1, pace=0.2, autopause=True)
+
+
+def lose(cluster: Cluster, kinds: Collection[str]) -> None:
+    cluster.drop(lambda message: message.kind in kinds)
+
+
+async def aborts_at_once(boss: type[Node], worker: type[Node]) -> bool:
+    async with Cluster({"boss": boss, "a": worker, "b": worker}, seed=1, pace=inf) as trial:
+        trial["boss"].request(["a"])
+        await trial.clock.advance(0.5)
+        return bool(trial["boss"].node.decision == "abort")
+
+
+async def error_after_restart(boss: type[Node], worker: type[Node]) -> NodeFailed | None:
+    peers = {"boss": boss, "a": worker, "b": worker}
+    for no in ([], ["a"]):
+        try:
+            async with Cluster(peers, latency=0.1, pace=inf) as trial:
+                trial["boss"].request(no)
+                await trial.clock.advance(0.15)  # the votes are in flight
+                trial.kill("boss")
+                trial.restart("boss")
+                await trial.clock.advance(5)
+        except NodeFailed as error:
+            return error
+    return None
+
+
+async def judge_restart(coordinator: type[Node], worker: type[Node]) -> str:
+    peers = {"boss": coordinator, "a": worker, "b": worker, "c": worker}
+    for lost, no, down, seconds, moment, right in [
+        ("vote", [], None, 0.5, "before its decision", ["abort", "commit"]),
+        ("vote", ["a"], None, 0.5, "before its decision, when a had voted no", ["abort"]),
+        ("decided", [], None, 0.5, "after its decision to commit", ["commit"]),
+        ("decided", ["a"], None, 0.5, "after its decision to abort", ["abort"]),
+        ("vote decided", [], None, 1.5, "after it had timed out and aborted", ["abort"]),
+        ("vote", [], "c", 0.5, "before its decision", ["abort"]),
+        ("", [], None, 0, "before the payment", ["commit"]),
+    ]:
+        async with Cluster(peers, seed=1, pace=inf) as trial:
+            await trial.clock.advance(5)
+            if any(peer.node.decision for peer in trial):
+                return "Not yet: boss decided without a payment. on_start also runs at the first start"
+            if lost:
+                lose(trial, lost.split())
+                trial["boss"].request(no)
+                await trial.clock.advance(seconds)
+            crashed, had_decided = trial.clock.now, trial["boss"].node.decision
+            trial.kill("boss")
+            trial.recover()
+            if down:
+                trial.kill(down)
+            if not lost:
+                trial["boss"].request([])
+            await trial.clock.advance(60)
+            found = {peer.id: peer.node.decision for peer in trial if peer.id != down}
+            if set(found.values()) in [{decision} for decision in right]:
+                continue
+            text = f"Not yet: boss crashed {moment}, and restarted. All should {' or '.join(right)}.\n"
+            text += "; ".join(f"{name}: {decision or 'no decision'}" for name, decision in found.items())
+            if down:
+                text += f"\n{down} has gone down, so it cannot vote. Does boss still have a timeout?"
+            if not any(trial.timeline.messages().query("src == 'boss'")["sent"] >= crashed):
+                text += "\nboss has sent nothing since its restart."
+                if had_decided:
+                    text += "\nIts decision is on disk, so decide() does nothing. Send it again."
+            return text
+    return "Right: the workers get the decision"

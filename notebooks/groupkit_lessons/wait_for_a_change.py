@@ -1,0 +1,318 @@
+"""The questions, checks and answers of lesson 3, *Wait for a change*."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from math import inf
+from typing import Any
+
+from ipywidgets import FloatSlider
+
+from groupkit import (
+    Cluster,
+    CommandError,
+    ConsensusConfig,
+    Group,
+    KeyValue,
+)
+from groupkit_lessons.base import BaseLesson, display, list_attempts, listed
+from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
+from groupkit_widgets import Predict
+
+__all__ = ["Lesson"]
+
+
+Shop = Callable[[Group, Any], Awaitable[Any]]
+ReadAfter = Callable[[Group, int], Awaitable[Any]]
+
+
+class Lesson(BaseLesson):
+    """The questions of lesson 3, and the progress of one student."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.slider = FloatSlider(
+            3,
+            min=0.25,
+            max=3,
+            step=0.25,
+            continuous_update=False,
+            description="Repair after (s)",
+            style={"description_width": "initial"},
+            layout={"width": "95%", "max_width": "460px"},
+        )
+        self._attempts: dict[float, tuple[str, str]] = {}  # the shop's response and the tea's fate, by the delay
+        self.guess_response = Predict(
+            "What does your shop respond to the order of tea?",
+            ["closed", "confirmed", "nothing: it keeps waiting"],
+            why={
+                "closed": "You can see the cut, but `c` cannot. It has only just heard from both followers.",
+                "nothing: it keeps waiting": "`execute` would wait for a majority, but `feed` does not.",
+            },
+            explain={
+                "confirmed": "`online` only tells you what a peer **believes**. Find the tea in the logs: only `c` "
+                "has it, and it is pale and dashed because it is not committed. Yet the customer has left with a "
+                "confirmation.",
+            },
+        )
+        self.guess_duration = Predict(
+            "How long does `c` go on believing that it leads?",
+            ["about 0.5 s", "about 2 s", "until the links are repaired"],
+            why={
+                "about 0.5 s": "If one unanswered heartbeat were enough, a brief delay could cause an election.",
+                "until the links are repaired": "That is true of basic Raft, where only a higher term deposes a "
+                "leader. groupkit adds the `check_quorum` rule.",
+            },
+            explain={
+                "about 2 s": "A leader steps down after an election timeout without replies from a majority. The bar "
+                "“believes it leads” in the plot marks this time. **Your shop would confirm every order during that "
+                "time.**",
+            },
+        )
+        self.guess_orders = Predict(
+            "Which orders survive the repair?",
+            ["tea", "bread"],
+            multiple=True,
+            why={
+                "tea": "It came first, but never reached a majority. It cannot move to the next index either, because "
+                "a leader never takes entries from a follower's log.",
+                "bread": "It is committed, and a committed entry is never replaced.",
+            },
+            explain={
+                ("bread",): "The new leader's entry replaces the tea, which is now struck through in the log of `c`. "
+                "**Your shop has confirmed an order that it will never deliver.**",
+            },
+        )
+        self.guess_milk = Predict(
+            "The milk has just been confirmed. Which servers show it?",
+            ["only the leader", "a majority", "all three"],
+            why={
+                "a majority": "A majority has the milk in its logs, but a query reads the state machine.",
+                "all three": "The leader responds as soon as it commits, without waiting for the followers to hear of "
+                "that.",
+                "only the leader": "That is true if each server answers immediately, from its own state machine.",
+            },
+            explain={
+                "only the leader": "A follower applies an entry only when a later message tells it that the entry is "
+                "**committed**. Otherwise, it could show an order that is then lost, like the tea.",
+                "all three": "Each server had learned of the commit before it answered. **A strong query waits for "
+                "that,** at the cost of a round of messages. In the next task, you wait without sending any.",
+            },
+        )
+
+    async def start_over(self) -> Cluster:
+        """Replaces the previous cluster with one in which c leads and the logs are empty, and shows it."""
+        cluster = Cluster(3, machine=KeyValue, seed=7, autopause=True)
+        await cluster.clock.advance(5)
+        await cluster["b"].group.transfer_leadership("c")
+        await cluster.when().converged()
+        await self._replace(cluster, show=("ring", "logs"))
+        return cluster
+
+    async def check_shop(self, shop: Shop, careful: bool = False) -> None:
+        """Prints whether a shop responds correctly. A careful shop's responses must also stay true."""
+        print(await async_verdict_of(judge_shop, shop, careful))
+
+    async def check_read(self, read_after: ReadAfter) -> None:
+        """Prints whether customers always see their own orders."""
+        print(await async_verdict_of(judge_read, read_after))
+
+    async def your_shop(self, shop: Shop, careful: bool = False) -> Shop:
+        """Returns your shop if it passes its check, or else the solution."""
+        passes = is_right(await async_verdict_of(judge_shop, shop, careful))
+        return own_or_solution(shop, solved_safe_shop if careful else solved_shop, passes)
+
+    def reveal_response(self, cluster: Cluster, response: str) -> None:
+        """Marks the prediction of the shop's response, and names the peers that have the order."""
+        holders = listed(f"`{peer.id}`" for peer in cluster if peer.node.log)
+        self.guess_response.reveal(response, measured=f"an order is stored by {holders}.")
+
+    def reveal_duration(self, cluster: Cluster) -> None:
+        """Marks the prediction of how long c remained the leader after it was cut off."""
+        cut = cluster.timeline.faults()["time"].min()
+        last = cluster.timeline.leadership().query("leader == 'c'").tail(1)
+        if last["open"].any():
+            self.guess_duration.reveal("until the links are repaired", measured="`c` still believes that it leads.")
+            return
+        seconds = last["end"].max() - cut
+        measured = f"`c` stopped leading {seconds:.2f} s after the cut."
+        self.guess_duration.reveal(f"about {round(2 * seconds, 0) / 2:g} s", measured=measured)
+
+    def reveal_milk(self, cluster: Cluster, amounts: Mapping[str, int | None]) -> None:
+        """Marks the prediction of who shows the order. ``amounts`` has each peer's answer."""
+        peers = [peer for peer, amount in amounts.items() if amount == amounts[cluster.leader() or "c"]]
+        answers = listed(f"`{peer}` {amount or 0}" for peer, amount in amounts.items())
+        result = {1: "only the leader", 2: "a majority"}.get(len(peers), "all three")
+        self.guess_milk.reveal(result, measured=f"the amounts were {answers}.")
+
+    def report_repair(self, delay: float, response: str, orders: Collection[str]) -> None:
+        """Prints whether a repair after this delay has saved the tea, and lists the attempts so far."""
+        delay = round(delay, 2)  # The browser sends the slider's value with rounding errors.
+        fate = "committed" if "tea" in orders else "lost"
+        self._attempts[delay] = response, fate
+        fates = {after: outcome for after, (_, outcome) in self._attempts.items()}
+        earlier = delay if fate == "committed" else delay - self.slider.step
+        later = earlier + self.slider.step
+        print("You saved the tea!" if fate == "committed" else "The tea is lost.", end=" ")
+        if (fates.get(earlier), fates.get(later)) == ("committed", "lost"):
+            print(f"\n✓ You found the limit: between {earlier:g} and {later:g} seconds.")
+        else:
+            print("Can the repair be later?" if fate == "committed" else "Try another time.")
+        rows = {
+            after: f"{after:.2f} s: the shop says {said!r}, tea {outcome}"
+            for after, (said, outcome) in sorted(self._attempts.items())
+        }
+        print(list_attempts(rows, delay))
+        display(self.slider)
+
+
+async def solved_shop(group: Group, order: Any) -> str:
+    if not group.is_online():
+        return "closed"
+    await group.feed(order)
+    return "confirmed"
+
+
+async def solved_safe_shop(group: Group, order: Any) -> str:
+    if not group.is_online():
+        return "closed"
+    try:
+        await group.execute(order, timeout=1)
+    except CommandError:
+        return "unknown"  # it may still be committed
+    return "confirmed"
+
+
+async def start_case(case: str) -> Cluster:
+    config = ConsensusConfig(
+        heartbeat_interval=0.1,
+        election_timeout=0.3,
+        election_timeout_jitter=0.3,
+    )
+    trial = Cluster(3, machine=KeyValue, config=config, seed=7, pace=inf)
+    await trial["a"].group.transfer_leadership("a")
+    await trial.when().converged()
+    if "offline" in case:
+        trial.isolate("b")
+        await trial.clock.advance(5)
+    if "down" in case:
+        trial.kill("b", "c")
+    if "cut" in case:
+        trial.isolate("a")
+        trial.at(1.2, "heal")
+    return trial
+
+
+async def order_tea(shop: Shop, case: str, peer: str) -> tuple[Any, bool, bool, Cluster] | None:
+    """Returns the response, whether it came immediately, whether the order was committed, and the cluster."""
+    async with await start_case(case) as trial:
+        tea = KeyValue.Append("tea", 1)
+        group = trial[peer].group
+        call = asyncio.ensure_future(shop(group, tea))
+        await trial.clock.advance(0.001)
+        at_once = call.done()
+        if "moment" in case:  # heals before a shop times out
+            trial.timeout_now("b")
+            trial.at(0.02, "heal")
+        await trial.clock.advance(3)
+        if call.cancel():
+            return None  # the shop has not responded
+        failed = isinstance(call.exception(), CommandError)
+        said = call.exception() if failed else call.result()
+        trial.heal()
+        trial.restart("b")
+        items = await trial["b"].group.query(KeyValue.Items())
+    return said, at_once, "tea" in items.result, trial
+
+
+def may_order_twice(trial: Cluster) -> bool:
+    writes = trial.timeline.commands()
+    attempts = writes[writes["command"].str.contains("tea")]
+    # Only an attempt that has surely failed may be repeated.
+    repeated = attempts["outcome"].iloc[:-1]
+    return not repeated.isin(["lost", "offline"]).all()
+
+
+async def judge_shop(shop: Shop, careful: bool) -> str:
+    cases = {  # None: any truthful response is right
+        "at a follower": "confirmed",
+        "at a peer that is offline": "closed",
+        "while both followers are down": None,
+        "at a leader that was just cut off": None,
+        "at a leader that is cut off for a moment": None,
+    }
+    for case, right in cases.items():
+        start = f"Not yet: {case},"
+        peer = "b" if right else "a"
+        got = await order_tea(shop, case, peer)
+        if got is None:
+            hint = (
+                "Call is_online() first"
+                if right
+                else "Pass execute a timeout= of less than 3 seconds. A timeout of asyncio would use real time"
+            )
+            return f"{start} the customer waits for more than 3 seconds.\n{hint}"
+        said, at_once, stays, trial = got
+        if said is None:
+            return f"{start} your shop returns nothing"
+        if may_order_twice(trial):
+            return f"{start} you submit the order again.\nBoth attempts could be committed"
+        responses = ["confirmed", "closed", "unknown"]
+        allowed = [right] if right else responses
+        unsure = (right, said) == ("closed", "unknown")
+        if said not in allowed and not (careful and unsure):
+            return f"{start} the customer gets {said!r} instead of {' or '.join(allowed)}"
+        untrue = "closed" if stays else "confirmed"
+        if (careful or right) and said == untrue:
+            fate = "committed" if stays else ("lost.\nAnother leader has replaced its entry")
+            return f"{start} you return {said!r}, but the order is {fate}"
+        if not careful and "cut" in case and not at_once:
+            return f"{start} the customer has to wait.\nUse feed in this first shop"
+        if at_once and right == "confirmed":
+            return f"{start} you confirm the order before the leader has it.\nIs an await missing?"
+    return "Right: your shop passes in all five situations"
+
+
+async def read_with_hint(read_after: ReadAfter, group: Group, index: int, waited: list[bool]) -> tuple[Any, str]:
+    before = group.status()
+    result = await read_after(group, index)
+    waited.append(group.status() != before)
+    if not any(waited):
+        hint = "Your function did not wait. Is an await missing, or was the condition already true?"
+    elif group.status().log_position.index >= index:
+        hint = "The order is in this peer's log, but not committed there yet. Wait until it is."
+    else:
+        hint = "Your function stops waiting before the order has reached this peer."
+    return result, hint
+
+
+async def judge_read(read_after: ReadAfter) -> str:
+    cases = [  # pause before the read, latency, description
+        (0, 1.5, "with a slow link"),
+        (0, 0.01, "immediately after the write"),
+        (1, 0.01, "a second after the write"),
+    ]
+    waited: list[bool] = []  # whether it waited, for each case so far
+    for pause, latency, when in cases:
+        shop = Cluster(3, machine=KeyValue, seed=7, pace=inf)
+        async with shop:
+            await shop.when().converged()
+            leader = shop[await shop.when().leader_elected()]
+            peer = next(p for p in shop if p is not leader)
+            shop.link(leader, peer).latency = latency
+            # Our customer is the one who orders tea.
+            for thing in ("bread", "rice", "tea"):
+                await shop.clock.advance(0.5)
+                group = shop[await shop.when().leader_elected()].group
+                order = KeyValue.Put(thing, 1)
+                index = await group.execute(order)
+            await shop.clock.advance(pause)
+            read = asyncio.ensure_future(read_with_hint(read_after, peer.group, index, waited))
+            await shop.clock.advance(0.2 + 4 * latency)
+            if read.cancel():
+                return f"Not yet: {when}, you keep waiting although the order is there.\nWait with reaches(index)"
+            result, hint = read.result()
+            if "tea" not in result:
+                return f"Not yet: {when}, the customer does not see the order.\n{hint}"
+    return "Right: the customer always sees the order"
