@@ -3,6 +3,8 @@
 import ast
 import asyncio
 
+import matplotlib.pyplot as plt
+
 from groupkit_lessons import base
 from tests.notebooks.slow_reader import SlowReader
 
@@ -33,6 +35,7 @@ class CuriousReader(SlowReader):
         """Runs a code cell, and returns what it has printed."""
         async with asyncio.timeout(CELL_SECONDS):
             await self.run_code(self.sources[position])
+        plt.close("all")
         return self.printed
 
     @property
@@ -41,9 +44,10 @@ class CuriousReader(SlowReader):
 
     def uses_shown_cluster(self, position):
         """Whether a cell reads a variable that holds the dashboard's cluster, or a request that is still pending."""
-        names = [node for node in ast.walk(ast.parse(self.sources[position])) if isinstance(node, ast.Name)]
+        nodes = list(ast.walk(ast.parse(self.sources[position])))
+        names = [node for node in nodes if isinstance(node, ast.Name)]
         read = {name.id for name in names} - {name.id for name in names if isinstance(name.ctx, ast.Store)}
-        values = map(self.names.get, read)
+        values = map(self.names.get, read - {node.arg for node in nodes if isinstance(node, ast.arg)})
         return any(value is self.shown or (asyncio.isfuture(value) and not value.done()) for value in values)
 
     async def wait(self):

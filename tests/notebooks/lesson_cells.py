@@ -27,7 +27,7 @@ def module_of(setup):
 def prose_of(cell):
     """Returns the text of a Markdown cell, or the strings in the module that the set-up cell imports."""
     if is_a("setup", cell):
-        source = inspect.getsource(module_of(cell)) if "Lesson()" in cell.source else cell.source
+        source = inspect.getsource(module_of(cell))
         return " ".join(str(node.value) for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant))
     return cell.source if cell.cell_type == "markdown" else ""
 

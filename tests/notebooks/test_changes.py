@@ -29,6 +29,7 @@ CHANGES = [  # The lesson, the old and the new code, the next reveal's result, a
     (10, '"1", "1 3"], leader', '"1 3", "1 3"], leader', "“a”, “d”, “e”", "b gets the votes of b c\n"),
     (11, "0.02, 0.04", "0.2, 0.2", "“none”", "Elections won: 0"),
     (11, "0.02, 0.04", "0.2, 0.4", "“one”", "Elections won: 1"),
+    (12, 'retry = ("ann", 1)', 'retry = ("ann", 25)', "“25 and 25”", r"25 saved responses, and . has 5\."),
     (13, "sleep(0.1)", "sleep(0.7)", "“it is refused”", r"writes: \d from . \(term \d\)\."),
     (14, 'before = "abc"', 'before = "abcx"', "none of the choices", "all old and new majorities overlap"),
     (15, "disk=4", "disk=0.01", "“under 10 s”", r"or [5-9]\.\d s on average"),

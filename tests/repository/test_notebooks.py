@@ -78,10 +78,8 @@ def test_a_lesson_uses_public_names_only(path):
 
 
 @each_lesson
-def test_lesson_code_cells_have_at_most_25_lines_except_for_the_set_up(path):
+def test_lesson_code_cells_have_at_most_25_lines(path):
     for place, cell in enumerate(read(path).cells):
-        if is_a("setup", cell):
-            continue
         assert cell.cell_type != "code" or cell.source.count("\n") < 25, f"cell {place} has more than 25 lines"
 
 
@@ -112,10 +110,7 @@ def test_lesson_states_the_same_duration_as_the_list_of_lessons(path):
     assert f"| {minutes[1]} |" in row
 
 
-each_packaged_lesson = pytest.mark.parametrize("path", [path for path in LESSONS if b"Lesson()" in path.read_bytes()])
-
-
-@each_packaged_lesson
+@each_lesson
 def test_first_code_cell_is_short_and_only_imports_names_and_creates_the_lesson(path):
     setup, *others = [cell for cell in read(path).cells if cell.cell_type == "code"]
     assert is_a("setup", setup) and not any(is_a("setup", cell) for cell in others)
@@ -126,7 +121,7 @@ def test_first_code_cell_is_short_and_only_imports_names_and_creates_the_lesson(
     assert not [cell.source for cell in read(path).cells if "jupyter" in cell.metadata], "VS Code collapses no cell"
 
 
-@each_packaged_lesson
+@each_lesson
 def test_each_lesson_object_has_its_own_state_and_its_module_has_none(path):
     module = module_of(read(path).cells[1])
     mutable = Widget | list | dict | set
@@ -141,7 +136,7 @@ def test_each_task_shares_a_cell_with_its_check(path):
     assert not [cell.source for cell in read(path).cells if is_a("task", cell) and not is_a("check", cell)]
 
 
-@each_packaged_lesson
+@each_lesson
 def test_lesson_has_two_to_five_questions_that_are_each_shown_alone_and_revealed_by_the_next_code_cell(path):
     sources = [ast.unparse(cell) for cell in code_of(path)]
     lesson = module_of(read(path).cells[1]).Lesson()

@@ -37,9 +37,9 @@ async def test_lesson_12_retry_is_logged_twice_and_an_incomplete_snapshot_makes_
 async def test_lesson_12_runs_the_students_office_only_after_it_has_passed(name, check):
     lesson = definitions(12)
     theirs, solution = lesson[f"My{name}"], lesson[name]
-    assert lesson["if_passed"](theirs, otherwise=solution) is solution
-    await lesson[check](theirs)
-    assert lesson["if_passed"](theirs, otherwise=solution) is theirs
+    assert lesson["lesson"].if_passed(theirs, otherwise=solution) is solution
+    await getattr(lesson["lesson"], check)(theirs)
+    assert lesson["lesson"].if_passed(theirs, otherwise=solution) is theirs
 
 
 @virtual
