@@ -120,7 +120,7 @@ async def test_lesson_04_outage_explanation_replays_the_leaders_crash_and_the_ne
 async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_outage():
     reader, _ = await bad_day()
     reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
-    await reader.run("await second_day()")
+    await reader.run("lesson.second_day()")
     run = reader["second"]
     assert run.outages().empty and run.outages(clients=True).empty and run.status().alive.all().all()
     messages = run.messages()

@@ -62,7 +62,7 @@ async def test_lesson_16_dashboard_runs_the_students_coordinators():
     await student["lesson"].check_coordinator(student["MyCoordinator"], student["Worker"], grade=True)
     await student.run('await cluster["boss"].request')
     assert "<MyCoordinator boss>" in repr(student.shown["boss"].node)
-    assert await student.run("start(MyRestartedCoordinator") == "the workers decided: abort\n"
+    assert await student.run(".start(MyRestartedCoordinator") == "the workers decided: abort\n"
 
 
 @pytest.mark.slow
