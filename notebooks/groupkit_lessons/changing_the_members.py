@@ -131,7 +131,10 @@ class Lesson(BaseLesson):
             f"\n{change}: `{' '.join(old)}` is an old majority, and `{' '.join(new)}` is a new one."
             for change, (old, new) in disjoint.items()
         ]
-        self.guess_changes.reveal(list(disjoint), measured="".join(lines) or "all old and new majorities overlap.")
+        measured = (
+            f"these majorities do not overlap.{''.join(lines)}" if lines else "all old and new majorities overlap."
+        )
+        self.guess_changes.reveal(list(disjoint), measured=measured)
 
     def reveal_joint(self, commits: Mapping[str, bool]) -> None:
         """Marks the prediction of who is needed. Pass whether the entry is committed without each peer."""

@@ -130,7 +130,9 @@ class Lesson(BaseLesson):
         """Marks the prediction of who can win, and shows each candidate's votes."""
         elections = situation.elections()
         lines = [f"\n`{peer}` gets the votes of `{votes}`" for peer, votes in elections["votes"].items()]
-        self.guess_winners.reveal(elections.index[elections["can win"]], measured="".join(lines))
+        self.guess_winners.reveal(
+            elections.index[elections["can win"]], measured="each peer was tried as the candidate." + "".join(lines)
+        )
 
     def reveal_majority(self, cluster: Cluster) -> None:
         """Marks the prediction of the log of b, and shows all the logs."""
@@ -177,7 +179,9 @@ def log_of(peer: Peer) -> str:
 
 def describe_logs(cluster: Cluster) -> str:
     running = [peer for peer in cluster if peer.alive]
-    return "".join(f"\n`{peer.id}: {log_of(peer)}`, commit index {peer.node.committed}" for peer in running)
+    return "the logs are:" + "".join(
+        f"\n`{peer.id}: {log_of(peer)}`, commit index {peer.node.committed}" for peer in running
+    )
 
 
 def committed_entries(peer: Peer) -> object:
