@@ -89,7 +89,7 @@ class SimulatedNotebook:
 
     def run(self, code, *, cell_id="", **options):
         """Runs a cell, raises its error if it has one, and returns the wall seconds that it took."""
-        content = {"code": code, "silent": False, "store_history": True, "allow_stdin": True, **options}
+        content = {"code": code, "silent": False, "allow_stdin": True, **options}
         if (error := self._send("execute_request", content, {"cellId": cell_id})) is not None:
             raise TimeoutError(f"the cell hangs: {code}") if isinstance(error, asyncio.CancelledError) else error
         return self.loop.time() - self._requested_at

@@ -138,7 +138,7 @@ def test_flood_of_messages_shows_a_note_below_the_delayed_cell_until_the_stop_bu
     kernel.front.interrupt()
     kernel.front.wait_update(request, "Stopped the play-out")
     kernel.front.finish(request)
-    assert kernel.run("cluster.close()") == ""
+    assert kernel.run("cluster.close(); print('closed')") == "closed"
 
 
 def test_time_passes_while_a_cell_awaits_something_that_a_task_provides(notebook):

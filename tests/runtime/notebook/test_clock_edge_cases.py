@@ -51,6 +51,20 @@ def test_request_of_an_app_neither_starts_a_play_out_nor_ends_a_pause(notebook, 
     assert notebook.peek("cluster.clock.paused") is (pause != "pass")
 
 
+def test_scheduled_function_that_acts_while_a_cell_waits_for_wall_time_starts_no_play_out(notebook):
+    seconds_of(notebook, "cluster.at(31, lambda: cluster.kill('b'))")
+    assert seconds_of(notebook, "cluster.clock.pace = 10; await asyncio.sleep(3); now = cluster.clock.now") == approx(
+        30, abs=0.1
+    )
+    assert not notebook.peek("cluster['b'].alive")
+
+
+def test_note_of_a_slow_skip_is_updated_at_most_four_times_a_second(notebook):
+    notebook.run("for step in range(200): cluster.at(1 + step / 100, lambda: asyncio.get_running_loop().block(0.02))")
+    assert notebook.run("pass") == approx(4, abs=0.1)
+    assert 5 <= len(notebook.notes[0].texts) <= 10
+
+
 def test_click_that_switches_autopause_off_starts_the_clock_from_where_it_was_waiting(notebook):
     before = notebook.peek("cluster.clock.now")
     notebook.click("cluster.clock.autopause = False")
