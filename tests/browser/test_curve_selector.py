@@ -1,6 +1,7 @@
 """Tests the buttons that switch a chart between the commits and the numbers in ``shows``."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from playwright.sync_api import expect
@@ -21,7 +22,8 @@ def test_selector_of_a_saved_page_switches_the_curve_by_mouse_and_by_keyboard(pa
             await cluster.clock.advance(10)
             cluster.timeline.to_html(tmp_path / "run.html")
 
-    run(main)
+    with ThreadPoolExecutor() as pool:  # Playwright has an event loop on this thread.
+        pool.submit(run, main).result()
     page.goto((tmp_path / "run.html").as_uri())
     selector, chart = page.get_by_role("group", name="What the curve shows"), page.locator("div.gk-chart")
     expect(selector.get_by_role("button", pressed=True)).to_have_text("Commits")

@@ -45,6 +45,7 @@ FRAMES = [
     name for name, f in vars(Timeline).items() if getattr(f, "__annotations__", {}).get("return") == "pd.DataFrame"
 ]
 FRAMES.remove("_frame")
+FRAMES.remove("values")  # It needs the name of an attribute in ``shows``.
 
 
 class OwnCounter(Counter):

@@ -150,7 +150,7 @@ async def test_equal_peers_share_a_named_line_and_disagreement_is_shaded(is_live
 
     labels = {shape["text"]: shape for shape in shapes if shape["kind"] == "label" and shape["colour"] == "ink"}
     assert labels.keys() == {"all 3", "c", "a, b", "−1.5", "−4"}
-    assert labels["all 3"]["x"] < left and labels["−4"]["x"] > right
+    assert labels["all 3"]["x"] < left and labels["−4"]["x"] > right and labels["c"]["y"] < top
     for names, value, y in ("c", "−1.5", top), ("a, b", "−4", bottom):
         assert abs(labels[names]["y"] - y) == 9 and 420 < labels[names]["x"] < 480
         assert labels[value]["y"] == pytest.approx(y, abs=1)
@@ -209,7 +209,8 @@ async def test_other_values_label_the_rows_unless_they_change_too_often():
         ([None, Decimal(1)], ["last"]),
         ([True], []),
         ([1, "one", 2], []),
-        ([{"a": 1, "b": "x"}, {"c": 2.5}], ["last[a]", "last[c]"]),
+        ([{"c": 1, "b": "x"}, {"a": 2.5}], ["last[a]", "last[c]"]),
+        ([{"won": 1, "lost": 2}], ["last[won]", "last[lost]"]),
         ([dict.fromkeys(range(8), 0)], [f"last[{key}]" for key in range(8)]),
         ([dict.fromkeys(range(8), 0), {8: 0}], []),
     ],
@@ -251,6 +252,15 @@ async def test_plot_values_has_the_value_on_its_y_axis_and_explains_wrong_argume
         plot.values(timeline, "sum")
     with pytest.raises(ValueError, match=r"last is 'x', so use timeline.values\('last'\)"):
         plot.values(await run_of(machine_that_shows("last"), "x"), "last")
+
+
+@virtual
+async def test_plot_values_draws_dollar_signs_as_text_and_accepts_a_value_that_is_still_empty():
+    timeline = await run_of(machine_that_shows("last", last={}), {r"$\frac{$": 1})
+    for part in timeline, timeline.until(0):
+        ax = plot.values(part, "last", key=r"$\frac{$")
+        ax.figure.draw_without_rendering()
+        assert ax.get_ylabel() == r"last[\$\frac{\$]"
 
 
 def test_label_of_a_large_container_is_its_size():

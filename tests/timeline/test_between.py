@@ -128,7 +128,7 @@ def test_unknown_timeline_attribute_raises_an_error_that_lists_the_dataframe_met
 
     methods = {name: vars(Timeline)[name] for name in vars(Timeline) if not name.startswith("_")}
     returned = {name: getattr(method, "__annotations__", {}).get("return") for name, method in methods.items()}
-    assert set(FRAMES) == {name for name, kind in returned.items() if kind == "pd.DataFrame"}
+    assert {*FRAMES, "values"} == {name for name, kind in returned.items() if kind == "pd.DataFrame"}
     assert pickle.loads(pickle.dumps(whole)).end == SECONDS
 
 

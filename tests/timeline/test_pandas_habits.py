@@ -178,7 +178,7 @@ def own_timeline():
 
 def all_frames(timeline):
     for name, method in inspect.getmembers(Timeline, inspect.isfunction):
-        if not name.startswith("_") and method.__annotations__.get("return") == "pd.DataFrame":
+        if name not in ("_frame", "values") and method.__annotations__.get("return") == "pd.DataFrame":
             yield name, method(timeline)
     yield "details", timeline.messages(details=True).iloc[1:]
     yield "clients", timeline.outages(clients=True)

@@ -214,6 +214,14 @@ async def test_unknown_names_and_keys_are_explained(caplog):
     ]
 
 
+@pytest.mark.further
+@virtual
+async def test_numbers_can_be_written_to_parquet_and_read_back(tmp_path):
+    frame = (await run_of(ShownBank, ("ann", 150))).values("balances", key="ann")
+    frame.to_parquet(tmp_path / "values.parquet")
+    pd.testing.assert_frame_equal(pd.read_parquet(tmp_path / "values.parquet"), frame)
+
+
 def test_only_finite_numbers_and_those_in_small_dicts_are_drawn():
     values = {"on": True, "text": "42", "nan": float("nan"), "huge": 10**400, "large": dict.fromkeys(range(9), 1)}
     values |= {"debt": Decimal("-1.5"), "small": {"ann": 2, "bob": None}}

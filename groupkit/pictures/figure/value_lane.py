@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
-from itertools import groupby, pairwise
+from itertools import groupby, pairwise, product
 from typing import Final, NamedTuple
 
 from groupkit.pictures.shapes import TEXT, Area, Label, Line, Measure, Point, Scale, Shape
@@ -18,7 +18,8 @@ from groupkit.timeline.content.value_lines import ValueLines
 
 SHADE_OPACITY: Final = 0.18
 MAX_THICK_LINES: Final = 9
-LINE_HEIGHT: Final = 12.0  # Lines that are closer together than a label's height form a bundle.
+LINE_HEIGHT: Final = 12.0  # of a label
+MAX_BUNDLE_GAP: Final = 6.0
 LABEL_OFFSET: Final = 9.0
 PROBE_DISTANCE: Final = 8  # Bundles are looked for at this interval.
 MIN_PROBES: Final = 3  # A shorter bundle gets no label, unless it reaches the end.
@@ -34,6 +35,7 @@ class _Probe(NamedTuple):
     x: float
     top: float
     bottom: float
+    is_below_others: bool
 
 
 def value_range(lines: ValueLines) -> tuple[float, float]:
@@ -121,10 +123,11 @@ def _bundles(xs: Sequence[float], heights: dict[str, Heights]) -> list[tuple[tup
         step = bisect_right(xs, x) - 1
         column = {name: height for name, line in heights.items() if (height := line[step]) is not None}
         ordered = sorted(column.values())
-        tops = [height for above, height in pairwise([-math.inf, *ordered]) if height - above > LINE_HEIGHT]
+        tops = [height for above, height in pairwise([-math.inf, *ordered]) if height - above > MAX_BUNDLE_GAP]
         for top, next_top in pairwise([*tops, math.inf]):
             names = tuple(name for name, height in column.items() if top <= height < next_top)
-            probes.setdefault(names, []).append(_Probe(x, top, max(column[name] for name in names)))
+            probe = _Probe(x, top, max(column[name] for name in names), is_below_others=top > tops[0])
+            probes.setdefault(names, []).append(probe)
 
     bundles = []
     for names, found in probes.items():
@@ -165,10 +168,11 @@ def _names(xs: Sequence[float], heights: dict[str, Heights], y: Scale, measure: 
 def _positions(course: list[_Probe], half_width: float) -> Iterator[Point]:
     """Yields possible centres for the label of a bundle, beginning where it is narrowest, and near its middle."""
     middle = course[len(course) // 2].x
-    for x, top, bottom in sorted(course, key=lambda probe: (probe.bottom - probe.top, abs(probe.x - middle))):
-        for shift in 0, -half_width, half_width:
-            yield x + shift, top - LABEL_OFFSET
-            yield x + shift, bottom + LABEL_OFFSET
+    probes = sorted(course, key=lambda probe: (probe.bottom - probe.top, abs(probe.x - middle)))
+    # A label between two bundles could refer to either, so the outer side comes first.
+    for is_outside, probe, shift in product((True, False), probes, (0, -half_width, half_width)):
+        is_below = probe.is_below_others == is_outside
+        yield probe.x + shift, probe.bottom + LABEL_OFFSET if is_below else probe.top - LABEL_OFFSET
 
 
 def _names_text(names: Sequence[str], peer_count: int) -> str:

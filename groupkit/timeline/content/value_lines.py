@@ -63,8 +63,14 @@ def numbers_of(recorder: Recorder) -> list[ShownNumber]:
     """Returns the numbers of a run, in the order of ``shows``."""
     if not seen_in(recorder).has_values:
         return []
-    keys_by_name = values_of(recorder).number_keys
-    return [ShownNumber(name, key) for name, keys in keys_by_name.items() for key in keys or ()][:MAX_NUMBERS]
+
+    numbers = []
+    for name, found in values_of(recorder).number_keys.items():
+        keys = list(found or ())
+        if set(keys).issubset(recorder.meta.get("peers", ())):  # The order in which peers were added is arbitrary.
+            keys.sort(key=str)
+        numbers += [ShownNumber(name, key) for key in keys]
+    return numbers[:MAX_NUMBERS]
 
 
 def label_names(recorder: Recorder) -> list[str]:

@@ -186,7 +186,7 @@ function compactPlaces(view, height) {
   const { content, time, detailed } = view;
   const axis = height - AXIS;
   const leastPlot = content.commits || content.values ? LEAST_PLOT : 0;
-  const room = axis - 2 * SPACE - leastPlot;
+  const room = axis - 2 * SPACE - selectorHeight(content) - leastPlot;
   const usualRow = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
 
   // Discarded entries are harmless, so they appear only in close-ups. A violation is drawn in the plot, if there is

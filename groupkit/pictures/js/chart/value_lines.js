@@ -11,12 +11,13 @@ import { BOLD, SIZE, Scale, area, boldLabel, dot, fitting, horizontal, label, li
 /** @import {Point, Shape, Strip} from "../base/shapes.js" */
 /** @import {Lines} from "../run/shown_values.js" */
 /** @typedef {(number | null)[]} Heights The y coordinate of a line in each step, or null in a gap. */
-/** @typedef {{names: string[], course: {x: number, top: number, bottom: number}[]}} Bundle */
+/** @typedef {{names: string[], course: {x: number, top: number, bottom: number, isBelowOthers: boolean}[]}} Bundle */
 
 export const LINE_COLOUR = "soft";
 export const SHADE_OPACITY = 0.18;
 const MAX_THICK_LINES = 9;
-const LINE_HEIGHT = 12; // Lines that are closer together than a label's height form a bundle.
+const LINE_HEIGHT = 12; // of a label
+const MAX_BUNDLE_GAP = 6;
 const LABEL_OFFSET = 9;
 const PROBE_DISTANCE = 8; // Bundles are looked for at this interval.
 const MIN_PROBES = 3; // A shorter bundle gets no label, unless it reaches the end.
@@ -28,6 +29,7 @@ const LARGE_SIZE = 17;
 const NUMBER_WIDTH = 64; // The space for a number in either margin.
 const FORMATS = /** @type {Intl.NumberFormatOptions[]} */ ([
   { maximumSignificantDigits: 12 },
+  { maximumSignificantDigits: 5 },
   { maximumSignificantDigits: 5, notation: "compact" },
   { maximumSignificantDigits: 3, notation: "scientific" },
 ]).map((options) => new Intl.NumberFormat("en", options));
@@ -157,7 +159,7 @@ function bundlesOf(xs, heights) {
     for (const { names, top, bottom } of neighboursAt(heights, stepAt(xs, x))) {
       const bundle = previous.get(names.join()) ?? { names, course: [] };
       if (!bundle.course.length) bundles.push(bundle);
-      bundle.course.push({ x, top, bottom });
+      bundle.course.push({ x, top, bottom, isBelowOthers: current.size > 0 });
       current.set(names.join(), bundle);
     }
     previous = current;
@@ -176,7 +178,7 @@ function neighboursAt(heights, step) {
   const groups = [];
   for (const height of withoutGaps([...heights.values()].map((own) => own[step])).sort((a, b) => a - b)) {
     const last = groups.at(-1);
-    if (last && height - last.bottom <= LINE_HEIGHT) last.bottom = height;
+    if (last && height - last.bottom <= MAX_BUNDLE_GAP) last.bottom = height;
     else groups.push({ names: [], top: height, bottom: height });
   }
   for (const [name, own] of heights) groups.find(({ bottom }) => (own[step] ?? Infinity) <= bottom)?.names.push(name);
@@ -214,12 +216,14 @@ function* nameShapes(room, xs, heights) {
 function* positionsAlong(course, halfWidth) {
   const middle = course[Math.floor(course.length / 2)].x;
   const widthOf = (/** @type {Strip} */ { top, bottom }) => bottom - top;
-  for (const { x, top, bottom } of [...course].sort(
+  const probes = [...course].sort(
     (one, other) => widthOf(one) - widthOf(other) || Math.abs(one.x - middle) - Math.abs(other.x - middle),
-  ))
-    for (const shift of [0, -halfWidth, halfWidth]) {
-      yield [x + shift, top - LABEL_OFFSET];
-      yield [x + shift, bottom + LABEL_OFFSET];
+  );
+  // A label between two bundles could refer to either, so the outer side comes first.
+  for (const isOutside of [true, false])
+    for (const { x, top, bottom, isBelowOthers } of probes) {
+      const y = isBelowOthers === isOutside ? bottom + LABEL_OFFSET : top - LABEL_OFFSET;
+      for (const shift of [0, -halfWidth, halfWidth]) yield [x + shift, y];
     }
 }
 
