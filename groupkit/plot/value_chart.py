@@ -112,7 +112,10 @@ def _check_is_number(timeline: Timeline, number: ShownNumber) -> None:
     advice = f"use timeline.values({number.attribute!r}) for a table"
     if isinstance(example, dict) and example and number.key not in example:
         advice = f"pass one of its keys, such as key={short_repr(next(iter(example)))}"
-    raise ValueError(f"{number.label} is not a number: {number.attribute} is {short_repr(example)}, so {advice}")
+    elif number.key is not None and not isinstance(example, dict | list | tuple):
+        advice = "omit key="
+    subject = number.attribute if number.key is None else f"{number.attribute}[{short_repr(number.key)}]"
+    raise ValueError(f"{subject} is not a number: {number.attribute} is {short_repr(example)}, so {advice}")
 
 
 def _pane(timeline: Timeline, number: ShownNumber, start: float, end: float, close: bool) -> Pane:

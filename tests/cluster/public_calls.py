@@ -41,11 +41,18 @@ async def app(group: Any) -> None:
     """An empty app."""
 
 
+class ShownNoOp(NoOp):
+    """Has a number for ``Timeline.values`` and ``plot.values``."""
+
+    shows = ("size",)
+    size = 0
+
+
 class Bench:
     """A small, healthy cluster that provides the objects whose public methods are called."""
 
     def __init__(self, folder: Any) -> None:
-        self.cluster = Cluster(4, machine=NoOp, seed=5, config=ConsensusConfig(voters=("a", "b", "c")))
+        self.cluster = Cluster(4, machine=ShownNoOp, seed=5, config=ConsensusConfig(voters=("a", "b", "c")))
         self.cluster.timeout_now("a")
         self.folder = folder
 
@@ -154,6 +161,8 @@ SPECIAL: dict[str, Callable[[Bench], Any]] = {
     ),
     "Group.add_voter.peer": lambda b: "d",
     "Cluster.add_peer.name": lambda b: "new",
+    "Timeline.values.name": lambda b: "size",
+    "plot.values.name": lambda b: "size",
     "plot.cdf.value": lambda b: "z",
     "plot.heatmap.value": lambda b: "z",
 }
