@@ -99,6 +99,9 @@ def test_truncated_secret_is_masked_but_the_end_of_another_word_is_not():
     [
         (("set_password", "carol", "hunter2"), {"hunter2"}),
         ({"op": "set_password", "user": "carol", "new": "hunter2"}, {"hunter2"}),
+        (("set_password", "hunter2"), {"hunter2"}),
+        (("set_password", ["hunter1", "hunter2"]), {"hunter1", "hunter2"}),
+        ({"op": "set_password", "first-try": "hunter1", "again": "hunter2"}, {"hunter1", "hunter2"}),
         (("set_password", "carol", "hunter2", 7), {"hunter2"}),
         ({"op": "set_password", "value": "hunter2", "id": 3, "expires": None}, {"hunter2"}),
         (("put", ("carol", "password"), "hunter2"), {"hunter2"}),
@@ -108,6 +111,37 @@ def test_truncated_secret_is_masked_but_the_end_of_another_word_is_not():
 )
 def test_name_of_a_user_is_not_collected_as_a_secret(value, secrets):
     assert secret_strings([repr(value)]) == secrets
+
+
+@pytest.mark.parametrize("account", ["user", "username", "account"])
+def test_all_strings_of_a_secret_operation_are_masked_except_the_account(account):
+    random = Random(account)
+    for _ in range(30):
+        names = random.sample(["value", "current", "repeated", "superuser"], random.randint(1, 3))
+        secrets = {name: f"word{random.randrange(10**6)}" for name in names}
+        fields = [*secrets.items(), (account, "carol"), ("attempt", 3)]
+        random.shuffle(fields)
+        with_operation = random.sample([*fields, ("op", "set_password")], len(fields) + 1)
+
+        for text in (
+            repr(("set_password", "carol", *secrets.values(), 3)),
+            repr(("set_password", dict(fields))),
+            repr(dict(with_operation)),
+            f"Request({', '.join(f'{name}={value!r}' for name, value in with_operation)})",
+            f"Users.SetPassword({', '.join(f'{name}={value!r}' for name, value in fields)})",
+        ):
+            assert secret_strings([text]) == set(secrets.values()), text
+            assert not any(secret in masked(text) for secret in secrets.values()), text
+
+
+def test_error_shows_the_account_but_neither_the_old_nor_the_new_password():
+    class Strict(Node):
+        def on_client_request(self, request, value):
+            raise ValueError("{1} cannot replace {2} with {3}".format(*value))
+
+    request = ("change_password", "carol", "hunter1", "hunter2")
+    result = storm(1, node=Strict, requests=lambda random: request, shrink=False, seconds=5)
+    assert result.harm.endswith("carol cannot replace *** with ***") and "hunter" not in report_of(result)
 
 
 def test_password_called_password_does_not_reveal_other_secrets():

@@ -42,6 +42,10 @@ _KEY: Final = re.compile(  # a secret name passed as a value. Text between two s
 )
 _VALUE_FIELD: Final = re.compile(r"(?:\b(?:value|val|new|old|data)=|'(?:value|val|new|old|data)': )")
 _OPERATION_FIELD: Final = re.compile(r"\b(?:op|operation|verb|kind|type|action|cmd|command|f)(?:=|': )$")
+_ACCOUNT_FIELD: Final = re.compile(r"(?:\b(?:user|username|account)=|'(?:user|username|account)': )$")
+_FIELD_END: Final = re.compile(r"(?:\w=|': )$")
+# The start of a dict or of a call with keywords, up to its first value.
+_FIRST_FIELD: Final = re.compile(r"\{'[\w -]+': |\b(?P<callee>\w+)\(\w+=")
 _TUPLE: Final = re.compile(r"(?<!\w)\((?:'[^'\n]*'|[\w.-]+)(?:, (?:'[^'\n]*'|[\w.-]+))*,?\)")  # of strings and numbers
 # The text before a tuple that is the key of a request, as in ('put', KEY, 1), Put(KEY, 1) or copy(key=KEY, new=1).
 _BEFORE_KEY: Final = re.compile(r"(?:[(\[]'\w+', |\w\(|\bkey=|'key': )$")
@@ -50,7 +54,7 @@ _FIRST_ITEM: Final = re.compile(r"(?<!\w)[(\[]$")
 _INSIDE_WORD: Final = re.compile(r"(?<=\w)(?<!\\[nrt])(?<!\\x\w\w)\w")  # An escape, such as \n in a repr, ends a word.
 _STRING: Final = re.compile(rf"({_TEXT})(:?)")  # with the colon that follows the key of a dict
 _ELLIPSIS: Final = re.compile(r"…|\.\.\.")
-_NEXT_ARGUMENT: Final = re.compile(r", (?:\w+=|'\w+': |(?=(?:[\w.]+\()?(?:b?['\"]|[-*\d\[({])|None|True|False))")
+_NEXT_ARGUMENT: Final = re.compile(r", (?:\w+=|'[\w -]+': |(?=(?:[\w.]+\()?(?:b?['\"]|[-*\d\[({])|None|True|False))")
 
 
 def without_secrets(text: str) -> str:
@@ -105,17 +109,18 @@ def _beside_keys(text: str, *, to_collect: bool = False) -> Iterator[_Span]:
 
     ``to_collect`` omits those that are likely to be public, such as the user in ``('set_password', user, password)``.
     """
-    keys = [key.span() for key in _KEY.finditer(text)]
-    if not keys:
+    if not is_secret(text):
         return
+    yield from _fields_of_operations(text)
+
+    keys = [key.span() for key in _KEY.finditer(text)]
     tuple_keys = dict(_tuple_keys(text))
     for start, end in keys:
         arguments = list(_next_arguments(text, end))
         if not to_collect or not (_follows(_FIRST_ITEM, text, start) or _follows(_OPERATION_FIELD, text, start)):
             yield from arguments
         elif start - 1 not in tuple_keys:  # It names the operation, rather than beginning a key.
-            with_strings = [span for span in arguments if _STRING.search(text, *span)]  # A request's id may follow.
-            yield from with_strings[-1:]
+            yield from _strings_except_account(text, arguments)
 
     for end in tuple_keys.values():
         if separator := _AFTER_KEY.match(text, end):
@@ -128,6 +133,29 @@ def _beside_keys(text: str, *, to_collect: bool = False) -> Iterator[_Span]:
         end = _end_of_value(text, field.end())
         if not key_spans.isdisjoint(_next_arguments(text, end)):
             yield field.end(), end
+
+
+def _fields_of_operations(text: str) -> Iterator[_Span]:
+    """Yields the secret strings in ``SetPassword(new='x')`` and in ``{'new': 'x', 'op': 'set_password'}``."""
+    for opening in _FIRST_FIELD.finditer(text):
+        first_end = _end_of_value(text, opening.end())
+        fields = [(opening.end(), first_end), *_next_arguments(text, first_end)]
+        operations = [(start, end) for start, end in fields if _follows(_OPERATION_FIELD, text, start)]
+        if is_secret(opening["callee"] or "") or any(_KEY.fullmatch(text, *span) for span in operations):
+            yield from _strings_except_account(text, [span for span in fields if span not in operations])
+
+
+def _strings_except_account(text: str, arguments: list[_Span]) -> list[_Span]:
+    """Returns the strings in an operation's arguments, except for the account.
+
+    The account is in a field such as ``user``. Without such a field, it is the first of several strings, provided that
+    this string is a positional argument.
+    """
+    strings = [found.span() for span in arguments for found in _STRING.finditer(text, *span) if not found[2]]
+    if accounts := [(start, end) for start, end in strings if _follows(_ACCOUNT_FIELD, text, start)]:
+        return [span for span in strings if span not in accounts]
+    positional = [(start, end) for start, end in arguments if not _follows(_FIELD_END, text, start)]
+    return strings[1:] if len(strings) > 1 and strings[0] in positional else strings
 
 
 def _tuple_keys(text: str) -> Iterator[_Span]:
