@@ -1,0 +1,92 @@
+"""Tests the helpers of ``groupkit_lessons``, and its reveals with results that the unchanged lessons do not produce."""
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit_lessons import first_group, paxos, read_a_run, real_outages, what_if
+from groupkit_lessons.base import RERUN, BaseLesson, list_attempts, listed, subsets
+from groupkit_lessons.number import perform
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.reading import captured_output
+
+pytestmark = pytest.mark.further
+
+
+def test_helpers_list_values_attempts_and_subsets():
+    assert [listed("abc"[:size]) for size in range(4)] == ["nobody", "a", "a and b", "a, b and c"]
+    assert list_attempts({1: "one", 2: "two"}, latest=1) == "→ one\n  two"
+    assert subsets("ab") == [(), ("a",), ("b",), ("a", "b")]
+
+
+@virtual
+async def test_revive_restarts_only_the_peers_that_should_run_and_says_so_once(capsys):
+    cluster = Cluster(5)
+    cluster.kill("a", "b", "e")
+    for _ in range(2):
+        BaseLesson().revive(cluster, but=["b"])
+    assert [peer.id for peer in cluster if not peer.alive] == ["b"]
+    assert capsys.readouterr().out == f"Restarted a and e for this experiment.\n{RERUN}\n"
+
+
+@virtual
+async def test_catch_failure_explains_a_failed_request_but_hides_no_other_error(capsys):
+    cluster = Cluster(3, machine=Counter)
+    cluster.kill("a")
+    with BaseLesson().catch_failure():
+        await cluster["a"].group.execute(Counter.Increment(1), timeout=1)
+    assert RERUN in capsys.readouterr().out
+    with pytest.raises(ValueError, match=r"call must be .* not \('raed',\)"), BaseLesson().catch_failure():
+        perform(0, ("raed",))
+
+
+@pytest.mark.parametrize("size", [3, 26, "five"])
+@virtual
+async def test_lesson_01_explains_an_unusable_number_of_servers(size, capsys):
+    await first_group.Lesson().stop_three_of(size)
+    assert f"Choose 4 to 25 servers, not {size!r}" in capsys.readouterr().out
+
+
+def downtime(seconds):
+    return pd.DataFrame({"phase": ["timeout"], "duration": [seconds]})
+
+
+@pytest.mark.parametrize(
+    "module, name, arguments, result",
+    [
+        (read_a_run, "jitter", (downtime(10), downtime(9)), "it falls"),
+        (read_a_run, "jitter", (downtime(10), downtime(10)), "it hardly changes"),
+        (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises a little"),
+        (read_a_run, "jitter", (downtime(10), downtime(21)), "it more than doubles"),
+        (what_if, "partition", (17, 24), "fewer"),
+        (what_if, "partition", (18, 24), "about as many"),
+        (what_if, "partition", (31, 24), "more"),
+        (real_outages, "failover", ([8, 11],), "under 10 s"),
+        (real_outages, "failover", ([5, 15],), "10 to 30 s"),
+        (real_outages, "failover", ([30],), "10 to 30 s"),
+        (real_outages, "failover", ([1, 60],), "over 30 s"),
+        (paxos, "storms", ([], [1]), "none"),
+        (paxos, "storms", (range(10), []), "some"),
+        (paxos, "storms", (range(11), []), "most"),
+    ],
+)
+def test_reveal_selects_the_choice_that_describes_the_measurement(module, name, arguments, result):
+    with captured_output() as printed:
+        getattr(module.Lesson(), f"reveal_{name}")(*arguments)
+    assert printed.getvalue().startswith(f"The result was “{result}”.")
+
+
+@virtual
+async def test_lesson_06_tunes_the_students_own_detector(monkeypatch):
+    monkeypatch.setattr("groupkit_lessons.what_can_fail.plot_alarms", lambda *_: None)
+    names = definitions(6)
+    idle = type("Idle", (names["Detector"],), {"on_start": lambda self: None})
+    with captured_output() as printed:
+        await names["lesson"].try_detector(idle, 1, seed=1)
+    assert "does not notice the crash" in printed.getvalue()
+
+
+def test_lesson_17_check_refuses_a_class_that_inherits_the_answer(capsys):
+    assert paxos.Lesson().check(type("MyPaxos", (paxos.Paxos,), {}), lambda nodes: True, {}) is None
+    assert capsys.readouterr().out.startswith("Not yet: MyPaxos takes its code from")
