@@ -83,9 +83,10 @@ def test_only_the_agreement_that_remembers_notices_a_decision_that_a_crash_has_e
 def test_paxos_lesson_acceptor_passes_four_exercise_checks_and_must_persist_promised_and_accepted():
     names = definitions_in("17_paxos")
     assert [part.passed for part in exercises.paxos.check(names["Paxos"]).parts] == [False, *[True] * 4]
-    names["two_clients"] = {"a": "x", "b": "y"}
+    acceptor = {name: getattr(names["Paxos"], name) for name in ("on_prepare", "on_accept")}
     for kept in ("promised", "accepted"):
-        assert names["check"](type("Mine", (names["Paxos"],), {"durable": (kept,)}), crashes=1).verdict == "broken"
+        mine = type("Mine", (names["Proposer"],), {"durable": (kept,), **acceptor})
+        assert names["lesson"].check(mine, names["agreement"], {"a": "x", "b": "y"}, crashes=1).verdict == "broken"
 
 
 @pytest.mark.slow
