@@ -88,7 +88,7 @@ function columnsOf(store, cluster, { variants, indexes, reference }, hasMachines
 /** @type {(column: Column, table: Table, cluster: any) => Header} */
 function headerOf({ names, weight }, { indexes }, cluster) {
   const [index, ...others] = new Set(names.map((name) => indexes[name]));
-  const hasIndex = hasValue(index) && !others.length;
+  const hasIndex = hasValue(cluster.peers.get(names[0]).committed) && !others.length;
   const crown = names.length === 1 && cluster.health.leaders.includes(names[0]) ? "♛ " : "";
   return {
     weight,

@@ -125,6 +125,7 @@ async def test_nodes_with_equal_dicts_in_different_orders_agree():
     assert [value["text"] for value in page.inside["values"].values()] == ["5", "1", "1"]
     for layout in (page.state, rewound(cluster, cluster.clock.now - 0.1)["state"]):
         cells = [[(cell["span"], cell["isMarked"]) for cell in line["cells"]] for line in layout["lines"]]
+        assert not any(header["note"] for header in layout["headers"])
         assert cells == [[(1, True), (2, False)], [(3, False)]]
 
 
