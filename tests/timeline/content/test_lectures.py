@@ -7,6 +7,7 @@ from tests.timeline.content.lecture_claims import LectureReader
 from tests.timeline.content.lectures import Lecture
 
 MARKS = [()] * 2 + [pytest.mark.further] * 8 + [pytest.mark.long] * 190
+MARKS[116] = pytest.mark.further  # One handover starts three elections.
 
 
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=marks) for seed, marks in enumerate(MARKS)])

@@ -36,6 +36,7 @@ class Speeds(NamedTuple):
 class Operation(NamedTuple):
     """A request to transfer the leadership to ``target`` or, if that is "", to change the voters."""
 
+    time: float
     target: str
     failure: Reason | str  # Empty unless the leader began the operation and gave up. A refusal is not recorded.
 
@@ -86,7 +87,7 @@ def last_operation(window: Window) -> Operation | None:
             case (_, time, "administer", _, _, _, target, *_) if window.start <= time <= window.end:
                 rows = _first_rows(window.run, time, window.end)
                 reasons = [reason for _, kind, *_, reason in rows if kind in ("transfer", "change")]
-                return Operation(target or "", failure=reasons[-1] if reasons else "")
+                return Operation(time, target or "", failure=reasons[-1] if reasons else "")
     return None
 
 

@@ -20,7 +20,7 @@ from groupkit.timeline.analysis.outages import Outage
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import DOWN
 from groupkit.timeline.content.findings import Findings, SafetyFinding, Window, findings_of, mechanisms
-from groupkit.timeline.content.findings.actions import ActionKind, Experiment, experiment_in, last_client_action
+from groupkit.timeline.content.findings.actions import Action, ActionKind, Experiment, experiment_in, last_client_action
 from groupkit.timeline.content.findings.requests import requests_in
 from groupkit.timeline.content.headline import SAFE, headline_of, requests, self_stop_notes, service, suits_experiment
 from groupkit.timeline.content.headline.actions import state_texts
@@ -78,12 +78,23 @@ def _first_lines(done: Sequence[str], phrases: Sequence[str]) -> list[str]:
     return lines
 
 
+def _is_transfer(action: Action) -> bool:
+    return any(bar.subject == "election" for bar in action.bars)
+
+
+def _without_retried_handovers(window: Window, actions: Sequence[Action]) -> list[Action]:
+    """If messages are lost, one request for a handover can start several elections. Only the first is an action."""
+    operation = mechanisms.last_operation(window)
+    attempts = [action for action in actions if operation and _is_transfer(action) and action.start >= operation.time]
+    return [action for action in actions if action not in attempts[1:]]
+
+
 class _Story:
     """The actions, requests and results of one incident."""
 
     def __init__(self, window: Window, experiment: Experiment, found: Findings) -> None:
         self._window, self._run, self._found = window, window.run, found
-        self._actions, self._standing = experiment.actions, experiment.standing
+        self._actions, self._standing = _without_retried_handovers(window, experiment.actions), experiment.standing
         self._general = Results(window, experiment, found, is_live=True)
         self._elects_leaders = suits_experiment(window, found, worst_of(found))
         self._old_leader = mechanisms.leader_at(self._run, window.start)
@@ -140,9 +151,9 @@ class _Story:
 
     @property
     def _is_handover(self) -> bool:
-        subjects = [bar.subject for action in self._actions for bar in action.bars]
+        is_only_action = len(self._actions) == 1 and _is_transfer(self._actions[0])
         has_new_leader = bool(self._old_leader) and self._leader not in ("", self._old_leader)
-        return len(self._actions) == 1 and subjects == ["election"] and has_new_leader and not self._general.outages
+        return is_only_action and has_new_leader and not self._general.outages
 
     def _result(self, *phrases: str, sentence: str = "") -> Result:
         return Result(self._window.start, self._window.end, phrases, sentence)
