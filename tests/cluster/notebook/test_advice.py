@@ -82,6 +82,8 @@ ADVICE = {
     "x = group.query(Counter.Value()); x.result + 1": "`x` is a future. To get its result, write `(await x)`.",
     "group.feed(Counter.Reset()).result()": "*`(await group.feed(Counter.Reset()))`.",
     "asyncio.runners.run(cluster.clock.sleep(1))": "*Write `await cluster.clock.sleep(1)` instead.",
+    "await group.query(Counter.Value()).result": "*`(await group.query(Counter.Value())).result`.",
+    "cluster.at(2, cluster.kill('a'))": "*has already taken effect*`lambda: cluster.kill('a')`.",
     # attributes
     "cluster.a": "Did you mean `cluster['a']`?",
     "group.leader_changed()": "Did you mean `await group.when().leader_changed()`?",

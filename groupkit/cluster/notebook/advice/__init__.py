@@ -37,6 +37,7 @@ RULES: Final = (
     calls.constructor_with_arguments,
     calls.shadowed_name,
     calls.number_as_peer,
+    calls.call_instead_of_function,
     calls.wrong_request,
     attributes.read_only_attribute,
     attributes.unknown_column,

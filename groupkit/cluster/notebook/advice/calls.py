@@ -7,7 +7,7 @@ import inspect
 import re
 import sys
 from ast import unparse
-from types import FunctionType
+from types import FunctionType, NoneType
 
 from groupkit.cluster.network import Network
 from groupkit.cluster.notebook.advice.failure import Failure
@@ -234,6 +234,16 @@ def number_as_peer(failure: Failure) -> str:
             scheduling = _other_way(failure, failure.node) if "more" in function.signature().parameters else ""
             return lines(text, usage(unparse(called), function), scheduling or example(function))
     return text
+
+
+def call_instead_of_function(failure: Failure) -> str:
+    """Covers ``cluster.at(2, cluster.kill("e"))``."""
+    if _called(failure) is None or "or a function, not None" not in failure.message:
+        return ""
+    for node in failure.operands():
+        if isinstance(node, ast.Call) and failure.infer(node).kind is NoneType:
+            return f"`{unparse(node)}` has already taken effect. To call it later, pass `lambda: {unparse(node)}`."
+    return ""
 
 
 def wrong_request(failure: Failure) -> str:

@@ -18,6 +18,9 @@ def missing_await(failure: Failure) -> str:
     is_about_future = re.search(r"Wait\b|LocalRead|_BoundResult|await wasn't used", failure.message)
     if not (is_about_future or isinstance(failure.error, asyncio.InvalidStateError)):
         return ""
+    match failure.node:
+        case ast.Await(ast.Attribute(future, name)) if issubclass(failure.infer(future).kind, Wait):
+            return f"`await` applies to the whole expression. Add parentheses: `(await {unparse(future)}).{name}`."
     for node in (part for operand in [*failure.operands(), failure.node] for part in ast.walk(operand)):
         is_target = isinstance(getattr(node, "ctx", None), ast.Store)
         if node is not failure.node and not is_target and issubclass(failure.infer(node).kind, Wait):
