@@ -75,3 +75,4 @@ def test_result_label_omits_none_and_shortens_long_results() -> None:
     results = [None, False, "ok", Bid("ann", 5), ("granted", "db"), "taken by Carol"]
     labels = ["", "False", "'ok'", "Bid ann 5", "(granted, db)", "'taken by Ca…"]
     assert [result_label(result, 13) for result in results] == labels
+    assert result_label(("granted", 3)) == "('granted', 3)"

@@ -16,7 +16,7 @@ from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
 from tests.pictures.ring_labels import words
-from tests.widgets.dashboard.state_pages import rewound
+from tests.widgets.dashboard.state_pages import frame_with_table, rewound
 
 LONG = "x" * 70
 # Pairs of different values whose texts have the same beginning.
@@ -87,7 +87,7 @@ async def test_ring_shows_a_value_as_shared_only_if_it_is_equal_on_all_peers(fir
     for value in (first, second):
         await cluster[leader].group.execute(Register.Write(value))
         await cluster.clock.advance(2)
-        assert Page(frame_of(cluster)).shared[0].startswith("State:" if value is first else "State at ")
+        assert Page(frame_with_table(cluster)).shared[0].startswith("State:" if value is first else "State at ")
         times.append(cluster.clock.now - 0.1)
         cluster.isolate(next(peer for peer in cluster if peer.id != leader))
     assert [rewound(cluster, time)["shared"][0].startswith("State:") for time in times] == [True, False]

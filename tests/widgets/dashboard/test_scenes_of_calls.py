@@ -406,13 +406,13 @@ def test_repair_sentence_shortens_two_long_commands_so_that_their_difference_sta
     async def main(_):
         cluster = await Audience(seed=7, **{**TWO_LEADERS, "machine": KeyValue}).begin()
         cluster.partition({"d", "e"})
-        ignore_outcome(cluster["d"].group.execute(KeyValue.Put("balance of the account", 100)))
+        ignore_outcome(cluster["d"].group.execute(KeyValue.Put("current balance of the savings account", 100)))
         await cluster.clock.advance(5)
-        cluster[cluster.leader()].group.execute(KeyValue.Put("balance of the account", 250))
+        cluster[cluster.leader()].group.execute(KeyValue.Put("current balance of the savings account", 250))
         await cluster.clock.advance(1)
         cluster.heal()
         text = slow_motion_of(cluster).sentence().text
-        assert "have …account=100 where" in text and text.endswith("has …account=250."), text
+        assert "have … of the savings account=100 where" in text and text.endswith("savings account=250."), text
         await cluster.close()
 
     in_wall_time(main)
