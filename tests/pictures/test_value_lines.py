@@ -174,6 +174,12 @@ def test_names_stay_inside_the_plot_and_cover_neither_lines_nor_each_other(seed)
         taken.append((low, high))
 
 
+def test_name_of_a_line_that_has_just_begun_does_not_extend_beyond_the_plot():
+    shapes = static_shapes(ValueLines([0, 599, 600], {"ann": [0.0, 0.0, 0.0], "bob": [None, 1.0, 1.0]}))
+    (name,) = [shape for shape in shapes if shape.get("text") == "bob"]
+    assert 580 < name["x"] <= 591
+
+
 def test_gap_interrupts_a_line_and_is_not_shaded():
     shapes = static_shapes(ValueLines([0, 1, 2, 3], {name: [5.0, None, 5.0, 5.0] for name in "abc"}))
     drawn = [shape["points"] for shape in shapes if "points" in shape and shape["colour"] != "grid"]

@@ -11,7 +11,7 @@ from fractions import Fraction
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Node, StateMachine, Timeline, replay
+from groupkit import Cluster, ConsensusConfig, Node, ReplayDiverged, StateMachine, Timeline, replay
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.shown_values import TOO_LARGE, numbers_in
 from tests.helpers import virtual
@@ -220,6 +220,45 @@ async def test_numbers_can_be_written_to_parquet_and_read_back(tmp_path):
     frame = (await run_of(ShownBank, ("ann", 150))).values("balances", key="ann")
     frame.to_parquet(tmp_path / "values.parquet")
     pd.testing.assert_frame_equal(pd.read_parquet(tmp_path / "values.parquet"), frame)
+
+
+@virtual
+async def test_property_that_fails_before_the_first_command_is_none_without_a_hint(caplog):
+    timeline = await run_of(machine_that_shows("copy", copy=property(lambda self: self.last)), {"ann": 1})
+    assert list(timeline.states().query("peer == 'a'")["copy"]) == [None, {"ann": 1}] and not caplog.messages
+
+    timeline.values("copy", key="bob")
+    assert caplog.messages == ["`copy` has not had the key 'bob', only 'ann'."]
+
+
+@virtual
+async def test_replay_keeps_a_signature_that_the_subclass_sets():
+    class Upgraded(ShownBank):
+        signature = "version 2"
+
+    with pytest.raises(ReplayDiverged):
+        replay(await run_of(Bank), machine=Upgraded)
+
+
+@virtual
+async def test_recorded_containers_are_copies_and_other_objects_are_text():
+    @dataclass
+    class Queue:
+        jobs: list
+
+    class Jobs(StateMachine):
+        shows = ("recent", "queue")
+
+        def __init__(self):
+            self.recent, self.queue = collections.deque(), Queue([])
+
+        def apply(self, command, ctx):
+            self.recent.append(command)
+            self.queue.jobs += [0] * command
+
+    states = (await run_of(Jobs, 1, 100)).states().query("peer == 'a'")
+    assert list(states["recent"]) == [[], [1], [1, 100]]
+    assert states["queue"].iloc[1].endswith("Queue(jobs=[0])") and states["queue"].iloc[2] == TOO_LARGE
 
 
 def test_only_finite_numbers_and_those_in_small_dicts_are_drawn():
