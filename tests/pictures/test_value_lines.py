@@ -207,12 +207,15 @@ async def test_other_values_label_the_rows_unless_they_change_too_often():
 
     (row,) = static.peer_rows(cluster.timeline, 1, 2, ShownNumber("ticks"))
     assert row.spells[0].role.title == page(period=[1, 2])["rows"][0][0][1][0] == "is_late=False, parity=even"
+    (row,) = static.peer_rows(cluster.timeline, 1, 2, ShownNumber("parity"))
+    assert row.spells[0].role.title == "is_late=False, ticks=4"
 
 
 @pytest.mark.parametrize(
     ("values", "labels"),
     [
         ([None, Decimal(1)], ["last"]),
+        ([0], ["last"]),
         ([True], []),
         ([1, "one", 2], []),
         ([{"c": 1, "b": "x"}, {"a": 2.5}], ["last[a]", "last[c]"]),
@@ -267,6 +270,11 @@ async def test_plot_values_draws_dollar_signs_as_text_and_accepts_a_value_that_i
         ax = plot.values(part, "last", key=r"$\frac{$")
         ax.figure.draw_without_rendering()
         assert ax.get_ylabel() == r"last[\$\frac{\$]"
+
+
+@virtual
+async def test_plot_values_draws_a_number_that_is_always_zero():
+    assert plot.values(await run_of(machine_that_shows("last"), 0), "last").get_ylim() == (-1, 1)
 
 
 def test_label_of_a_large_container_is_its_size():

@@ -227,8 +227,8 @@ async def test_property_that_fails_before_the_first_command_is_none_without_a_hi
     timeline = await run_of(machine_that_shows("copy", copy=property(lambda self: self.last)), {"ann": 1})
     assert list(timeline.states().query("peer == 'a'")["copy"]) == [None, {"ann": 1}] and not caplog.messages
 
-    timeline.values("copy", key="bob")
-    assert caplog.messages == ["`copy` has not had the key 'bob', only 'ann'."]
+    timeline.values("copy", key=0)
+    assert caplog.messages == ["`copy` has not had the key 0, only 'ann'."]
 
 
 @virtual
