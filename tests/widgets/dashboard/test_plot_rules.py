@@ -17,8 +17,6 @@ from tests.page import Page
 from tests.seeds import seeds
 from tests.widgets.dashboard.plot_shapes import GUTTER, cause_something, cut_off, frame_of, page_of, texts_of
 
-pytestmark = pytest.mark.further
-
 SPLIT, HEAL, END = 14.35, 21.35, 24.6
 
 
