@@ -165,6 +165,7 @@ def test_unsuitable_text_is_refused_with_what_to_type():
         ("nan", float, "must be a number"),
         ("Infinity", Decimal, "must be a number"),
         ("x", int | None, "a whole number or None"),
+        ("no", bool, "False or True"),
         ("quick", Speed, "SLOW or FAST"),
         ("[1, 2", Any, "matching brackets"),
         ("[1] * 3", Any, "matching brackets"),
@@ -272,11 +273,14 @@ async def test_declared_base_class_offers_its_subclasses():
     class Tag(Command):
         names: [str]
 
+    class Retag(Tag):
+        pass
+
     class Tags(Journal):
         commands = Command
 
     viewer = await Viewer().start(machine=Tags)
-    assert [template["title"] for template in (await viewer.form())["templates"]] == ["Tag"]
+    assert [template["title"] for template in (await viewer.form())["templates"]] == ["Tag", "Retag"]
     await viewer.send({"names": "(a, b)"})
     assert viewer.seen == [Tag(("a", "b"))]
 

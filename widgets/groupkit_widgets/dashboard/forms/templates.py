@@ -178,7 +178,7 @@ def _with_subclasses(base: Any) -> list[Any]:
     children: list[type] = base.__subclasses__()
     records = [kind for child in children for kind in _with_subclasses(child) if is_record(kind)]
     has_fields = is_record(base) and parameters_of(base)
-    return [*records, base] if has_fields or not records else records
+    return [base, *records] if has_fields or not records else records
 
 
 def _shape_of(example: Any) -> str:
