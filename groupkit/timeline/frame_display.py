@@ -30,8 +30,8 @@ def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
     return frame
 
 
-def with_commit_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) -> pd.DataFrame:
-    """Makes a DataFrame of commit indexes explain its resets and its paired rows below the table. Returns it."""
+def with_steps_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) -> pd.DataFrame:
+    """Makes a DataFrame over time explain its resets and its paired rows below the table. Returns it."""
     sentences = []
     if has_reset:
         sentences.append("A restart resets an index; `resets=False` keeps it.")

@@ -21,6 +21,7 @@ const MAX_BUNDLE_GAP = 6;
 const LABEL_OFFSET = 9;
 const PROBE_DISTANCE = 8; // Bundles are looked for at this interval.
 const MIN_PROBES = 3; // A shorter bundle gets no label, unless it reaches the end.
+const MIN_LABEL_GAP = 14; // Two lists of names that are closer together would read as one.
 const MAX_LABELS = 7;
 const MAX_NAMES = 5;
 const MAX_TOLD_VALUES = 6;
@@ -191,6 +192,8 @@ function neighboursAt(heights, step) {
  */
 function* nameShapes(room, xs, heights) {
   let hasNamedAll = false;
+  /** @type {{x: number, y: number, half: number}[]} */
+  const taken = [];
   for (const { names, course } of bundlesOf(xs, heights).slice(0, 2 * MAX_LABELS)) {
     const isEveryone = names.length === heights.size;
     if (isEveryone && hasNamedAll) continue;
@@ -199,10 +202,13 @@ function* nameShapes(room, xs, heights) {
     const half = room.measure(text, SIZE) / 2 + 2;
     for (const [x, y] of positionsAlong(course, half + 1)) {
       if (touchesLine(xs, heights, [x - half, x + half], y)) continue;
+      const inSameRow = taken.filter((other) => Math.abs(other.y - y) < LINE_HEIGHT);
+      if (inSameRow.some((other) => Math.abs(other.x - x) < other.half + half + MIN_LABEL_GAP)) continue;
       const placed = room.place([text], [[x - half + 2, y, "left"]], "ink");
       if (!placed.length) continue;
 
       yield* placed;
+      taken.push({ x, y, half });
       hasNamedAll ||= isEveryone;
       break;
     }
