@@ -308,7 +308,7 @@ async def test_reads_need_no_example_and_show_the_result_or_the_machines_error()
     await viewer.send({"position": "0"}, "weak", "c")
     (request, state, text), strong = viewer.lines
     assert strong == ("strong read 0 at a", "done", "'x'")
-    assert (request, state) == ("weak read 0 at c", "failed") and "IndexError" in text
+    assert (request, state) == ("weak read 0 at c", "failed") and text.count("IndexError") == 1
     assert await viewer.fields("value", "weak") == {"position": "0"}
 
 
@@ -388,6 +388,6 @@ async def test_copied_cell_reproduces_typed_requests_and_the_client_that_repeats
     assert viewer.seen[:6] == viewer.seen[:2] * 3
 
     cell, other = (await click(viewer.wire, "script"))["text"], Cluster(3, machine=Parcels, seed=7)
-    assert cell.count("import decimal") == 1
+    assert cell.count("import decimal") == 1 and "replace ..." not in cell
     await eval(compile(cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), {"cluster": other})
     assert other.timeline.digest() == viewer.cluster.timeline.digest()

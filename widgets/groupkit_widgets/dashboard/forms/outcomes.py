@@ -6,8 +6,8 @@ from asyncio import Future
 from typing import Any, Literal, TypedDict
 from weakref import WeakKeyDictionary
 
-from groupkit import Index, Network, Refused
-from groupkit.plain import short_repr, short_str
+from groupkit import Index, Network, QueryError, Refused
+from groupkit.plain import short_repr
 from groupkit.timeline.command_labels import command_label
 
 MAX_OUTCOMES = 2  # Enough to compare two rival requests.
@@ -67,9 +67,8 @@ def _result_text(mode: str, response: Any) -> str:
 
 
 def _error_text(error: BaseException) -> str:
-    """Describes a failure, beginning with the exception of the user's own code if there is one."""
     if isinstance(error, Refused):
         return f"refused: {short_repr(error.reason)}"
-    if error.__cause__ is not None:
-        return f"raised {short_repr(error.__cause__)}. {short_str(error)}"
+    if isinstance(error, QueryError) and error.__cause__ is not None:  # The label already has the query and the peer.
+        return f"raised {short_repr(error.__cause__)}"
     return f"{type(error).__name__}: {error}"
