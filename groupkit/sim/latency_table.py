@@ -26,8 +26,13 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     if rows == columns == list(range(len(peers))):
         rows = columns = list(peers)
 
-    # A cloud provider lists all of its regions. But if one of ours is missing, an unknown name may be a misspelling.
     known = {*peers, *places}
+    if _missing_names(rows, columns, peers, places):
+        rows, columns = _respelt(rows, known), _respelt(columns, known)
+        frame = _made_square(frame.set_axis(rows, axis=0).set_axis(columns, axis=1), known)
+        rows, columns = list(frame.index), list(frame.columns)
+
+    # A cloud provider lists all of its regions. But if one of ours is missing, an unknown name may be a misspelling.
     missing = _missing_names(rows, columns, peers, places)
     if not missing:
         frame = frame.loc[[name in known for name in rows], [name in known for name in columns]]
@@ -42,8 +47,7 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
         for b, value, is_filled in zip(columns, values, filled):
-            is_blank = isinstance(value, str) and value.strip() in BLANKS
-            if a != b and is_filled and not is_blank:
+            if a != b and is_filled and not _is_blank(value):
                 cells[a, b] = _in_seconds(value, a, b)
     cells = _without_half_of_zeros(cells, rows)
     if unknown := [name for pair in cells for name in pair if isinstance(name, str) and name not in known]:
@@ -66,6 +70,41 @@ def _missing_names(
     listed = [names for names in (places, peers) if not {*rows, *columns}.isdisjoint(names)]
     expected = {str(name) for names in listed or [places or peers] for name in names}
     return sorted(name for name in expected if name not in rows or name not in columns)
+
+
+def _respelt(labels: list[Any], known: Collection[str]) -> list[Any]:
+    """Replaces each label with the name that differs only in case or spaces, if neither has another such match."""
+    folded_labels, folded_names = list(map(_folded, labels)), list(map(_folded, known))
+    names = {key: name for key, name in zip(folded_names, known) if folded_names.count(key) == 1}
+    return [
+        names.get(key, label) if folded_labels.count(key) == 1 else label for key, label in zip(folded_labels, labels)
+    ]
+
+
+def _folded(label: Any) -> str | None:
+    return " ".join(label.split()).casefold() if isinstance(label, str) else None
+
+
+def _made_square(frame: Any, known: Collection[str]) -> Any:
+    """Adds an empty column for each name that has only a row, and vice versa, if the table has all of its links."""
+    if not (frame.index.is_unique and frame.columns.is_unique):
+        return frame
+    rows, columns = ([name for name in labels if name in known] for labels in (frame.index, frame.columns))
+    is_filled = frame.notna()
+    links = {frozenset((a, b)) for a in rows for b in columns if is_filled.at[a, b] and not _is_blank(frame.at[a, b])}
+
+    new_rows, new_columns = (
+        [name for name in columns if name not in rows],
+        [name for name in rows if name not in columns],
+    )
+    needed = {frozenset((a, b)) for a in (*new_rows, *new_columns) for b in (*rows, *columns) if a != b}
+    if not needed or not needed <= links:
+        return frame
+    return frame.reindex(index=[*frame.index, *new_rows], columns=[*frame.columns, *new_columns])
+
+
+def _is_blank(value: Any) -> bool:
+    return isinstance(value, str) and value.strip() in BLANKS
 
 
 def _name_error(text: str, missing: Sequence[str]) -> ValueError:

@@ -188,10 +188,44 @@ async def test_unused_regions_of_a_latency_table_are_ignored():
                 assert cluster.link(a, b).latency == (SECONDS[row, column],) * 2
 
 
+@virtual
+async def test_region_needs_only_a_row_or_a_column_and_may_differ_in_case_and_spaces():
+    random, names = Random(1), ["US East", "us west", "Asia"]
+
+    def respelt(name):
+        return random.choice([str, str.upper, str.lower])(name).replace(" ", random.choice([" ", "\xa0", "  "]))
+
+    for _ in range(15):
+        frame = table_of_regions(random).rename(index=dict(zip(NAMES, names)), columns=dict(zip(NAMES, names)))
+        for axis, name in zip(random.sample([0, 1], random.randint(0, 2)), random.sample(names, 2)):
+            frame = frame.drop(name, axis=axis)
+        frame = frame.rename(index=respelt, columns=respelt)
+        async with Cluster(3, places=dict(zip(names, [["a"], ["b"], ["c"]])), latency=frame) as cluster:
+            for (row, a), (column, b) in permutations(enumerate("abc"), 2):
+                assert cluster.link(a, b).latency == (SECONDS[row, column],) * 2, frame
+
+
+@pytest.mark.parametrize(
+    ("peers", "rows", "columns", "cell"),
+    [
+        ("east west", "East EAST west", "East EAST west", 0.02),
+        ("east East west", "EAST west", "EAST west", 0.02),
+        ("east west asia", "east west asia", "east", 0.02),
+        ("east west", "east west", "east", "-"),
+        ("east west", "east west west", "east", 0.02),
+    ],
+)
+def test_table_is_refused_if_a_name_is_ambiguous_or_a_row_without_a_column_lacks_a_link(peers, rows, columns, cell):
+    with pytest.raises(ValueError, match="The table needs a row and a column"):
+        Cluster(peers.split(), latency=pd.DataFrame(cell, rows.split(), columns.split()))
+
+
 @pytest.mark.parametrize("axes", [["index"], ["columns"], ["index", "columns"]])
 @virtual
 async def test_misspelt_place_is_noticed_among_unused_regions(axes):
-    frame = table_of_regions(Random(1)).rename(**{axis: {"west": "wesst"} for axis in axes})
+    frame = table_of_regions(Random(1))
+    frame.loc["west", "asia"] = frame.loc["asia", "west"] = None  # Otherwise, its row or its column would be enough.
+    frame = frame.rename(**{axis: {"west": "wesst"} for axis in axes})
     with pytest.raises(ValueError, match=r"'wesst'.*\nThe table needs a row and a column for 'west': check the"):
         Cluster(3, places=dict(zip(NAMES, [["a"], ["b"], ["c"]])), latency=frame)
 

@@ -102,6 +102,9 @@ def read_history(
     starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
     means the empty string. In that case, write ``nil`` to say that there was no value.
 
+    The calls of the built-in models can also be written with brackets, as in ``write(k, 5)``. Commas then separate the
+    arguments, so write decimals with a point.
+
     Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
     file, ``1.200`` means 1.2.
@@ -109,6 +112,7 @@ def read_history(
     **Times in tables.** A time can be a number (``0.5`` or ``0,5``), a date (``2026-01-31 12:00:01.5``) or a time of
     day (``12:00:01.5``). All times in a file must be of the same kind. Dates without a time zone are in UTC. If a call
     starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
+    A date may also contain the English name of its month, as in ``4 Mar 2026 12:00:01`` or ``March 4, 2026``.
 
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
     a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the

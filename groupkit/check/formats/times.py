@@ -22,6 +22,16 @@ NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})
 TIME_OF_DAY: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
+MONTHS: Final = (
+    "january", "february", "march", "april", "may", "june",
+    "july", "august", "september", "october", "november", "december",
+)  # fmt: skip
+_DAY, _MONTH = r"(?P<day>\d\d?)(?:\.|st|nd|rd|th)?", r"(?P<month>[a-z]{3,9})\.?"
+_YEAR_AND_TIME = r"(?P<year>\d{4})(?:,?\s+(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])m)?)?"
+DATES_WITH_MONTH_NAME: Final = [
+    re.compile(rf"{first}[\s/-]+{second},?[\s/-]+{_YEAR_AND_TIME}", re.IGNORECASE)
+    for first, second in ((_DAY, _MONTH), (_MONTH, _DAY))
+]
 # A time has at most 60 characters, so 130 digits are enough for its seconds and its fraction. The default precision of
 # 28 digits could round them.
 EXACT_ARITHMETIC: Final = Context(prec=130)
@@ -84,7 +94,7 @@ class Times:
                 self._of_day.append(time)
             return "a time of day", time
         with suppress(ValueError):
-            date = datetime.fromisoformat(whole.replace(" UTC", "Z").replace("/", "-"))
+            date = datetime.fromisoformat(_with_month_number(whole).replace(" UTC", "Z").replace("/", "-"))
             stamp = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
             return f"a date {'with' if date.tzinfo else 'without'} a time zone", EXACT_ARITHMETIC.add(
                 Decimal(stamp), fraction
@@ -126,6 +136,23 @@ class Times:
         for (time, other), (next_time, next_other) in pairwise(sorted(readings)):
             if time == next_time or other >= next_other:
                 raise _may_be_thousands(*min(self._doubtful.items()))
+
+
+def _with_month_number(text: str) -> str:
+    """Rewrites a date such as "4 Mar 2026 9:30" or "March 4, 2026" in ISO format. Other text is returned unchanged.
+
+    ``strptime`` is not used, because its names of months depend on the locale.
+    """
+    date = next(filter(None, (pattern.fullmatch(text) for pattern in DATES_WITH_MONTH_NAME)), None)
+    if date is None:
+        return text
+    month = next((number for number, name in enumerate(MONTHS, 1) if name.startswith(date["month"].lower())), None)
+    hour = int(date["hour"] or 0)
+    if month is None or (date["half"] and hour > 12):
+        return text
+    if date["half"]:
+        hour = hour % 12 + (12 if date["half"].lower() == "p" else 0)
+    return f"{date['year']}-{month:02}-{int(date['day']):02} {hour:02}{date['rest'] or ':00'}"
 
 
 def _may_be_thousands(mark: str, where: str) -> ValueError:
