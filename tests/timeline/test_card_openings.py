@@ -10,7 +10,7 @@ import re
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, Rules, TransferFailed, run
+from groupkit import Cluster, ConsensusConfig, Counter, Rules, TransferFailed, run, textbook
 from groupkit.timeline.postmortem import card_at
 from tests.seeds import seeds
 
@@ -435,3 +435,42 @@ def test_outage_is_explained_if_the_leader_loses_its_majority_because_the_follow
         await cluster.clock.advance(6)
 
     assert "because b and c were not in the group" in opening_of(play(script))
+
+
+@pytest.mark.parametrize("commands", [1, 3])
+@pytest.mark.parametrize("is_replicated", [True, False])
+def test_card_says_that_a_write_without_a_result_was_committed_only_if_it_was(is_replicated, commands):
+    async def script(cluster):
+        if not is_replicated:
+            cluster.isolate("a")
+        write = cluster["a"].group.execute_many([Counter.Increment(1)] * commands)
+        await cluster.clock.advance(0.018)
+        cluster.kill("a")
+        await asyncio.gather(write, return_exceptions=True)
+        assert (await cluster["b"].group.execute(Counter.Increment(0))).result == commands * is_replicated
+
+    ending = "but was committed" if is_replicated else "and may have been applied"
+    assert f"1 write ended without a result, {ending}" in play(script, has_client=False).explain().to_markdown()
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+def test_card_of_a_textbook_raft_names_the_isolation_that_raised_the_term(seed):
+    async def main():
+        async with Cluster(3, node=textbook.Raft, seed=seed) as cluster:
+            await cluster.clock.advance(2)
+            leader = cluster.leader()
+            follower = min(set("abc") - {leader})
+            cluster.cut(leader, follower)  # This cut is too short to matter.
+            await cluster.clock.advance(0.01)
+            cluster.heal()
+            await cluster.clock.advance(0.4)
+
+            cluster.isolate(follower)
+            await cluster.clock.advance(2)
+            cluster.heal()
+            await cluster.clock.advance(2)
+            return follower, " ".join(str(cluster.timeline.explain()).split())
+
+    follower, card = run(main)
+    assert f"which {follower} had started" in card and f"The isolation of {follower} had separated" in card
+    assert card.count("had separated") == 1

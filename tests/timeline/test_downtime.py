@@ -137,11 +137,13 @@ def test_downtime_gives_a_reason_for_an_unusually_long_election_or_timeout(seed)
 @on_random_runs
 def test_explain_counts_the_same_writes_with_an_unknown_outcome_as_commands(seed):
     timeline = watched_run(seed).timeline
-    unknown = timeline.commands().query("outcome == 'unknown' and reason != 'closed'")
+    unknown = timeline.commands(details=True).query("outcome == 'unknown' and reason != 'closed'")
     for outage in timeline.outages().itertuples():
         overlap = (unknown.submitted <= outage.end) & (unknown.submitted + unknown.waited >= outage.start - EPSILON)
-        stated = re.findall(r"(\d+) writes? [^.]*may have been applied", timeline.explain(outage).to_markdown())
-        assert sum(map(int, stated)) == overlap.sum()
+        card, is_committed = timeline.explain(outage).to_markdown(), unknown.applied.fillna(0) > 0
+        for words, writes in ("may have been applied", ~is_committed), ("but (?:was|were) committed", is_committed):
+            stated = re.findall(rf"(\d+) writes? [^.;]*{words}", card)
+            assert sum(map(int, stated)) == (overlap & writes).sum()
 
 
 @on_random_runs

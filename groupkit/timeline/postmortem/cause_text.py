@@ -9,6 +9,7 @@ from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import blame, mechanisms, operations
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.spans import role_spans
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text, mechanism_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text, with_names_marked
@@ -158,19 +159,33 @@ def _timing(analysis: Analysis, leader: str, voters: frozenset[str]) -> Account:
     return Account([*clauses, f"{clock}the heartbeat interval was {size_text(interval)}"], [*hasty, *own])
 
 
+class _Candidacy(NamedTuple):
+    peer: str
+    term: int
+    time: float
+
+
+def _candidacies(evidence: Evidence, end: float) -> list[_Candidacy]:
+    """Returns the elections that were started up to ``end``, without pre-votes."""
+    if evidence.is_raft:
+        elections = [one for one in periods_of(evidence.run.recorder).candidacies if not one.pre]
+        return [_Candidacy(one.peer, one.term, one.stood) for one in elections if one.start <= end + TIME_TOLERANCE]
+
+    # A user's protocol records no elections, so each term in the role "candidate" counts as one.
+    spans = role_spans(evidence.state_rows(evidence.run.start, end), end)
+    return [_Candidacy(span.peer, span.term, span.start) for span in spans if span.role == "candidate"]
+
+
 def _deposed(analysis: Analysis, old: LeaderSpan) -> Account:
     """Traces a later term to the candidate that started it."""
     evidence, outage = analysis.evidence, analysis.outage
-    candidacies = periods_of(evidence.run.recorder).candidacies
-    later = [
-        one for one in candidacies if not one.pre and one.term > old.term and one.start <= outage.start + TIME_TOLERANCE
-    ]
+    later = [one for one in _candidacies(evidence, outage.start) if one.term > old.term]
     clause = f"the leader {code(old.leader)} of term {old.term} was displaced by"
     if not later:
         return Account([f"{clause} a later term"])
     last = max(later, key=lambda one: one.term)
     peer, own = code(last.peer), [one for one in later if one.peer == last.peer]
-    clauses, first = [f"{clause} term {last.term}, which {peer} had started"], own[0].stood
+    clauses, first = [f"{clause} term {last.term}, which {peer} had started"], own[0].time
     if outage.reason == "timeout_now":
         faults = evidence.faults.touching(first, outage.start)
         orders = [span for span in faults if (span.kind, span.peer) == ("timeout_now", last.peer)]
@@ -186,7 +201,8 @@ def _deposed(analysis: Analysis, old: LeaderSpan) -> Account:
 def _separation(evidence: Evidence, peer: str, leader: str, until: float) -> Account:
     """Says what kept ``peer`` from hearing the leader, before its election timer expired at ``until``."""
     timer = evidence.timer(peer, before=until)
-    since = timer.start if timer else until - evidence.timeout
+    # The timeout of a user's protocol is unknown, so only faults that lasted until about then are blamed.
+    since = timer.start if timer else until - (evidence.timeout if evidence.is_raft else evidence.usual_round_trip)
     clauses, faults = [], []
     for span in evidence.faults.during(since, until):
         if span.kind in CUTTING and span.lies_between(peer, [leader], since):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.internal.wording import counted
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.derived_rows import losses_of
+from groupkit.timeline.analysis.derived_rows import applied_of, losses_of
 from groupkit.timeline.analysis.downtime import impact, mechanisms
 from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
 from groupkit.timeline.content.bars.reverts import Reverted, largest_of, loss_sentence
@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 OUTCOMES: Final = {
     "timed out": "timed out, and may have been applied",
     "unknown": "ended without a result, and may have been applied",
+    "timed out, committed": "timed out, but {were} committed",
+    "unknown, committed": "ended without a result, but {were} committed",
     "offline": "could not be submitted",
     "lost": "{were} overwritten by a later leader",
     "refused": "{were} refused",
@@ -42,14 +44,21 @@ def client_name(wait: Outage) -> str:
 
 def failed_requests(evidence: Evidence, failures: Iterable[Failure]) -> Iterator[str]:
     """Counts unsuccessful requests by their outcome."""
-    counts = Counter(
-        "timed out" if (one.outcome, one.reason) == ("unknown", "no_answer") else one.outcome for one in failures
-    )
+    counts = Counter(_outcome(evidence, failure) for failure in failures)
     for outcome, template in OUTCOMES.items():
         if count := counts[outcome]:
             noun = "read" if outcome == "unanswered" else "write"
             subject = counted(count, noun if evidence.is_raft else "request", ",")
             yield f"{subject} {template.format(were='was' if count == 1 else 'were')}"
+
+
+def _outcome(evidence: Evidence, failure: Failure) -> str:
+    """Returns a key of ``OUTCOMES``. The recorded logs may show a commit that the client never heard of."""
+    if failure.outcome != "unknown":
+        return failure.outcome
+    outcome = "timed out" if failure.reason == "no_answer" else "unknown"
+    (applied,) = applied_of(evidence.run.recorder, [failure.number])
+    return f"{outcome}, committed" if applied == failure.commands else outcome
 
 
 def during_outage(evidence: Evidence, outage: Outage) -> Iterator[str]:
