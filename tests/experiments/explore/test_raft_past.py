@@ -157,6 +157,29 @@ def test_leader_of_the_initial_state_is_remembered_even_without_a_log():
     assert (result.verdict, result.why) == ("broken", "one_leader_a_term does not hold: b leads in term 1, as a did")
 
 
+@pytest.mark.parametrize(("term", "verdict"), [(1, "holds"), (3, "broken"), (5, "broken")])
+def test_commit_binds_leaders_from_the_lowest_term_in_which_it_was_known(term, verdict):
+    class LateLeader(Node):
+        """The peer a knows of a commit in term 2, and still in term 4. Then b leads in ``term`` with an empty log."""
+
+        def __init__(self):
+            self.role, self.term, self.log, self.committed = "follower", 0, [], 0
+
+        def on_client_request(self, request, value):
+            self.term, self.log, self.committed = 2, [(2, value)], 1
+            self.after(1, self.enter_later_term)
+
+        def enter_later_term(self):
+            self.term = 4
+            self.send("b", "lead")
+
+        def on_lead(self, sender):
+            self.role, self.term = "leader", term
+
+    checks = [leader_has_committed_entries]
+    assert explore(LateLeader, 2, invariants=checks, requests={"a": "x"}, timers=1, progress=False).verdict == verdict
+
+
 def test_named_groups_have_separate_pasts():
     peers = {"left": {"a": Raft}, "right": {"b": Raft}}
     requests = {"a": "x", "b": "y"}

@@ -181,6 +181,15 @@ async def test_feed_that_has_returned_is_not_marked_as_a_wait_but_a_later_write_
 
 
 @virtual
+async def test_wait_ends_when_a_write_times_out_even_if_an_earlier_feed_is_still_uncommitted():
+    cluster = await played("isolate d; feed; 1")
+    ignore(cluster["d"].group.execute(ADD, timeout=3))
+    await cluster.clock.advance(7)
+    assert cluster.timeline.outages(clients=True).open.tolist() == [True]
+    assert [(band.start, band.end, band.open) for band in bands_of(cluster.timeline) if band.noun] == [(11, 14, False)]
+
+
+@virtual
 async def test_feed_that_has_returned_is_not_the_longest_request():
     assert_reads(headline_of((await played("isolate d; feed; 15")).timeline, 20), "With peer d isolated: no outage")
 

@@ -176,6 +176,20 @@ async def test_menus_show_the_vote_in_memory_or_on_the_disk_of_a_dead_peer_both_
 
 
 @virtual
+async def test_rewound_menu_does_not_show_a_refused_vote():
+    cluster = Cluster(3, machine=Counter, seed=7, latency=0.01, rules=Rules(pre_vote=False))
+    page = Page(cluster)
+    await cluster.clock.advance(0.5)
+    for candidate in "ab":  # They refuse each other, and c refuses the second one.
+        cluster.timeout_now(candidate)
+        await cluster.clock.advance(0.001)
+    await cluster.clock.advance(1)
+
+    states = page.look(time=1)["states"]
+    assert [dict(states[peer]["variables"])["votedFor"] for peer in "abc"] == ["a", "b", "a"]
+
+
+@virtual
 async def test_menu_of_a_dead_textbook_peer_omits_what_is_not_durable():
     class Forgetful(textbook.Raft):
         durable = ("term",)
