@@ -15,6 +15,7 @@ A *node* is an instance of a user's ``Node`` subclass, and its *host* is the obj
 - ``requests.py``: clients' requests and their responses, and the history that is built from them.
 - ``sent_lists.py``: avoids copying a long list each time it is sent.
 - ``durable.py``: writes the durable attributes to disk, and restores them after a restart.
+- ``lost_state.py``: finds the attributes that a restart has lost, for the report of a storm.
 - ``faulty_disk.py``: simulates a slow or unsynced disk.
 - ``recording.py``: records the changes in a node, for timelines and plots.
 - ``roles.py``: reads a node's role, whether it is a string, an enum member or a number.

@@ -11,25 +11,30 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
-from itertools import groupby
 from operator import attrgetter
 from typing import Any, Final
 
 from groupkit.experiments.storm.event_texts import (
     changes_text,
     late_request_text,
+    lost_state_text,
     message_text,
     response_text,
     row_text,
     timer_text,
+    to_itself_text,
 )
 from groupkit.experiments.storm.events import Event, Weight, event_of
+from groupkit.experiments.storm.log_changes import LogChanges
+from groupkit.experiments.storm.repeats import without_repeats
+from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.requests import Request
 from groupkit.nodes.shared import Trigger
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.schema import KIND, TIME
 
 TIME_TOLERANCE: Final = 1e-6  # in seconds, for rounding errors
+MAX_FOLDED_MESSAGES: Final = 3  # A longer chain of messages to oneself continues on a new line.
 
 
 class NodeEvents:
@@ -47,6 +52,7 @@ class NodeEvents:
         self._unlisted = {record[0]: record for record in recorder.sent}  # by number: the messages without an event
         self._requests: dict[int, tuple[Any, Event]] = {}  # by number: the value, and the event of its submission
         self._shown_values: dict[str, Any] = {}  # for each peer, the last values of the attributes in its ``shows``
+        self._logs = LogChanges()
 
     def read(self, rows: Sequence[Row], triggers: Iterable[Trigger], end: float) -> list[Event]:
         """Returns the events up to the first violation, or else up to ``end``. ``rows`` are some of the recorder's."""
@@ -66,7 +72,7 @@ class NodeEvents:
 
         # The sort is stable, so a message that was lost on its way comes after the handler or fault of that instant.
         events = sorted([*self._events, *self._lost_on_the_way(end)], key=attrgetter("time"))
-        return [*_without_repeated_timers(events[:-1]), *events[-1:]]
+        return [*without_repeats(events[:-1]), *events[-1:]]
 
     def _add_trigger(self, trigger: Trigger) -> None:
         _, time, peer, cause = trigger
@@ -81,8 +87,32 @@ class NodeEvents:
                     # The peer was frozen or was writing to its disk when the request arrived.
                     describe = partial(late_request_text, request, submission.time)
                     self._events.append(Event(time, ["client"], describe, receivers=[peer]))
+            case LostState(values=values):
+                self._add_lost_state(time, peer, values)
             case message:
-                self._events.append(Event(time, [peer], partial(message_text, message, "", None), receivers=[peer]))
+                self._add_message_to_itself(time, peer, message)
+
+    def _add_lost_state(self, time: float, peer: str, values: dict[str, Any]) -> None:
+        described_by_rows = ("role", "leader", "log") if self._logs.has_entries(peer) else ("role", "leader")
+        if lost := {name: value for name, value in values.items() if name not in described_by_rows}:
+            self._add_change(Event(time, [peer], partial(lost_state_text, lost), Weight.MILESTONE))
+
+    def _add_message_to_itself(self, time: float, peer: str, message: Any) -> None:
+        """Folds the message into the timer, message or request that led to it, unless another event lies between."""
+        last = self._last_event_at(time, peer)
+        if last is None or not (last.timer or last.receivers) or last.folded_messages == MAX_FOLDED_MESSAGES:
+            self._events.append(Event(time, [peer], partial(message_text, message, "", None), receivers=[peer]))
+            return
+        last.folded_messages += 1
+        if last.changes:  # These changes happened before the message was handled.
+            last.changes = (*last.changes, partial(to_itself_text, message))
+        else:
+            last.describe = partial(to_itself_text, message, after=last.describe)
+
+    def _last_event_at(self, time: float, peer: str) -> Event | None:
+        """Returns the last event, if it happened to ``peer`` at ``time``."""
+        last = self._events[-1] if self._events else None
+        return last if last and (last.time, last.receivers or last.peers) == (time, [peer]) else None
 
     def _add_row(self, row: Row) -> None:
         match row:
@@ -99,7 +129,10 @@ class NodeEvents:
                 self._shown_values[peer] = values
             case (_, "caller", *_) | (_, "state", _, "down", _, _) | (_, "state", _, "peer", None, None):
                 pass  # The row of a request, a crash or a restart already says this.
-            case (_, "state" | "log" | "committed", *_):
+            case (time, "log", peer, *_):
+                describe, has_removed = self._logs.take(row)
+                self._add_change(Event(time, [peer], describe, Weight.MILESTONE if has_removed else Weight.DETAIL))
+            case (_, "state" | "committed", *_):
                 self._add_change(event_of(row))
             case (time, "fault", _, "drop_message", (_, _, number)):
                 self._add_message(time, number, Weight.FAULT)
@@ -108,8 +141,8 @@ class NodeEvents:
 
     def _add_change(self, change: Event) -> None:
         """Attaches a change of state to its trigger. A peer's initial state has none, so it is an event of its own."""
-        trigger = self._events[-1] if self._events else None
-        if trigger is None or (trigger.time, trigger.receivers or trigger.peers) != (change.time, change.peers):
+        trigger = self._last_event_at(change.time, change.peers[0])
+        if trigger is None:
             self._events.append(change)
             return
         trigger.changes = (*trigger.changes, change.describe)
@@ -130,25 +163,3 @@ class NodeEvents:
         for number, (fate, time) in self._recorder.fates.items():
             if number in self._unlisted and fate != "duplicate" and time <= end:
                 yield self._message_event(time, number, Weight.DETAIL)
-
-
-def _without_repeated_timers(events: Sequence[Event]) -> Iterator[Event]:
-    """Counts the timers that expire repeatedly while nothing else is seen to happen, such as a clock's ticks."""
-    for is_quiet, group in groupby(events, lambda event: bool(event.timer) and not event.changes):
-        series = list(group)
-        yield from _counted_timers(series) if is_quiet else series
-
-
-def _counted_timers(timers: list[Event]) -> Iterator[Event]:
-    by_method: dict[str, list[Event]] = {}
-    for event in timers:
-        by_method.setdefault(event.timer, []).append(event)
-    peers = {method: {peer for event in series for peer in event.peers} for method, series in by_method.items()}
-
-    for event in timers:
-        series = by_method[event.timer]
-        if len(series) == len(peers[event.timer]):  # It has expired only once at each peer.
-            yield event
-        elif event is series[0]:
-            describe = partial(timer_text, event.timer, len(series), series[-1].time)
-            yield Event(event.time, sorted(peers[event.timer]), describe, timer=event.timer)

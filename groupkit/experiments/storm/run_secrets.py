@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.storm.secrets import Secrets, secret_strings
+from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import short_repr
 from groupkit.plain.text import full_repr
@@ -46,10 +47,12 @@ def secrets_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
     return secrets_in_values(values) | secret_strings(texts)
 
 
-def secrets_in_triggers(triggers: Iterable[Trigger]) -> Secrets:
-    """Returns the secrets in the peers' messages to themselves, which the recorder does not see."""
+def secrets_in_triggers(triggers: Sequence[Trigger]) -> Secrets:
+    """Returns the secrets that the recorder does not see: in messages to oneself, and in what restarts have lost."""
     messages = [cause for *_, cause in triggers if isinstance(cause, NodeMessage)]
-    return secret_strings(full_repr(message.flat().fields) for message in messages[-MAX_SEARCHED:])
+    fields = [message.flat().fields for message in messages[-MAX_SEARCHED:]]
+    lost = [cause.values for *_, cause in triggers if isinstance(cause, LostState)]
+    return secret_strings(map(full_repr, [*fields, *lost[-MAX_SEARCHED:]]))
 
 
 def _last_messages(recorder: Recorder) -> Iterator[dict[str, Any]]:

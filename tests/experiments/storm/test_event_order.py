@@ -58,7 +58,20 @@ def event_lines(node, invariant, actions=(), peers=3):
         NodePlan(len(actions), peers, node, (0.01, 0.01), (), in_time_order(actions), 1.0, (invariant,), None)
     )
     events, *_ = str(result).partition("\nevents:\n")[2].split("\n \n")
+    events = re.sub(r"\n {11,}", " ", events)  # Join the lines that were wrapped.
     return [" ".join(line.split()) for line in events.splitlines()]
+
+
+def unfolded(lines):
+    """Yields the lines with one line for each message to oneself, and one for each change that it has caused."""
+    for line in lines:
+        first, *others = line.split("; ")
+        yield first
+        if trigger := re.match(r"([\d.]+) (?:\w+ -> )?(\w)", first):
+            time, peer = trigger.groups()
+        for part in others:
+            message = part.removeprefix("to itself: ")
+            yield f"{peer} {part}" if message == part else f"{time} {peer} -> {peer} {message}"
 
 
 @pytest.mark.parametrize("seed", seeds(12))
@@ -71,7 +84,7 @@ def test_each_change_is_listed_under_its_trigger_in_the_order_of_handling(seed):
 
     lines = event_lines(Diarist, lambda nodes: all(node.step < last_step for node in nodes), actions)
 
-    lines = [re.sub(r"\(sent at \S+ ", "", line) for line in lines]
+    lines = [re.sub(r"\(sent at \S+ ", "", line) for line in unfolded(lines)]
     changes = {at: int(found[1]) for at, line in enumerate(lines) if (found := re.fullmatch(r". step = (\d+)", line))}
     assert [(step, lines[at - 1]) for at, step in changes.items()] == list(enumerate(DIARY, 1))
     assert sum("ping" in line for line in lines) == sum("ping" in entry for entry in DIARY)
