@@ -24,6 +24,10 @@ class LogChanges:
         """Whether the rows so far have left any entries in the log of ``peer``."""
         return bool(self._logs[peer])
 
+    def forget(self, peer: str) -> None:
+        """Notes that a snapshot, whose entries are not recorded, has replaced the log of ``peer``."""
+        self._logs[peer].clear()
+
     def take(self, row: Row) -> tuple[Callable[[], str], bool]:
         """Applies a row. Returns a function that describes it, and whether it begins at an existing entry."""
         _, _, peer, first, entries, _, _ = row

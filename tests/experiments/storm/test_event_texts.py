@@ -59,6 +59,11 @@ def test_log_that_the_built_in_raft_reads_from_its_disk_is_compared_with_its_ear
     ]
 
 
+def test_entries_that_a_snapshot_has_replaced_are_not_removed_again_by_a_wipe():
+    rows = [(0.0, "log", "a", 1, [(1, "x", None)], 1, 1), (1.0, "log", "a", 6, (), 2, 5), (1.0, "applied", "a", 5)]
+    assert raft_events([*rows, (2.0, "log", "a", 1, (), 0, 0)], None)[-1].describe() == "a's log is empty now"
+
+
 class Forgets(Logs):
     durable = ("saved",)
 
