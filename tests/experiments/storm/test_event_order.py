@@ -9,10 +9,9 @@ from random import Random
 import pytest
 
 from groupkit import Node, storm
-from groupkit.experiments.storm.actions import NewestMessage, in_time_order
-from groupkit.experiments.storm.plan import NodePlan
-from groupkit.experiments.storm.play import play
+from groupkit.experiments.storm.actions import NewestMessage
 from groupkit.experiments.storm.trace import trace_of_function
+from tests.experiments.storm.report_events import event_lines
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
@@ -51,15 +50,6 @@ class Diarist(Node):
 
     def alarm_c(self):
         self.note("c timer alarm_c")
-
-
-def event_lines(node, invariant, actions=(), peers=3):
-    result = play(
-        NodePlan(len(actions), peers, node, (0.01, 0.01), (), in_time_order(actions), 1.0, (invariant,), None)
-    )
-    events, *_ = str(result).partition("\nevents:\n")[2].split("\n \n")
-    events = re.sub(r"\n {11,}", " ", events)  # Join the lines that were wrapped.
-    return [" ".join(line.split()) for line in events.splitlines()]
 
 
 def unfolded(lines):

@@ -8,7 +8,7 @@ import pytest
 
 from groupkit import Node
 from groupkit.experiments.storm.events import raft_events
-from tests.experiments.storm.test_event_order import event_lines
+from tests.experiments.storm.report_events import event_lines
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
