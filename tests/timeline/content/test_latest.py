@@ -97,6 +97,8 @@ HEADLINES = {
     "isolate d | hand_over a": "Handover to a has not taken effect / *",
     "fail_disk a | write d": "Follower a crashed: write “+1” at d returned 1 / Peer a stopped by itself: *",
     "client d | set_latency 0.02": "20 ms latency: mean wait went from # ms to 40 ms",
+    "kill a; 9; kill b": "Follower b killed: *",
+    "client d | fail_disk a; 2; recover": "Failing disk on follower a for 2 s, then follower a down for *",
     "batch a": "Write of 3 commands at a committed / *",
     "kill a; write b": "Follower a killed: write “+1” at b returned 1 / The write took # ms.",
     "kill d; 3; write b": "Leader d killed: ? elected after * / Write “+1” at b returned 1.",
