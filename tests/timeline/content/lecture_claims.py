@@ -86,7 +86,7 @@ class LectureReader:
             (rf"the attempt at (\w) {OUTCOME}, and the retry at (\w) {OUTCOME}", self.was_retried),
             (rf"(earlier )?(stale )?({REQUEST}) {OUTCOME}", self.had_outcome),
             (r"(\w) had not applied “Sell (\d+)”(, among other writes)?", self.had_missed),
-            (rf"(\d) writes? {OUTCOME}", self.counted_writes),
+            (rf"write at (\w) {OUTCOME}", self.wrote_at),
             (rf"the write took {TIME}", lambda time: any(rounds_to(time, one) for one in self.durations(self.start))),
             (r"a higher term deposed (\w)", self.was_deposed),
             (r"in term (\d+), peer (\w) was elected", lambda term, peer: self.was_elected(peer, term)),
@@ -153,9 +153,8 @@ class LectureReader:
     def was_retried(self, *claims):
         return list(claims) == [fact for call in self.calls for fact in (call.text[-1], outcome_of(call.future))]
 
-    def counted_writes(self, count, outcome):
-        outcomes = [re.sub(r"returned \d+", "committed", outcome_of(call.future)) for call in self.calls]
-        return outcomes.count(outcome) == int(count)
+    def wrote_at(self, peer, outcome):
+        return (peer, outcome) in [(call.text[-1], outcome_of(call.future)) for call in self.calls]
 
     def was_reason(self, why):
         return why in set(self.requests.why) or any(why in text for text in self.timeline.events().text)

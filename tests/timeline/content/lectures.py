@@ -172,13 +172,13 @@ class Lecture:
         return self.call(f"write “Sell {ticket}” at {peer}", lambda: group.execute(Sell(ticket), **options))
 
     async def race(self):
-        return rf"(?=.*{await self.write()})(?=.*{await self.write()})|[12] write"
+        return rf"(?=.*{await self.write()})(?=.*{await self.write()})|write at"
 
     async def retry(self):
         ticket = len(self.calls) + 1
         await self.write(ticket, timeout=0.005)
         await self.ledger_sleep(0.1)
-        return rf".*{await self.write(ticket)}|write “Sell {ticket}” was retried|[12] write"
+        return rf".*{await self.write(ticket)}|write “Sell {ticket}” was retried|write at"
 
     async def read(self):
         peer, consistency = self.random.choice(self.names), self.random.choice(["weak", "weak", "strong"])

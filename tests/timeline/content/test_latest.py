@@ -165,3 +165,8 @@ async def test_every_wording_names_the_last_action_and_is_shorter_than_the_previ
     texts = (await last_headline(script))["texts"]
     assert len(texts) > 2 and texts == sorted(texts, key=len, reverse=True)
     assert all(last in text for text in texts), texts
+
+
+@virtual
+async def test_shortest_wording_of_two_writes_keeps_both_results():
+    assert (await last_headline("write a; write d"))["texts"][-1] == "Write at d returned 1; write at a returned 2"

@@ -17,6 +17,7 @@ from groupkit.timeline.sentences import reason_text
 
 MAX_NAMED_REQUESTS: Final = 2  # More are counted.
 LABEL_LENGTHS: Final = (40, 20, 10)  # The longest command and result in each alternative wording, in characters.
+MIN_RESULT_LENGTH: Final = 20  # A result cannot lose whole fields as a command can, so it keeps more characters.
 OUTCOMES: Final = {
     "pending": "still waiting",
     "committed": "committed",
@@ -55,7 +56,11 @@ def outcomes(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
     # Of two concurrent writes, the one that was committed first comes first.
     ordered = sorted(requests, key=lambda request: (request.start, not request.index, request.index))
     phrases = _phrases(run, ordered)
-    yield _result(last, [*phrases, _counts_text(requests)] if len(requests) > 1 else phrases)
+    if len(requests) > 1:  # A mere count would suggest that both of two rival writes have won.
+        first, second = ordered
+        outcome, other = (_outcome_text(run, request, MIN_RESULT_LENGTH) for request in ordered)
+        phrases.append(f"{first.kind} at {first.peer} {outcome}; {second.kind} at {second.peer} {other}")
+    yield _result(last, phrases)
     if failed := next((request for request in requests if request.why), None):
         yield _remark(failed, f"Reason: {reason_text(failed.why)}")
     elif len(requests) == 1 and last.index:
@@ -64,14 +69,14 @@ def outcomes(run: Recording, requests: Sequence[Request]) -> Iterator[Result]:
 
 
 def request_text(run: Recording, request: Request, most: int = LABEL_LENGTHS[0], others: Sequence[Request] = ()) -> str:
-    """Describes one request. Its command and its result are each shortened to ``most`` characters."""
+    """Describes one request. Its command is shortened to ``most`` characters."""
     if len(request.values) == 1:
         rivals = [value for other in others for value in other.values[:1]]
         label = f"“{command_label(request.values[0], most, rivals)}”"
     else:
         label = f"of {counted(len(request.values), 'command', ',')}"
     noun = "stale read" if request.missed else request.kind
-    return f"{noun} {label} at {request.peer} {_outcome_text(run, request, most)}"
+    return f"{noun} {label} at {request.peer} {_outcome_text(run, request, max(most, MIN_RESULT_LENGTH))}"
 
 
 def _phrases(run: Recording, requests: Sequence[Request]) -> list[str]:
