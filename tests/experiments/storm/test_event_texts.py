@@ -7,11 +7,10 @@ from random import Random
 import pytest
 
 from groupkit import Node
-from groupkit.experiments.storm.events import raft_events
+from groupkit.experiments.storm.events import Event, raft_events
+from groupkit.experiments.storm.repeats import without_repeats
 from tests.experiments.storm.report_events import event_lines
 from tests.seeds import seeds
-
-pytestmark = pytest.mark.further
 
 
 class Ends(Node):
@@ -151,3 +150,12 @@ def test_message_to_oneself_is_folded_into_its_cause_unless_an_event_lies_betwee
     folded = [f"0.100 a timer begin; to itself: {middle}", "0.100 a -> a count(n=4)"]
     apart = ["0.100 a timer begin", "0.100 a printed: sent", f"0.100 a -> a {middle}; to itself: count(n=4)"]
     assert lines_of(Counts, [])[:-1] == (apart if prints else folded)
+
+
+def test_equal_requests_between_repeated_timers_are_not_merged():
+    def events_at(time):
+        yield Event(time, ["a"], lambda: "timer tick", timer="tick")
+        yield Event(time, ["client"], lambda: "request 1", receivers=["a"])
+
+    events = [event for time in range(5) for event in events_at(time)]
+    assert list(without_repeats(events)) == events
