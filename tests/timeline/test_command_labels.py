@@ -50,6 +50,10 @@ def test_label_is_the_same_for_a_command_and_its_copy_from_a_file(command: Any, 
     assert command_label(command, most) == command_label(decode(encode(command)), most) == label
 
 
+def test_field_that_distinguishes_a_rival_is_cut_only_after_the_others_are_dropped() -> None:
+    assert command_label(Book("C3", "Wolfeschlegelstein"), 12, [Book("C3", "Erin")]) == "Wolfeschleg…"
+
+
 def test_label_of_a_mutable_command_in_a_log() -> None:
     assert command_label(checked(["push", 3])) == "push 3"
 

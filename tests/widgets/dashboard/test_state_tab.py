@@ -70,6 +70,7 @@ async def test_lagging_peer_shows_the_field_that_differs(size):
 async def test_past_has_the_displayed_states_and_otherwise_only_shows():
     for machine in (Parcels, CountedParcels):
         cluster = Cluster(3, machine=machine)
+        assert ("scans = 0" in frame_with_table(cluster)["state"]["summary"]) == (machine is CountedParcels)
         unseen, seen = await scan(cluster, "book", "Bonn"), await scan(cluster, "book", "Kiel")
         frame_with_table(cluster)
         await scan(cluster, "pen", "Rome")
