@@ -135,7 +135,9 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       inside: valuesIn(store, latest),
       state: layoutState(store, latest),
       commands: frame?.commands && [...commandsIn([...latest.peers.values()]).values()],
-      fitted: frame?.fitted?.map(([own, rivals, most]) => fitLabel(own, rivals, [], ({ length }) => length <= most)),
+      fitted: frame?.fitted?.map(([own, rivals, most, neighbours = []]) =>
+        fitLabel(own, rivals, neighbours, ({ length }) => length <= most),
+      ),
       results: frame?.results?.map((question) => resultOf(store.rows, ...question)),
       layouts: frame?.layouts?.map(layoutOf),
       said: store.inFlight(time, 0).map((message) => wordOf(message, store, latest)),

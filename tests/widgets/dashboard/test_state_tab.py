@@ -211,6 +211,18 @@ def test_caption_has_the_short_command_and_its_result_and_the_full_command_as_a_
     in_wall_time(main)
 
 
+def test_similar_commands_in_a_log_keep_the_same_fields():
+    plants = [
+        ("north", "pumpkin", "Ben"),
+        ("west", "tomato", "Ada"),
+        ("east", "courgette", "Ada"),
+        ("east", "pea", "Cy"),
+    ]
+    texts = [command_texts(("plant", *fields))._asdict() for fields in plants]
+    page = Page({"k": "full", "t": 0, "base": {}, "fitted": [[own, [], 10, texts] for own in texts]})
+    assert page.fitted == ["pumpkin", "tomato", "courgette", "pea"]
+
+
 def test_page_drops_the_same_fields_as_the_kernel():
     draw = random.Random(1)
     cases = [(rival_commands(draw), draw.randint(8, 30)) for _ in range(100)]

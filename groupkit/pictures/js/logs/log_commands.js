@@ -49,7 +49,8 @@ export const withoutName = ({ full, words: [, ...words] }) => ({ full, preferred
 
 /**
  * Returns a label that `fits`, by the rule of `command_label` in timeline/command_labels.py. Among the labels that
- * distinguish `own` from its `rivals`, it prefers those that also distinguish it from its `neighbours` in the log.
+ * distinguish `own` from its `rivals`, it prefers fields that also fit for its `neighbours` in the log and vary among
+ * them, so that similar commands show the same fields.
  * @type {(own: Command, rivals: Command[], neighbours: Command[], fits: (text: string) => boolean) => string}
  */
 export function fitLabel(own, rivals, neighbours, fits) {
@@ -66,9 +67,10 @@ export function fitLabel(own, rivals, neighbours, fits) {
   for (let start = 0; start < own.words.length; start++) {
     for (let end = start + 1; end <= own.words.length; end++) {
       const textOf = (/** @type {Command} */ { words }) => words.slice(start, end).join(" ");
-      const toldApart = (/** @type {Command[]} */ some) => some.filter((one) => textOf(one) !== textOf(own)).length;
-      const isShort = fits(textOf(own));
-      const merits = [toldApart(others), Number(isShort), toldApart(neighbours), end - start, Number(start > 0)];
+      const toldApart = others.filter((one) => textOf(one) !== textOf(own)).length;
+      const [isShort, alike] = [fits(textOf(own)), neighbours.map(textOf)];
+      const variety = isShort ? new Set(alike.filter(fits)).size : 0;
+      const merits = [toldApart, Number(isShort), variety, end - start, Number(start > 0)];
       if (isShort || end === start + 1) choices.push({ textOf, merits });
       if (!isShort) break;
     }
