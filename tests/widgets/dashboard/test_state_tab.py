@@ -10,7 +10,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, KeyValue, Node
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.command_labels import command_label, command_texts
-from groupkit_widgets.dashboard import frame_facts, static_image
+from groupkit_widgets.dashboard import clicked_reads, frame_facts, static_image
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from groupkit_widgets.dashboard.states import observer
 from groupkit_widgets.dashboard.updates import FrameWriter
@@ -209,6 +209,17 @@ def test_caption_has_the_short_command_and_its_result_and_the_full_command_as_a_
         await cluster.close()
 
     in_wall_time(main)
+
+
+@virtual
+async def test_later_fault_removes_the_outcome_of_a_read_from_the_ring():
+    cluster, query = Cluster(3, machine=KeyValue), KeyValue.Get("x")
+    cluster.isolate("b")
+    clicked_reads.show_answer(cluster, "a", query, cluster["a"].group.query(query, "weak"))
+    await cluster.clock.advance(1)
+    assert clicked_reads.answer_labels(cluster) == {"a": "answered x = None"}
+    cluster.isolate("a")
+    assert not clicked_reads.answer_labels(cluster)
 
 
 def test_similar_commands_in_a_log_keep_the_same_fields():

@@ -9,6 +9,8 @@ from weakref import WeakKeyDictionary, ref
 from groupkit import KeyValue, Network
 from groupkit.machines import example_query
 from groupkit.plain import opened
+from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.schema import TIME
 from groupkit_widgets.dashboard.machines import MACHINES, has_example_query
 from groupkit_widgets.dashboard.scenes.words import answer_to
 
@@ -64,6 +66,17 @@ def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -
 
 
 def answer_labels(network: Network) -> dict[str, str]:
-    """Returns the recent outcomes of reads from the menu, keyed by peer, such as ``{"a": "answered 3"}``."""
-    answers = _answers.get(network, {})
-    return {peer: answer.label for peer, answer in answers.items() if network.clock.now < answer.time + SHOWN_SECONDS}
+    """Returns the recent outcomes of reads from the menu, keyed by peer, such as ``{"a": "answered 3"}``.
+
+    A later fault or repair removes an outcome, which would otherwise seem to be its effect.
+    """
+    answers = _answers.get(network)
+    if not answers:
+        return {}
+    faults = seen_in(network.recorder).faults
+    last_fault = faults[-1][TIME] if faults else 0.0
+    return {
+        peer: label
+        for peer, (label, time) in answers.items()
+        if last_fault <= time and network.clock.now < time + SHOWN_SECONDS
+    }
