@@ -159,3 +159,8 @@ def test_equal_requests_between_repeated_timers_are_not_merged():
 
     events = [event for time in range(5) for event in events_at(time)]
     assert list(without_repeats(events)) == events
+
+
+def test_repeated_timers_that_change_the_state_are_not_merged():
+    events = [Event(time, ["a"], lambda: "timer tick", changes=[lambda: "leader"], timer="tick") for time in range(5)]
+    assert list(without_repeats(events)) == events
