@@ -216,3 +216,22 @@ def test_static_image_has_its_legend_below_the_axis_and_no_lane_for_a_crash(halv
     top = float(chart.get("transform").split()[1].rstrip(")"))
     assert heights["20 s"] + 14 < heights["follows"] < float(image.get("height")) - top
     assert any("split" in text for text in heights) and not any("d down " in text for text in heights)
+
+
+@virtual
+async def test_static_image_names_each_isolation_and_shows_an_immediate_restart_as_a_full_bar():
+    cluster = Cluster(5, seed=7)
+    for start in 5, 7:
+        cluster.at(start, "isolate", "a")
+        cluster.at(start + 1, "heal")
+    for time, verb in (6, "kill"), (6, "restart"), (7, "kill"):
+        cluster.at(time, verb, "b")
+    await cluster.clock.advance(10)
+
+    time = Scale(0, 10, 0, 1000)
+    rows = static_rows(cluster.timeline, time)
+    assert labels_in(rows["a"]) == ["cut off", "cut off"]
+    assert (600, 22, 601.5, 38) in [box_of(shape) for shape in rows["b"] if shape.colour == "amber"]
+    assert "times out" in labels_in(rows["d"]) and not any(isinstance(shape, Line) for shape in rows["d"])
+    legend = list(static_roles.legend_shapes(peer_rows(cluster.timeline, 0, 10), time, 0))
+    assert labels_in(legend) == ["follows", "waits", "elected"] and "amber" not in {shape.colour for shape in legend}
