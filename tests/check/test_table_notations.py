@@ -1,14 +1,11 @@
 """Tests calls with brackets and dates with names of months. The tables are generated from the expected values."""
 
 from datetime import UTC, datetime, timedelta
-from random import Random
 
 import pandas as pd
 import pytest
 
 from groupkit import check
-
-VALUES = {"5": 5, "-1.5": -1.5, "k": "k", "'a, (b'": "a, (b", '"5 "': "5 ", "[1, (2, 3)]": [1, (2, 3)], "nil": None}
 
 
 def operation(call="read", start=0):
@@ -17,23 +14,8 @@ def operation(call="read", start=0):
     return only
 
 
-def test_call_with_brackets_has_the_arguments_between_its_commas():
-    random = Random(1)
-    for _ in range(40):
-        name, keys, count = random.choice([("read", "", 0), ("read", "x", 0), ("write", "", 1), ("Put", "x", 1)])
-        words = random.sample(list(VALUES), count)
-        text = f"{name}({random.choice([',', ', ', ' , ']).join([*keys, *words])})"
-        expected = (name.lower(), *keys, *map(VALUES.get, words))
-        assert operation(text).input == operation(repr(expected)).input, text
-
-
-@pytest.mark.parametrize("call", ["put(x 3)", "put(x;3)", "put(key=x, value=3)", "put(x,)", "put(x, [1)", "get(x)(y)"])
-def test_unclear_call_with_brackets_is_refused(call):
-    with pytest.raises(ValueError, match=r"row 0: cannot parse the call .* write it as put\(x, 3\)"):
-        operation(call)
-
-
-def test_brackets_keep_their_meaning_in_other_calls():
+def test_call_with_brackets_stays_one_word_for_a_users_model():
+    assert operation("get()").input == ("get()",)
     assert operation("lock()").input == ("lock()",)
     assert operation("write (1,2)").input == ("write", (1, 2))
 

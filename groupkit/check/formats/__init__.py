@@ -102,9 +102,6 @@ def read_history(
     starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
     means the empty string. In that case, write ``nil`` to say that there was no value.
 
-    The calls of the built-in models can also be written with brackets, as in ``write(k, 5)``. Commas then separate the
-    arguments, so write decimals with a point.
-
     Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
     file, ``1.200`` means 1.2.

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, Final
 
-from groupkit.check.formats.reading import NAMES, call_name, model_for
+from groupkit.check.formats.reading import call_name, model_for
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
@@ -43,8 +43,6 @@ AMBIGUOUS_RESULT: Final = re.compile(
     r"error|exception|timed?out|^(?:ok|err|notfound|missing|nan|#?n/?a|#[a-z/0]+[!?]|\(nil\)|)$"
 )
 WORD: Final = re.compile(r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+')(?!\S)|\S+""")
-FUNCTION_CALL: Final = re.compile(r"(?P<name>\w+)\((?P<arguments>.*)\)", re.DOTALL)
-STRING_OR_CHARACTER: Final = re.compile(r""""(?:[^"\\]|\\.)*+"|(?<!\w)'(?:[^'\\]|\\.)*+'|.""", re.DOTALL)
 INTEGER: Final = re.compile(r"0|-?[1-9][0-9]{0,99}")
 DECIMAL_COMMA: Final = re.compile(r"[+-]?[0-9]++,[0-9]++")
 GROUPED_NUMBER: Final = re.compile(r"-?[1-9]\d{0,2}(?P<mark>[.,'\s])\d{3}(?:\1\d{3})*(?:[.,]\d+)?")  # such as 1,200.5
@@ -72,38 +70,6 @@ def value_of(text: str) -> Any:
             break
     check_value(value)
     return value
-
-
-def words_of_call(text: str) -> list[str]:
-    """Splits ``put x 3`` or ``put(x, 3)`` into the name and the arguments.
-
-    The second form applies only to the names of built-in calls, because a user's model may expect the word ``lock()``.
-    """
-    call = FUNCTION_CALL.fullmatch(text)
-    if call is None or call["name"].lower() not in NAMES:
-        return WORD.findall(text)
-    if not call["arguments"].strip():
-        return [call["name"]]
-
-    arguments, depth = [""], 0
-    for part in STRING_OR_CHARACTER.findall(call["arguments"]):
-        depth += (part in "([{") - (part in ")]}")
-        if part == "," and depth == 0:
-            arguments.append("")
-        else:
-            arguments[-1] += part
-    arguments = [argument.strip() for argument in arguments]
-    if depth or not all(map(_is_one_value, arguments)):
-        raise ValueError(
-            f"cannot parse the call {short_repr(text)}: write it as put(x, 3), and put text that contains spaces or "
-            "punctuation in quotes"
-        )
-    return [call["name"], *arguments]
-
-
-def _is_one_value(argument: str) -> bool:
-    """Whether an argument is a literal or a single word, unlike ``x 3``, ``x;3`` and ``key=x``."""
-    return bool(argument) and (not re.search(r"[\s=;()]", argument) or value_of(argument) != argument)
 
 
 @dataclass
@@ -183,7 +149,7 @@ class Cells:
                 )
             parts, words = list(parts), list(map(repr, parts))
         else:
-            words = words_of_call(text)
+            words = WORD.findall(text)
             if any(word[0] == '"' and not word[1:].endswith('"') for word in words):
                 raise ValueError(f"a quote is never closed in the call {short_repr(text)}")
             parts = list(map(value_of, words))
