@@ -35,11 +35,14 @@ timelines = {}  # each run that a widget has shown, by its recorder
 
 
 def show_snapshots():
-    """Shows the widgets that the previous cell displayed, or else the watched widget if that cell changed it."""
+    """Shows the widgets that the previous cell displayed, and the watched widget if that cell changed it."""
     changed = [widget for widget, text in watched.items() if not has_ended(widget) and widget._still()[0] != text]
+    widgets = list(displayed)
+    if not any(isinstance(widget, Dashboard | Stepper) for widget in displayed):
+        widgets += changed
     # Only the newest dashboard is in JupyterLab's side panel.
     replaced = [widget for widget in displayed if isinstance(widget, Dashboard)][:-1]
-    for widget in displayed or changed:
+    for widget in widgets:
         still = widget._still()
         if still is None or widget in replaced:
             continue

@@ -130,8 +130,8 @@ class NodeEvents:
             case (_, "caller", *_) | (_, "state", _, "down", _, _) | (_, "state", _, "peer", None, None):
                 pass  # The row of a request, a crash or a restart already says this.
             case (time, "log", peer, *_):
-                describe, has_removed = self._logs.take(row)
-                self._add_change(Event(time, [peer], describe, Weight.MILESTONE if has_removed else Weight.DETAIL))
+                text, has_removed = self._logs.take(row)
+                self._add_change(Event(time, [peer], text, Weight.MILESTONE if has_removed else Weight.DETAIL))
             case (_, "state" | "committed", *_):
                 self._add_change(event_of(row))
             case (time, "fault", _, "drop_message", (_, _, number)):

@@ -265,3 +265,15 @@ async def test_clients_stuck_by_a_split_do_not_include_one_that_had_recovered_be
 async def test_no_wording_attributes_a_catch_up_to_the_kill():
     cluster = await played("kill e; write; 1; restart e; 3")
     assert not [text for text in headline_of(cluster.timeline).texts if "killed" in text]
+
+
+@virtual
+async def test_lag_of_an_isolated_peer_is_not_blamed_on_the_handover_just_before():
+    cluster = Cluster(3, machine=Counter, seed=7)
+    await cluster.clock.advance(5)
+    await cluster["b"].group.transfer_leadership("c")
+    await cluster.when().converged()
+    cluster.isolate("c")
+    await cluster["b"].group.execute(Counter.Increment(1))
+    await cluster.clock.advance(3)
+    assert "Peer c fell behind by 1 entry" in headline_of(cluster.timeline).cause

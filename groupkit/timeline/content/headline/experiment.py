@@ -116,7 +116,12 @@ def further_facts(
     unnamed = [action for action in experiment.actions if action not in actions]
     others = [result for result in results if result is not main and result.sentence]
     for result in (result for result in others if not result.is_routine):
-        new = [] if result.is_total else [one for one in actions_behind(run, experiment, result) if one in unnamed]
+        behind = [] if result.is_total else actions_behind(run, experiment, result)
+        new = [action for action in behind if action in unnamed]
+        in_effect = [action for action in behind if action.end >= result.start]
+        last_start = max((action.start for action in in_effect), default=-math.inf)
+        if all(action not in in_effect and action.end <= last_start for action in new):
+            new = []  # They were over before a fault that the first line names, and that explains the result.
         unnamed = [action for action in unnamed if action not in new]
         yield f"{when(new[0])}, {_short_text(run, new, result)}: {result.phrases[0]}" if new else result.sentence
     for action in reversed(unnamed):
