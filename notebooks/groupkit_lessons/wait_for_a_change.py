@@ -65,9 +65,9 @@ class Lesson(BaseLesson):
                 "leader. groupkit adds the `check_quorum` rule.",
             },
             explain={
-                "about 2 s": "A leader steps down after an election timeout without replies from a majority. The bar "
-                "“believes it leads” in the plot marks this time. **Your shop would confirm every order during that "
-                "time.**",
+                "about 2 s": "A leader steps down after an election timeout without replies from a majority. The "
+                "hollow bar (“believes it leads”) in the plot marks this time. **Your shop would confirm every order "
+                "during that time.**",
             },
         )
         self.guess_orders = Predict(
