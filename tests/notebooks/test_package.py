@@ -4,7 +4,7 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter
-from groupkit_lessons import first_group, paxos, read_a_run, real_outages, what_if
+from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, what_if
 from groupkit_lessons.base import RERUN, BaseLesson, list_attempts, listed, subsets
 from groupkit_lessons.number import perform
 from tests.helpers import virtual
@@ -90,3 +90,38 @@ async def test_lesson_06_tunes_the_students_own_detector(monkeypatch):
 def test_lesson_17_check_refuses_a_class_that_inherits_the_answer(capsys):
     assert paxos.Lesson().check(type("MyPaxos", (paxos.Paxos,), {}), lambda nodes: True, {}) is None
     assert capsys.readouterr().out.startswith("Not yet: MyPaxos takes its code from")
+
+
+@virtual
+async def test_starting_over_closes_only_the_previous_cluster():
+    lesson = break_it.Lesson()
+    with captured_output():
+        first, second = await lesson.start_over("feed"), await lesson.start_over("feed")
+    assert "closed" in repr(first) and "closed" not in repr(second)
+
+
+@pytest.mark.parametrize(
+    "number, check, choose, wrong",
+    [(7, "check_pair", "your_pair", "Confirming"), (9, "check_read", "your_quorum", "Quorum")],
+)
+@virtual
+async def test_experiments_do_not_use_a_class_that_has_failed_its_check(number, check, choose, wrong, capsys):
+    names = definitions(number)
+    await getattr(names["lesson"], check)(names[wrong])
+    assert getattr(names["lesson"], choose)(names[wrong]) is not names[wrong]
+    assert f"{wrong} does not pass yet" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "function, feedback",
+    [
+        (lambda rows: rows.groupby("peer")["duration"].sum(), "Right: a 3.0 s, b 5.0 s"),
+        (lambda rows: rows.groupby("peer")["duration"].max(), "that is the max"),
+        (lambda rows: rows["duration"], "Group by peer"),
+        (lambda rows: {"a": 3, "b": 5}, "not the totals"),
+    ],
+)
+def test_lesson_04_accepts_only_totals_that_are_computed_from_the_rows(function, feedback, capsys):
+    stuck = pd.DataFrame({"peer": ["a", "a", "b"], "duration": [1.0, 2.0, 5.0], "end": 9.0})
+    read_a_run.Lesson().check_stuck(function, stuck)
+    assert feedback in capsys.readouterr().out
