@@ -99,7 +99,7 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
 
 def statements_in(printed):
     """Returns what a cell has printed, without the measurements, leaders and terms that no text quotes."""
-    return re.sub(r"(?m)^In this run: .*|^. has started; . leads|(?<=fenced: term )\d+", "", printed)
+    return re.sub(r"(?m)^In this run: .*|^. has started; . leads\n|(?<=fenced: term )\d+", "", printed)
 
 
 async def read_undisturbed(reader):
