@@ -43,7 +43,7 @@ async def test_lesson_14_stopping_the_needed_voter_fails_the_joint_change_and_lo
 @pytest.mark.further
 @virtual
 async def test_lesson_14_counting_only_connected_peers_loses_the_commits_of_one_side():
-    says(14, "one side would lose committed commands after the repair")
+    says(14, "one side could lose committed commands after the repair")
     cluster, _ = await led(5, quorum="bonded")
     cluster.partition({"a", "d"})
     await cluster.clock.advance(20)
