@@ -87,7 +87,8 @@ class Lesson(BaseLesson):
             ["never", "while the link is cut", "after the repair"],
             why={
                 "never": "Without pre-vote, nothing stops the term of the peer behind the cut from rising.",
-                "while the link is cut": "The others still hear their leader, so they do not vote for anyone else.",
+                "while the link is cut": "The others still hear their leader, so pre-vote or check-quorum makes them "
+                "refuse anyone else.",
                 "after the repair": "That happens if check-quorum is on and pre-vote is off.",
             },
             explain={

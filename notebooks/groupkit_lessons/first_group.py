@@ -56,8 +56,8 @@ class Lesson(BaseLesson):
             explain={
                 2: "Two followers and the leader make a majority. **Any two peers may fail now,** and one of the "
                 "others will still have the command. More followers may have it already, but the leader knows only "
-                "about the acknowledgements that have reached it. Do not count the bubbles in the ring: an “ok” "
-                "counts only when it arrives, and then disappears.",
+                "about the acknowledgements that have reached it. The ring also shows each “ok” that is still on its "
+                "way, and those do not count yet.",
             },
         )
         self.guess_outage = Predict(

@@ -84,7 +84,7 @@ class Lesson(BaseLesson):
             },
             explain={
                 0: "The old copy does no harm if R + W > 3, because every read then also uses a server that has the "
-                "write.",
+                "write. Otherwise, reads at `c` can stay stale.",
             },
         )
 

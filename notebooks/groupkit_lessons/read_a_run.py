@@ -41,9 +41,9 @@ class Lesson(BaseLesson):
                 "15": "That is how long the faults last. For most of that time, a majority still has a leader.",
             },
             explain={
-                "1 or 2": "The crash costs one election timeout. A partition only causes an outage if it separates "
-                "the leader from the majority, and then only until the next election. **A fault is not the same as an "
-                "outage.**",
+                "1 or 2": "The crash costs one election timeout. If one side has a majority, a partition only causes "
+                "an outage if it separates the leader from the majority, and then only until the next election. **A "
+                "fault is not the same as an outage.**",
             },
         )
         self.guess_winners = Predict(

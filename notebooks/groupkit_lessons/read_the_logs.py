@@ -62,7 +62,7 @@ class Lesson(BaseLesson):
                 "term 1": "Every peer that can win has it.",
                 "term 2": "It needs no more copies than before, because a peer that lacks it can no longer win.",
                 "term 3": "A peer that lacks it can win, and would overwrite it.",
-                "term 4": "Its holders refuse any candidate that lacks it.",
+                "term 4": "Here, its holders refuse any candidate that lacks it.",
             },
             explain={
                 ("term 1", "term 2", "term 4"): "A majority of the logs now end in term 4, so only those peers can "

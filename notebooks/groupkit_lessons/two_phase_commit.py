@@ -80,8 +80,8 @@ class Lesson(BaseLesson):
             explain={
                 "nothing": "All three are **blocked**. Real databases would keep both accounts locked for all this "
                 "time. The client does not know the outcome either.",
-                "commit": "The coordinator had sent its decision, so the workers no longer need it. **Only a crash "
-                "between the two phases blocks them.**",
+                "commit": "The coordinator had sent its decision, so the workers no longer need it. **A crash blocks "
+                "them only if the decision does not reach them.**",
             },
         )
         self.guess_told = Predict(
