@@ -56,12 +56,7 @@ export function rowsAboveCurve(view, options) {
   return {
     leastHeight: rows.leastHeight + gap + LEAST_CURVE,
     usualHeight: rows.usualHeight + gap + USUAL_CURVE,
-    lanes: [
-      ...originalLanes(view),
-      ...lanesOfOtherFaults(view, rows),
-      ...clientLanes(view),
-      ...eventsBelowCurve(view),
-    ],
+    lanes: [...originalLanes(view), ...lanesOfOtherFaults(view, rows), ...clientLanes(view), ...eventsBelowCurve(view)],
     signs: [...rows.signs, ...valueSigns(view)],
     draw,
   };

@@ -12,6 +12,7 @@ from inspect import Parameter
 from types import NoneType
 from typing import Any, Final
 
+from groupkit import GroupkitError
 from groupkit.plain import class_name, short_str
 from groupkit.plain.copies import is_immutable
 from groupkit.timeline.command_labels import command_label
@@ -34,7 +35,7 @@ MAX_TEXT_LENGTH = 10_000
 MAX_TITLE_LENGTH = 20
 
 
-class InvalidInput(ValueError):
+class InvalidInput(GroupkitError, ValueError):
     """The form's content cannot be submitted. ``field`` names the field that is at fault, if there is a single one."""
 
     def __init__(self, text: str, field: str | None = None) -> None:

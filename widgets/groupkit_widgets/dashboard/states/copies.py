@@ -16,7 +16,7 @@ from numbers import Number
 from types import SimpleNamespace
 from typing import Any, Final
 
-from groupkit import StateMachine
+from groupkit import GroupkitError, StateMachine
 from groupkit.plain import Shown, attributes, short_repr
 from groupkit.plain.text import is_named_tuple
 from groupkit.plain.user_code import OWN_PACKAGES, package_of
@@ -29,7 +29,7 @@ _SCALARS: Final = frozenset({type(None), bool, int, str, bytes})
 _OPAQUE_PACKAGES: Final = sys.stdlib_module_names | OWN_PACKAGES
 
 
-class TooLarge(Exception):
+class TooLarge(GroupkitError):
     """A state has too many items, or is nested too deeply."""
 
 
