@@ -95,7 +95,7 @@ class Lesson(BaseLesson):
                 "after the repair": "The peer behind the cut has started one term after another. Once the leader "
                 "hears of that higher term, it steps down. **The repair causes the outage.** Pre-vote prevents this "
                 "by keeping the term unchanged.",
-                "while the link is cut": "Without check-quorum, the other peers vote although they have a healthy "
+                "while the link is cut": "Without either rule, the other peers vote although they have a healthy "
                 "leader. The two ends of the cut link cannot hear each other's heartbeats, so **they take turns to "
                 "lead**.",
                 "never": "No peer has raised its term, so the leader has no reason to step down. **A refused pre-vote "
@@ -157,8 +157,9 @@ class Lesson(BaseLesson):
             self.guess_deposed.reveal("never", measured=f"there was no outage. {leaders_of(cluster)}")
             return
         result = "after the repair" if outages.min() >= repaired else "while the link is cut"
+        delay = f", {outages.min() - repaired:.1f} s after the repair" if outages.min() >= repaired else ""
         self.guess_deposed.reveal(
-            result, measured=f"the first outage began at {outages.min():.1f} s. {leaders_of(cluster)}"
+            result, measured=f"the first outage began at {outages.min():.1f} s{delay}. {leaders_of(cluster)}"
         )
 
     def check_discarded(self, cluster: Cluster) -> None:
