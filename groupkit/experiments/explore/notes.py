@@ -150,6 +150,20 @@ def doubts(search: Search, used_modules: Sequence[str]) -> Iterator[str]:
         yield f"within the steps of start, {search.invariants.broken_before}. Search without start"
 
 
+def copied_arguments_note(search: Search) -> str:
+    """Returns a note if the verdict "holds" may rely on an object of which handlers changed only copies, or else "".
+
+    This is not one of the ``doubts``, because a correct invariant may read only a part that never changes.
+    """
+    if names := ", ".join(search.model.copied_arguments(search.limits)):
+        return (
+            f"changes to {names} did not reach the object that was passed to partial, because the search works on "
+            "copies. An invariant, a goal or a restarted node that reads the original did not see these changes. "
+            "Create the object in __init__, and read it through nodes"
+        )
+    return ""
+
+
 def _only_writes(search: Search) -> bool:
     """Whether histories were checked, but every kind of request in them is a write whose effect no response shows."""
     models = [check.model for check in search.invariants.of_history if isinstance(check, Linearizable)]

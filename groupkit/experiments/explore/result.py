@@ -10,7 +10,7 @@ from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.live_run import STEP, run_live
 from groupkit.experiments.explore.masking import Mask, masked_result
 from groupkit.experiments.explore.models.model import Limits
-from groupkit.experiments.explore.notes import assumptions, notes
+from groupkit.experiments.explore.notes import assumptions, copied_arguments_note, notes
 from groupkit.experiments.explore.report import ReportFacts, as_html, as_text
 from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.experiments.explore.sequence.picture import as_figure
@@ -76,7 +76,8 @@ class Exploration:
             of_history, exact_order = self._invariants.of_history, search.space.exact_order
             wrong = self._model.wrong_response(why, self._actions, of_history, exact_order)
         walks = None if search.walks is None else search.walks.count
-        self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth)
+        copied = copied_arguments_note(search) if self else ""
+        self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth, copied)
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"

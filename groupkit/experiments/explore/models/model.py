@@ -288,6 +288,10 @@ class ProtocolModel(Protocol):
         """Returns the names of the safety properties that a cluster checks for this protocol, but a search does not."""
         return ()
 
+    def copied_arguments(self, limits: Limits) -> Iterable[str]:
+        """Returns the changing attributes, such as "a.ledger", that start with an object that is also used outside."""
+        return ()
+
     def samples(self) -> Iterable[str]:
         """Returns a sentence for each kind of draw for which only some of the results were tried."""
         return ()
