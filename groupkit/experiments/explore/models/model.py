@@ -183,6 +183,7 @@ class ProtocolModel(Protocol):
     name: str
     invariants: Sequence[Callable[..., Any]]  # checked if the user passes none
     hint: str  # advice for the user if no event is possible
+    running_since: float = 0.0  # the ``time.monotonic()`` at which the latest event or check of a state began
     shared: Mapping[int, Any]  # objects that several nodes can reach, keyed by id
     peers: Sequence[str]  # their names, sorted
     down: Sequence[str] = ()  # the peers that are down from the start
