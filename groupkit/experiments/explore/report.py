@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from html import escape
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.masking import masked_result
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, WrongResponse
 from groupkit.experiments.explore.models.nodes import NodeModel
@@ -108,7 +109,7 @@ def _next_steps(result: Exploration) -> list[str]:
 
 
 def _settings(result: Exploration) -> list[str]:
-    """Returns what the verdict "holds" assumes, and the limits and the size of the search."""
+    """Returns what the verdict "holds" assumes, and the invariants, the limits and the size of the search."""
     assumptions = result.assumptions[1:] if result else ()  # the first one states the limits
     assumed = [f"assumed: {line}" for line in assumptions if line not in result.notes]
     if result and (unchecked := result._model.unchecked_properties()):
@@ -119,7 +120,9 @@ def _settings(result: Exploration) -> list[str]:
         searched += f" (all up to step {facts.depth}) and {counted(facts.walks, 'random walk', ',')}"
     searched += f" in {result.seconds:.1f} s"
     order = "" if result._subject.ordered else ", ordered=False"
-    return [*assumed, f"limits: {limits_text(result._model, result._limits)}{order}", searched]
+    names = ", ".join(map(name_of, result._limits.checks(result._model)))
+    invariants = [f"invariants: {names}"] if names and result.verdict != "broken" else []
+    return [*assumed, *invariants, f"limits: {limits_text(result._model, result._limits)}{order}", searched]
 
 
 def _step_rows(result: Exploration) -> Iterator[list[str]]:

@@ -155,6 +155,7 @@ def test_explore_lists_its_assumptions_and_checks_each_history_only_once(monkeyp
         "assumed: links deliver messages in order: pass ordered=False to try any order",
         "assumed: a message that a peer sends to itself arrives immediately, and is never",
         "  lost",
+        "invariants: Linearizable",
         "limits: 3 peers, 2 requests, losses=0, duplicates=0, crashes=0, timers=0",
     ]
     assert 5 < len(judged) == len(set(judged)) < result.states / 10

@@ -1,6 +1,7 @@
 """The printed report of ``explore``. ``test_counterexamples.py`` compares its steps with a live run."""
 
 from groupkit import Node, check, explore
+from groupkit.invariants import RAFT_SAFETY
 from tests.helpers import unwrapped
 
 REQUESTS = {"a": ("write", 1), "b": ("read",)}
@@ -72,3 +73,12 @@ def test_a_search_that_reaches_its_limit_suggests_next_steps():
 def test_explore_report_lists_ordered_false_among_its_limits():
     result = explore(Unreplicated, requests=REQUESTS, invariants=[LINEARIZABLE], ordered=False)
     assert "timers=0, ordered=False" in unwrapped(result)
+
+
+def test_explore_report_lists_the_invariants_that_were_passed_or_else_the_defaults():
+    result = explore(Unreplicated, requests={"b": ("read",)}, invariants=[LINEARIZABLE, lambda nodes: len(nodes) == 3])
+    assert "invariants: Linearizable, <lambda>" in str(result).splitlines()
+    assert "invariants: Linearizable, &lt;lambda&gt;" in result._repr_html_()
+    defaults = ", ".join(invariant.__name__ for invariant in RAFT_SAFETY)
+    assert f"invariants: {defaults} limits:" in unwrapped(explore(peers=2, timers=1))
+    assert "\ninvariants:" not in str(explore(Unreplicated, requests=REQUESTS))
