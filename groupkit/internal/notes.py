@@ -11,7 +11,7 @@ from __future__ import annotations
 import logging
 import re
 import sys
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from html import escape
 from importlib import import_module
 from typing import Final
@@ -24,7 +24,7 @@ from groupkit.internal.printing import silenced
 STYLE: Final = "border-left:3px solid #8888;padding:2px 8px;margin:2px 0;opacity:.72;overflow-wrap:anywhere"
 CODE_STYLE: Final = "background:none;padding:0;font-size:92%"
 _log = logging.getLogger("groupkit")
-_hinted_topics: WeakKeyDictionary[type, set[Hashable]] = WeakKeyDictionary()
+_hinted_topics: WeakKeyDictionary[Callable[..., object], set[Hashable]] = WeakKeyDictionary()
 
 
 def hint(text: str, preformatted: str = "") -> None:
@@ -43,9 +43,9 @@ def hint(text: str, preformatted: str = "") -> None:
         _log.warning("%s", text)
 
 
-def hint_once(cls: type, topic: Hashable, text: str) -> None:
-    """Shows a hint about a user's class, unless one on the same ``topic`` has been shown for that class."""
-    topics = _hinted_topics.setdefault(cls, set())
+def hint_once(subject: Callable[..., object], topic: Hashable, text: str) -> None:
+    """Shows a hint about a user's class or function, unless one on the same ``topic`` has been shown for it."""
+    topics = _hinted_topics.setdefault(subject, set())
     if topic not in topics and not silenced():
         topics.add(topic)
         hint(text)

@@ -15,15 +15,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import nullcontext
-from functools import cached_property
+from functools import cached_property, partial
+from inspect import isfunction
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, cast, runtime_checkable
 
 from groupkit.cluster.invariant_checks.invariant_reach import is_stateless, shares_state_with
-from groupkit.cluster.invariant_checks.invariants import BrokenInvariant, Invariant, UnderWay, find_violation
+from groupkit.cluster.invariant_checks.invariants import BrokenInvariant, Invariant, UnderWay, find_violation, name_of
 from groupkit.cluster.invariant_checks.written_states import WrittenStates
+from groupkit.internal.notes import hint_once
 from groupkit.invariants import DECLARED_STATELESS, RAFT_SAFETY
 from groupkit.nodes.host import NodeHost
-from groupkit.nodes.node import Nodes
+from groupkit.nodes.node import NodeDown, Nodes
 from groupkit.sim import links
 
 if TYPE_CHECKING:
@@ -141,7 +143,25 @@ class WatchedInvariant:
         arguments = {}
         if self.wanted:  # Most invariants take only the nodes, and this runs after every event.
             arguments = self._observed.with_held_messages(self._observed.arguments(self.wanted))
-        return self._record(find_violation(self.function, nodes, arguments))
+        return self._record(self._call(nodes, arguments))
+
+    def _call(self, nodes: Nodes, arguments: dict[str, Any]) -> BrokenInvariant | None:
+        """Calls the invariant with all live nodes, and tells the user if it is skipped because it needs another."""
+        try:
+            return find_violation(self.function, nodes, arguments, raise_down=True)
+        except NodeDown as error:
+            self._hint_once(
+                "down",
+                f"is skipped whenever it looks up a peer that is down (at {self._observed.world.now:.3f} s, {error}). "
+                "To check the remaining peers, loop over `nodes`, or test `name in nodes` first.",
+            )
+            return None
+
+    def _hint_once(self, topic: str, text: str) -> None:
+        """Shows a hint once for each function or class, so that a series of runs does not repeat it."""
+        check = self.function.func if isinstance(self.function, partial) else self.function
+        name = name_of(check)
+        hint_once(check if isfunction(check) else type(check), (topic, name), f"The invariant `{name}` {text}")
 
     def _record(self, broken: BrokenInvariant | None) -> BrokenInvariant | None:
         """Updates ``is_broken``, and returns the violation unless the invariant was already violated."""
@@ -204,9 +224,10 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
         view = observed.written.shown(nodes) if self.sees_earlier_states else nullcontext(idle)
         with view as visible:
             down = observed.world.processes.keys() - {node.id for node in visible}
-            verdict = _try_view(self.function, Nodes(visible, down), arguments)
+            hides_peers = len(visible) < len(nodes)
+            call = partial(find_violation, self.function) if hides_peers else self._call  # A hidden peer is not down.
+            verdict = _try_view(call, Nodes(visible, down), arguments)
         has_earlier_states = len(visible) > len(idle)
-        hides_peers = len(visible) < len(nodes)
 
         if isinstance(verdict, _Decided):
             broken = verdict.broken
@@ -226,7 +247,7 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
 
         A violation carries the last assertion that failed, whether in this call or in a call with the view.
         """
-        broken = find_violation(self.function, nodes, self._observed.with_held_messages(arguments))
+        broken = self._call(nodes, self._observed.with_held_messages(arguments))
         if broken is None:
             return None
         return broken._replace(failed_assert=broken.failed_assert or doubt.failed_assert)
@@ -244,7 +265,9 @@ class _InDoubt(NamedTuple):
     failed_assert: AssertionError | None  # The last assertion that failed, if any.
 
 
-def _try_view(function: Callable[..., Any], visible: Nodes, arguments: dict[str, Any]) -> _Decided | _InDoubt:
+def _try_view(
+    call: Callable[..., BrokenInvariant | None], visible: Nodes, arguments: dict[str, Any]
+) -> _Decided | _InDoubt:
     """Calls an invariant with a view and, if it fails, calls it a second time to detect false alarms.
 
     The possible outcomes are:
@@ -261,14 +284,14 @@ def _try_view(function: Callable[..., Any], visible: Nodes, arguments: dict[str,
         return _Decided(broken=None)
 
     try:
-        first = find_violation(function, visible, arguments)
+        first = call(visible, arguments)
     except Exception:
         return _InDoubt(failed_assert=None)
     if first is None:
         return _Decided(broken=None)
 
     try:
-        second = find_violation(function, visible, arguments)
+        second = call(visible, arguments)
     except Exception:
         return _InDoubt(first.failed_assert)
     if second is None:
