@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
 # An invariant on which this attribute is true, such as ``Linearizable``, is watched by ``_AfterAnswers``.
 AFTER_ANSWERS: Final = "after_answers"
+# The user is told after this many consecutive checks with a hidden peer. A single write hides a peer only briefly.
+PARTIAL_CHECKS_BEFORE_HINT: Final = 50
 
 
 class ReleaseRules(NamedTuple):
@@ -214,9 +216,12 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
     ``_try_view`` is in doubt, one more call with the current state of the nodes decides.
     """
 
+    _partial_checks = 0  # The number of checks since the invariant last saw all live peers.
+
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
         observed = self._observed
         if not observed.world.writing:
+            self._partial_checks = 0
             return super().check(nodes)
 
         arguments = observed.arguments(self.wanted)
@@ -238,9 +243,22 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
             if broken is None and has_earlier_states:
                 self.sees_earlier_states = False
 
+        self._partial_checks = self._partial_checks + 1 if hides_peers and isinstance(verdict, _Decided) else 0
+        if self._partial_checks == PARTIAL_CHECKS_BEFORE_HINT:
+            self._hint_at_hidden_peers()
+
         if broken is None and hides_peers:
             return None  # Leave ``is_broken`` unchanged, since an earlier violation may involve a hidden peer.
         return self._record(broken)
+
+    def _hint_at_hidden_peers(self) -> None:
+        text = (
+            f"has not seen all live peers together in {self._partial_checks} consecutive checks, so it can miss a "
+            "violation. Peers were left out of `nodes` while they were writing to a slow disk."
+        )
+        if self._observed.node_hosts and "history" not in self.wanted:  # Otherwise, the decorator has no effect.
+            text += " If it does not depend on earlier calls, decorate it with `@groupkit.invariants.stateless`."
+        self._hint_once("slow disks", text)
 
     def _decide_without_view(self, nodes: Nodes, arguments: dict[str, Any], doubt: _InDoubt) -> BrokenInvariant | None:
         """Calls the invariant with the current state of the nodes.

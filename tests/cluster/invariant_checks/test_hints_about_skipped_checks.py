@@ -1,8 +1,11 @@
 """A cluster logs once what an invariant could not check."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from groupkit import Cluster, Node, VirtualTime
+from groupkit.invariants import stateless
 from tests.helpers import virtual
 
 
@@ -44,3 +47,38 @@ async def test_invariant_that_looks_up_a_dead_peer_is_logged_once_without_changi
     [line] = caplog.messages
     assert "`by_name` is skipped" in line and "at 0.100 s, a is down" in line
     assert runs[0] == runs[1]
+
+
+class WritesWithHelper(Writes):
+    def __init__(self):
+        super().__init__()
+        self.helper = SimpleNamespace()  # prevents groupkit from showing an earlier state
+
+
+@pytest.mark.parametrize(
+    ("node", "write_seconds", "is_declared", "is_blind"),
+    [
+        (WritesWithHelper, 0.05, False, True),
+        (WritesWithHelper, 0.05, True, False),
+        (WritesWithHelper, 0.0001, False, False),
+        (Writes, 0.05, False, False),
+    ],
+)
+@virtual
+async def test_invariant_is_logged_once_if_busy_disks_keep_hiding_peers(
+    node, write_seconds, is_declared, is_blind, caplog
+):
+    sizes = []
+
+    def counts(nodes):
+        sizes.append(len(nodes))
+
+    async with Cluster(3, node=node, invariants=[stateless(counts) if is_declared else counts]) as cluster:
+        for peer in "abc":
+            cluster.slow_disk(peer, write_seconds)
+        await cluster.clock.advance(0.1)
+        sizes.clear()
+        await cluster.clock.advance(0.5)
+    assert (3 not in sizes) == is_blind
+    assert caplog.text.count("`counts` has not seen all live peers") == len(caplog.messages) == is_blind
+    assert ("@groupkit.invariants.stateless" in caplog.text) == is_blind
