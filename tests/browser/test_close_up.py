@@ -83,7 +83,7 @@ def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismiss
     wait_shown(nb, 300, 303)
     nb.wait_text(".gk-health[data-level=stopped]", "No leader")
     chart.press("+")
-    nb.wait_text(".gk-close-up", "^2 min ago .*elected")
+    nb.wait_text(".gk-close-up", "^5 min ago .*elected")  # the age of the crash at 300 s
     assert int(numbers(nb, "window")[0]) == 152
     chart.press("End")
     wait_window(nb, 0, 600)
