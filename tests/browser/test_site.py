@@ -24,7 +24,7 @@ CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, TimelinePlot\n"
     "cluster = Cluster(5, machine=Counter, seed=7, pace=4, autopause=True)\nDashboard(cluster)",
     "first = await cluster.when().leader_elected()\nprint(first, 'then', await cluster.when().leader_changed())",
-    "await cluster.clock.sleep(1)\nTimelinePlot(cluster)",
+    "from groupkit_lessons.first_group import Lesson\nLesson()\nawait cluster.clock.sleep(1)\nTimelinePlot(cluster)",
 ]
 
 
@@ -83,7 +83,7 @@ def check_lesson(page, address, site):
     before, after = page.locator(".gk-snapshot").all()[:2]
     for snapshot in (before, after):
         snapshot.scroll_into_view_if_needed()
-        snapshot.locator(".gk [data-peer=a]").first.wait_for()
+        snapshot.locator(".gk [data-peer=a]").first.wait_for(state="attached")  # its buttons are hidden
     assert after.locator(LED).count() and not before.locator(LED).count()
     assert page.locator(f"a[href='../lite/lab/index.html?path={LESSON}']").count() == 1
     assert not {"answers.md", "groupkit_lessons"} & {path.name for path in (site / "lite" / "files").iterdir()}
