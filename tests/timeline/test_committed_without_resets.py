@@ -70,12 +70,12 @@ async def test_footer_explains_only_what_the_table_contains(restarts):
         cluster.restart("b")
     for options in ({}, {"resets": False}, {"corners": False}, {"every": 1}, {"every": 1, "resets": False}):
         html = cluster.timeline.committed(**options)._repr_html_()
-        assert "<table" in html
+        assert "<table" in html and ("groupkit-note" in html) == ("=False" in html)
         assert ("resets=False" in html) == (restarts and "resets" not in options)
         assert ("corners=False" in html) == options.keys().isdisjoint({"corners", "every"})
 
 
-@pytest.mark.parametrize("method, peers", [("committed", "a"), ("committed", ["a", "c"]), ("log", "b")])
+@pytest.mark.parametrize("method, peers", [("committed", "a"), ("committed", ("a", "c")), ("log", "b")])
 @virtual
 async def test_peer_passed_as_the_first_argument_gets_one_hint(method, peers, caplog):
     wide_frame._hint_once.cache_clear()
@@ -84,4 +84,4 @@ async def test_peer_passed_as_the_first_argument_gets_one_hint(method, peers, ca
     table("yes")
     assert table(peers).equals(table(True)) and list(table(peers)) == ["a", "b", "c"]
     (message,) = caplog.messages
-    assert f"`{method}()[{peers!r}]`" in message
+    assert f"`{method}()[{peers if isinstance(peers, str) else list(peers)!r}]`" in message
