@@ -121,7 +121,7 @@ def _is_built_in(command: Any) -> bool:
 
 
 def _record(value: Any) -> tuple[str, dict[str, Any]] | None:
-    """Returns the class name and the displayed fields of a dataclass or a named tuple, also if it is from a file."""
+    """Returns the class name and the displayed fields of a dataclass or a named tuple, even if it is from a file."""
     kind = type(value)
     if isinstance(value, Shown) and value.form and "fields" in value.form:
         name = re.split(r"[:.]", value.form.get("type", ""))[-1]

@@ -46,7 +46,7 @@ class PeerValues:
         return [(start, self.at(start)), *zip(self.times[inside], self.values[inside])]
 
     def put(self, time: float, values: Values) -> None:
-        """Sets the values from ``time`` on. Of several changes at the same time, only the last is kept."""
+        """Sets the values from ``time`` on. If several changes are simultaneous, only the last is kept."""
         if self.times and self.times[-1] >= time:
             del self.times[-1], self.values[-1]
         if values is not (self.values[-1] if self.values else GAP):

@@ -131,7 +131,7 @@ def machines_around(recorder: Recorder, time: float) -> Frame:
     """Returns a response for the browser with the states of the machines near ``time``.
 
     "steps" holds a list of ``[time, state]`` for each peer. These lists are all complete between "from" and "to". The
-    commit index stands in for an unknown state. As in other responses, "k" is the kind of message.
+    commit index replaces an unknown state. As in other responses, "k" is the kind of message.
     """
     complete_from, complete_to = 0.0, recorder.now()
     samples = list(samples_of(recorder))
