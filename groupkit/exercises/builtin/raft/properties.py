@@ -2,6 +2,7 @@
 
 They are checked as invariants after each event. ``LogHistory`` runs first and records what the event changed, so that
 the other invariants only need to examine those changes. Numbers such as 5.2 refer to sections of the Raft paper.
+"Five safety checkers" in design.md compares these checks with groupkit's others.
 """
 
 from __future__ import annotations
@@ -57,17 +58,17 @@ class LogHistory:
         self.committed_by: list[tuple[str, int]] = []
         self.changed: list[Any] = []  # the nodes that the last event has changed
         self.committed_before = 0  # how many entries were committed before that event
-        self._states: dict[str, Any] = {}  # a summary of each node, used to detect changes cheaply
+        self._states: dict[str, Any] = {}  # what was last read from each node, used to detect changes
 
     def __call__(self, nodes: Any) -> None:
         self.changed = []
         self.committed_before = len(self.committed)
         for node in nodes:
             log = node.log
-            state = node.role, node.term, node.committed, log and (len(log), log[-1])
-            if self._states.get(node.id) != state:
+            standing = node.role, node.term, node.committed
+            if self._states.get(node.id) != (standing, log):
                 check_form(node)
-                self._states[node.id] = state
+                self._states[node.id] = standing, list(log)
                 self.logs[node.id] = [tuple(entry) for entry in log]
                 self.changed.append(node)
         for node in self.changed:
@@ -144,7 +145,7 @@ class StateMachineSafety:
 
 
 class LeaderCompleteness:
-    """A committed entry is in the log of every leader of a later term (5.4)."""
+    """A committed entry is in the log of every leader of the same or a later term (5.4)."""
 
     __name__ = "Leader Completeness"
 
@@ -162,7 +163,7 @@ class LeaderCompleteness:
         log = self.history.logs[node.id]
         for position, (entry, (committer, term)) in enumerate(zip(self.history.committed, self.history.committed_by)):
             # An old leader that is cut off may be missing entries that were committed in later terms.
-            if term < node.term and log[position : position + 1] != [entry]:
+            if term <= node.term and log[position : position + 1] != [entry]:
                 raise AssertionError(
                     f"{node.id} leads in term {node.term}, but its log lacks {_entry_text(entry)}, "
                     f"which {committer} had committed at index {position + 1} in term {term}"
