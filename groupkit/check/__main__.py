@@ -136,7 +136,7 @@ def _history_and_model(options: argparse.Namespace) -> tuple[ParsedHistory, Mode
     """Reads the file and chooses its model. Raises ``ValueError`` with the location of a call that is not supported."""
     # The reader's warnings become part of the summary or of the refusal, which they would otherwise repeat.
     with warnings.catch_warnings(record=True, action="default", category=HistoryWarning) as caught:
-        history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory)
+        history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory, brackets=True)
     remarks = dict.fromkeys(f"Note that {warning.message}." for warning in caught)
     history.notes += remarks
 

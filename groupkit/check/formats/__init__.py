@@ -5,8 +5,8 @@ return) or as one row of a table.
 
 - Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
   returns.
-- Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, and ``thousands.py`` rejects
-  ambiguous numbers such as 1,200.
+- Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
+  such as ``put(x, 3)``, and ``thousands.py`` rejects ambiguous numbers such as 1,200.
 - Shared: ``text.py`` reads the file, ``times.py`` parses times, and ``reading.py`` defines ``ParsedHistory`` and lists
   the calls of the built-in models.
 """
@@ -42,6 +42,7 @@ def read_history(
     raw_results: bool = False,
     max_bytes: int = MAX_BYTES,
     max_memory: float = MAX_MEMORY,
+    brackets: bool | None = None,
 ) -> list[Operation]:
     """Reads a history from a file or a DataFrame, in the form that ``linearizable`` expects.
 
@@ -64,6 +65,11 @@ def read_history(
         The maximum size of the file, in bytes.
     max_memory : float, default 1e9
         The maximum number of bytes by which the process may grow while it parses the history.
+    brackets : bool, optional
+        If True, the calls in a table may be written as ``write(k, 5)`` and ``read()``. Commas then separate the
+        arguments, so write decimals with a point. If False, calls are split only at spaces, so that your own model
+        receives ``read()`` as one word. The default is True if the table starts with calls of the built-in models in
+        this notation, one of them contains a space, and ``raw_results`` is False.
 
     Returns
     -------
@@ -127,20 +133,28 @@ def read_history(
     EDN keywords, symbols and characters become strings, so ``:a`` equals ``"a"``. Sets become sorted lists, and tags
     are dropped. The built-in models treat ``1`` and ``1.0`` as equal.
     """
-    operations = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory).operations
-    if text := coarse_times(operations):
+    history = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory, brackets=brackets)
+    if text := coarse_times(history.operations):
         warnings.warn(text, HistoryWarning, stacklevel=3)
-    return operations
+    return history.operations
 
 
 def read(
-    source: Any, *, raw_results: bool = False, max_bytes: int = MAX_BYTES, max_memory: float = MAX_MEMORY
+    source: Any,
+    *,
+    raw_results: bool = False,
+    max_bytes: int = MAX_BYTES,
+    max_memory: float = MAX_MEMORY,
+    brackets: bool | None = None,
 ) -> ParsedHistory:
     """Reads a history like ``read_history``, but also returns the name of its format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
         raise ValueError(f"max_bytes must be an integer of at least 1, not {short_repr(max_bytes)}")
     if not isinstance(raw_results, bool):
         raise TypeError(f"raw_results must be True or False, not {short_repr(raw_results)}")
+    if not isinstance(brackets, bool | None):
+        raise TypeError(f"brackets must be True, False or None, not {short_repr(brackets)}")
+    notation = table.Notation(raw_results, brackets)
     monitor = WorkMonitor(max_memory)
     if is_frame(source):
         name, text = "the DataFrame", None
@@ -150,9 +164,9 @@ def read(
         raise TypeError(f"read_history takes the path of a file or a DataFrame, not {short_repr(source)}")
     try:
         if text is None:
-            history = table.from_frame(source, raw_results, monitor)
+            history = table.from_frame(source, notation, monitor)
         else:
-            history = _from_text(text, raw_results, monitor)
+            history = _from_text(text, notation, monitor)
     except ValueError as error:
         raise ValueError(f"{name}, {error}") from None
     if not history.operations:
@@ -165,13 +179,13 @@ def is_frame(value: object) -> bool:
     return hasattr(value, "columns") and hasattr(value, "itertuples")
 
 
-def _from_text(text: str, raw_results: bool, monitor: WorkMonitor) -> ParsedHistory:
+def _from_text(text: str, notation: table.Notation, monitor: WorkMonitor) -> ParsedHistory:
     """Recognises the format of a file's text, and reads it."""
     if JSON_START.match(text):
         return events.pair_events("JSON", json_events.items(text), monitor)
     if not EDN_MAP_START.match(text):
         if header := table.find_header(text):
-            return table.from_csv(text, *header, raw_results, monitor)
+            return table.from_csv(text, *header, notation, monitor)
         if jepsen_log.has_events(text):
             return events.pair_events("Jepsen's log", jepsen_log.items(text), monitor)
         if not EDN_START.match(text):

@@ -12,7 +12,7 @@ import json
 import re
 import warnings
 from collections import defaultdict
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum
@@ -130,9 +130,13 @@ def _punctuation(problem: str) -> ValueError:
 
 
 class Cells:
-    """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``."""
+    """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``.
 
-    def __init__(self) -> None:
+    ``split`` divides the text of a call into its name and its arguments.
+    """
+
+    def __init__(self, split: Callable[[str], list[str]]) -> None:
+        self._split = split
         self._keys = WrittenValues()
         self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
         self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
@@ -149,7 +153,7 @@ class Cells:
                 )
             parts, words = list(parts), list(map(repr, parts))
         else:
-            words = WORD.findall(text)
+            words = self._split(text)
             if any(word[0] == '"' and not word[1:].endswith('"') for word in words):
                 raise ValueError(f"a quote is never closed in the call {short_repr(text)}")
             parts = list(map(value_of, words))

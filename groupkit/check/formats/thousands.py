@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
-from groupkit.check.formats.cells import GROUPED_NUMBER, WORD, Call, value_of
+from groupkit.check.formats.cells import GROUPED_NUMBER, Call, value_of
 from groupkit.check.formats.reading import model_for
 
 THREE_DIGITS: Final = re.compile(r"\d[.,'\s]\d{3}")
@@ -26,10 +26,11 @@ class TableRow(NamedTuple):
     call: Call
     call_text: str
     result: str
+    split: Callable[[str], list[str]]  # divides ``call_text`` into the name and the arguments
 
     def arguments(self) -> list[str]:
         """Returns the words after the name of the call, or [] if the call is written as a Python literal."""
-        return [] if self.call_text[0] in "([" else WORD.findall(self.call_text)[1:]
+        return [] if self.call_text[0] in "([" else self.split(self.call_text)[1:]
 
 
 def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[str]) -> None:
