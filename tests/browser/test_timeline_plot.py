@@ -174,6 +174,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.wait_done()
     nb.run_cell(4)
     nb.run_cell(5)
+    nb.wait_output(5, "counter: 1056")
     nb.wait_text(".gk-badge", r"Clock is\swaiting")
     end = float(ask(nb, "cluster.clock.now")) - 0.5  # Only a window in the past replaces the health line.
     start = float(ask(nb, "float(cluster.timeline.outages().start.iloc[-1])")) - 2
