@@ -93,10 +93,8 @@ def _made_square(frame: Any, known: Collection[str]) -> Any:
     is_filled = frame.notna()
     links = {frozenset((a, b)) for a in rows for b in columns if is_filled.at[a, b] and not _is_blank(frame.at[a, b])}
 
-    new_rows, new_columns = (
-        [name for name in columns if name not in rows],
-        [name for name in rows if name not in columns],
-    )
+    new_rows = [name for name in columns if name not in rows]
+    new_columns = [name for name in rows if name not in columns]
     needed = {frozenset((a, b)) for a in (*new_rows, *new_columns) for b in (*rows, *columns) if a != b}
     if not needed or not needed <= links:
         return frame

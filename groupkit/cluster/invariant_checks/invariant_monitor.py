@@ -103,6 +103,10 @@ class InvariantMonitor:
         self.check()
         self._update_hook()
 
+    def gaps(self) -> frozenset[str]:
+        """Describes when each invariant was not checked in full, for a storm's report."""
+        return frozenset(f"{name_of(watched.function)}, {gap}" for watched in self._invariants for gap in watched.gaps)
+
     def wait_for(self, wait: Wait[None], condition: Callable[[Nodes], Any]) -> None:
         """Resolves ``wait`` as soon as ``condition(nodes)`` is true."""
         self._conditions.append(_Condition(condition, weakref.ref(wait)))

@@ -37,6 +37,9 @@ if TYPE_CHECKING:
 AFTER_ANSWERS: Final = "after_answers"
 # The user is told after this many consecutive checks with a hidden peer. A single write hides a peer only briefly.
 PARTIAL_CHECKS_BEFORE_HINT: Final = 50
+# The situations in which an invariant is not checked in full, as a report describes them.
+PEER_DOWN: Final = "whenever it looked up a peer that was down"
+PEERS_HIDDEN: Final = "on the peers that were writing to a slow disk"
 
 
 class ReleaseRules(NamedTuple):
@@ -138,6 +141,7 @@ class WatchedInvariant:
         self.function, self.wanted = invariant
         self.sees_earlier_states = sees_earlier_states  # Whether it needs the copies in ``observed.written``.
         self.is_broken = False  # Whether it was violated, and has not been seen to hold since.
+        self.gaps: set[str] = set()  # Which of ``PEER_DOWN`` and ``PEERS_HIDDEN`` have occurred.
         self._observed = observed
 
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
@@ -152,18 +156,22 @@ class WatchedInvariant:
         try:
             return find_violation(self.function, nodes, arguments, raise_down=True)
         except NodeDown as error:
-            self._hint_once(
-                "down",
+            self._note_gap(
+                PEER_DOWN,
                 f"is skipped whenever it looks up a peer that is down (at {self._observed.world.now:.3f} s, {error}). "
                 "To check the remaining peers, loop over `nodes`, or test `name in nodes` first.",
             )
             return None
 
-    def _hint_once(self, topic: str, text: str) -> None:
-        """Shows a hint once for each function or class, so that a series of runs does not repeat it."""
+    def _note_gap(self, gap: str, text: str) -> None:
+        """Remembers a gap in the checks, and shows ``text`` as a hint.
+
+        The hint appears once for each function or class, so that a series of runs does not repeat it.
+        """
+        self.gaps.add(gap)
         check = self.function.func if isinstance(self.function, partial) else self.function
         name = name_of(check)
-        hint_once(check if isfunction(check) else type(check), (topic, name), f"The invariant `{name}` {text}")
+        hint_once(check if isfunction(check) else type(check), (gap, name), f"The invariant `{name}` {text}")
 
     def _record(self, broken: BrokenInvariant | None) -> BrokenInvariant | None:
         """Updates ``is_broken``, and returns the violation unless the invariant was already violated."""
@@ -258,7 +266,7 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
         )
         if self._observed.node_hosts and "history" not in self.wanted:  # Otherwise, the decorator has no effect.
             text += " If it does not depend on earlier calls, decorate it with `@groupkit.invariants.stateless`."
-        self._hint_once("slow disks", text)
+        self._note_gap(PEERS_HIDDEN, text)
 
     def _decide_without_view(self, nodes: Nodes, arguments: dict[str, Any], doubt: _InDoubt) -> BrokenInvariant | None:
         """Calls the invariant with the current state of the nodes.

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Node, VirtualTime
+from groupkit import Cluster, Node, VirtualTime, storm
 from groupkit.invariants import stateless
 from tests.helpers import virtual
 
@@ -82,3 +82,32 @@ async def test_invariant_is_logged_once_if_busy_disks_keep_hiding_peers(
     assert (3 not in sizes) == is_blind
     assert caplog.text.count("`counts` has not seen all live peers") == len(caplog.messages) == is_blind
     assert ("@groupkit.invariants.stateless" in caplog.text) == is_blind
+
+
+class Echo(Node):
+    def on_client_request(self, request, value):
+        self.broadcast("ping")
+        self.answer(request, value)
+
+    def on_ping(self, sender):
+        pass
+
+
+@pytest.mark.further
+def test_report_of_a_passed_storm_names_the_invariants_that_were_skipped():
+    def by_name(nodes):
+        return nodes["a"].id == "a"
+
+    def by_loop(nodes):
+        return all(node.id for node in nodes)
+
+    outcomes = set()
+    for seed in range(8):
+        options = {"faults": ["crash"] if seed % 2 else ["partition"], "requests": lambda _: 1, "seconds": 5}
+        result = storm(seed, node=Echo, peers=3, invariants=[by_name, by_loop], **options)
+        was_down = not result.cluster.timeline.faults().query("verb == 'kill' and peer == 'a'").empty
+        report = " ".join(str(result).split())
+        assert ("Not checked:" in report) == was_down
+        assert ("Not checked: by_name, whenever it looked up a peer that was down Requests" in report) == was_down
+        outcomes.add(was_down)
+    assert outcomes == {True, False}
