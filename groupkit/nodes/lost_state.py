@@ -15,14 +15,23 @@ class LostState:
     """
 
     def __init__(self, former: object, successor: object) -> None:
-        self.values: dict[str, Any] = attributes(former)
-        self.omit_restored(successor)
+        self.values: dict[str, Any] = {}
+        self._changed = _missing_from(successor, attributes(former))
 
-    def omit_restored(self, successor: object) -> None:
-        """Removes the values that ``successor`` has now. Its ``on_start`` may have rebuilt some from the disk."""
-        current, lost = attributes(successor), {}
-        for name, value in self.values.items():
+    def finish(self, successor: object) -> None:
+        """Fills ``values`` once ``successor`` has started. Its ``on_start`` may have rebuilt some from the disk."""
+        for name, value in _missing_from(successor, self._changed).items():
             with suppress(Exception):  # The value is not plain data.
-                if value is not None and value != current.get(name) and (copy := plain_copy(value)) == value:
-                    lost[name] = copy
-        self.values = lost
+                if (copy := plain_copy(value)) == value:
+                    self.values[name] = copy
+        self._changed = {}
+
+
+def _missing_from(node: object, values: dict[str, Any]) -> dict[str, Any]:
+    """Returns the ``values`` that differ from the node's attributes of the same names."""
+    current, missing = attributes(node), {}
+    for name, value in values.items():
+        with suppress(Exception):  # The values cannot be compared.
+            if value is not None and value != current.get(name):
+                missing[name] = value
+    return missing

@@ -110,7 +110,7 @@ class ShowingReplica(Replica):
         if inspect.ismethod(value):
             self._hint(name, "method", "is a method, so None is recorded. To show its result, add `@property`.")
             return None
-        if _is_too_large(value):
+        if is_too_large(value):
             self._hint(
                 name,
                 "size",
@@ -146,7 +146,7 @@ class ShowingReplica(Replica):
         hint_once(cls, (name, problem), f"`{cls.__name__}.{name}` {text}")
 
 
-def _is_too_large(value: Any) -> bool:
+def is_too_large(value: Any) -> bool:
     """Whether ``value`` exceeds the limits. The items of nested containers count towards ``MAX_ITEMS``."""
     items, unvisited = 0, [value]
     while unvisited:

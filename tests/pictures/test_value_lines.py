@@ -285,3 +285,16 @@ def test_label_of_a_large_container_is_its_size():
 def test_numbers_are_formatted_without_rounding_noise():
     numbers = [-0.0, 0.1 + 0.2, -1234567.0, 12345.67, 1e15]
     assert list(map(number_text, numbers)) == ["0", "0.3", "−1,234,567", "12,345.67", "1e+15"]
+
+
+@virtual
+async def test_node_that_shows_a_numpy_duration_can_be_displayed():
+    class Lease(Node):
+        shows = ("left",)
+
+        def __init__(self):
+            self.left = np.timedelta64(3, "s")
+
+    cluster = Cluster(2, node=Lease)
+    await cluster.clock.advance(1)
+    assert "left" in str(whole_run(cluster.timeline))

@@ -10,6 +10,7 @@ from __future__ import annotations
 import inspect
 import weakref
 from collections import deque
+from collections.abc import Sized
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,6 +18,7 @@ from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.internal.notes import hint
 from groupkit.raft.fingerprints import fingerprint
 from groupkit.raft.host import RaftHost
+from groupkit.raft.shown import is_too_large
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 if TYPE_CHECKING:
@@ -35,7 +37,11 @@ class ClassState:
         self.fingerprints = {name: self._fingerprint(name) for name in dir(self._class) if _is_shared(machine, name)}
 
     def _fingerprint(self, name: str) -> int | None:
-        return fingerprint({name: getattr(self._class, name, None)}, self)[0]
+        """Returns a hash of the container, or its length if hashing it would slow down every cell."""
+        value = getattr(self._class, name, None)
+        if isinstance(value, Sized) and is_too_large(value):
+            return len(value)
+        return fingerprint({name: value}, self)[0]
 
     def check(self, run: Run) -> list[str]:
         """Returns a note for each container that has changed while commands were applied. Each is reported once."""

@@ -68,6 +68,28 @@ async def test_container_in_a_class_body_is_reported_once_and_only_if_commands_c
 
 
 @virtual
+async def test_large_container_in_a_class_body_is_compared_only_by_its_length():
+    copies = []
+
+    class Price:
+        def __reduce__(self):
+            copies.append(self)
+            return int, ()
+
+    class Shop(StateMachine):
+        orders, prices = [0] * 200, {"tea": [Price() for _ in range(200)]}
+
+        def apply(self, command, ctx):
+            self.orders.append(command)
+
+    cluster, leader = await led(machine=Shop)
+    state = ClassState(Shop())
+    await cluster[leader].group.execute(1)
+    assert [note.split()[0] for note in state.check(run_of(cluster))] == ["`Shop.orders`"]
+    assert not copies, "reading a large table would slow down every cell"
+
+
+@virtual
 async def test_note_about_a_bug_has_the_users_line_as_text_and_no_frame_of_groupkit():
     line = "def apply(self, command, ctx): self.n += '<b>`x`'"
     heading, trace, advice = describe_bug(await error_of(in_machine(line)))
@@ -109,6 +131,16 @@ async def test_bug_in_apply_is_not_the_cause_of_errors_after_a_restart_or_from_c
     with pytest.raises(GroupTerminated) as closed:
         await wait
     assert late.value.__cause__ is None and closed.value.__cause__ is None
+
+
+@virtual
+async def test_bug_in_apply_is_not_the_cause_of_a_query_error():
+    cluster, leader = await led(machine=Divider)
+    with pytest.raises(CommandError):
+        await cluster[leader].group.execute(0)
+    with pytest.raises(groupkit.QueryError) as caught:
+        await cluster[leader].group.query(None)
+    assert caught.value.__cause__ is None
 
 
 CLASSES = """
