@@ -298,3 +298,94 @@ async def test_slow_disk_prolongs_the_quiet_period_by_the_four_writes_of_an_elec
     cluster = await settled_cluster(latency=0.125)
     cluster.slow_disk("b", 0.5)
     assert await seconds_to_settle(cluster) == pytest.approx(2.5 + 4 * (0.125 + 0.5))
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (lambda cluster: cluster.heal(), 3),
+        (lambda cluster: cluster.cut("b", "c"), 5),
+        (lambda cluster: cluster.cut("b", "c", one_way=True), 5.5),
+        (lambda cluster: cluster.freeze("c"), 5),
+        (lambda cluster: cluster.drop(lambda message: False), 5.5),
+    ],
+    ids=["healthy", "cut", "one way", "frozen", "drop rule"],
+)
+@virtual
+async def test_settling_waits_for_a_bond_that_may_have_fallen_silent(fault, expected):
+    """A silent bond closes after ten heartbeats of 0.5 s. One that stays open is given an eleventh."""
+    cluster = await settled_cluster(seed=7, config=ConsensusConfig(heartbeat_jitter=0))
+    fault(cluster)
+    assert await seconds_to_settle(cluster) == pytest.approx(expected, abs=0.3)
+
+
+@pytest.mark.parametrize("rate", [0.25, 2])
+@virtual
+async def test_settling_outlasts_a_bond_that_times_out_on_a_drifting_clock(rate):
+    cluster = await settled_cluster(seed=7, quorum="bonded")
+    cluster.drift("c", rate)
+    cluster.isolate("c")
+    await cluster.clock.settle()
+    assert cluster["c"].group.leader() == "c"
+
+
+@virtual
+async def test_links_that_were_made_faster_do_not_prolong_settling():
+    cluster = await settled_cluster(latency=0.05)
+    cluster.set_latency(0.01)
+    assert await seconds_to_settle(cluster) == pytest.approx(3)
+
+
+@virtual
+async def test_settling_outlasts_a_bootstrap_delay_that_is_longer_than_the_limit():
+    network, groups = BUILDERS["late network"]()
+    assert 40 < await seconds_to_settle(network) < 50
+    assert all(leaders(network, groups))
+
+
+@virtual
+async def test_change_of_voters_starts_the_quiet_period_again_while_a_client_writes():
+    cluster = await settled_cluster(seed=7)
+    cluster.client(every=0.5)
+    settling = asyncio.create_task(seconds_to_settle(cluster))
+    await cluster.clock.sleep(2)
+    await cluster["a"].group.remove_voter("c")
+    assert 2 + 3 <= await settling <= 2 + 4
+
+
+class Busy(Node):
+    """Changes a shown value once a second, for five seconds."""
+
+    shows = ("ticks",)
+
+    def on_start(self):
+        self.ticks = 0
+        self.after(1, self.tick)
+
+    def tick(self):
+        self.ticks += 1
+        if self.ticks < 5:
+            self.after(1, self.tick)
+
+    def on_client_request(self, request, value):
+        self.answer(request, value)
+
+
+@pytest.mark.parametrize(("asked_after", "expected"), [(0, 5 + 3), (0.5, 0.5 + 3)])
+@virtual
+async def test_shown_values_count_as_changes_unless_a_request_arrives_after_the_start(asked_after, expected):
+    cluster = Cluster(1, node=Busy)
+    settled = cluster.clock.settle()
+    await cluster.clock.sleep(asked_after)
+    await cluster["a"].request("x")
+    await settled
+    assert cluster.clock.now == pytest.approx(expected, abs=0.3)
+
+
+@virtual
+async def test_timer_that_is_as_long_as_the_limit_does_not_prolong_settling():
+    class Sleepy(Node):
+        def on_start(self):
+            self.after(30, self.on_start)
+
+    assert await seconds_to_settle(Cluster(1, node=Sleepy)) == pytest.approx(3)

@@ -16,8 +16,6 @@ from groupkit.textbook import Raft
 from tests.experiments.explore.raft_mistakes import AnyLog, ForgetsVote, VotesTwice
 from tests.seeds import seeds
 
-pytestmark = pytest.mark.further
-
 
 class OwnVoteNotSaved(Raft):
     """A candidate refuses rivals because of its role, and never stores its vote for itself."""
@@ -87,6 +85,7 @@ def random_choice(play, random):
     return random.choices(play.choices, list(map(weight, play.choices)))[0]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("check", RAFT_SAFETY)
 @pytest.mark.parametrize("seed", seeds(1))
 def test_stepping_agrees_with_a_check_of_all_earlier_states_on_random_paths(check, seed):
@@ -180,6 +179,7 @@ def test_commit_binds_leaders_from_the_lowest_term_in_which_it_was_known(term, v
     assert explore(LateLeader, 2, invariants=checks, requests={"a": "x"}, timers=1, progress=False).verdict == verdict
 
 
+@pytest.mark.further
 def test_named_groups_have_separate_pasts():
     peers = {"left": {"a": Raft}, "right": {"b": Raft}}
     requests = {"a": "x", "b": "y"}
@@ -199,6 +199,7 @@ def test_log_of_a_node_that_does_not_run_raft_is_not_remembered(raft):
     assert explore(peers={raft: Raft, "b": Diary}, invariants=RAFT_SAFETY, requests=requests, timers=0, progress=False)
 
 
+@pytest.mark.further
 def test_search_of_the_built_in_raft_names_the_properties_that_it_does_not_check():
     result = explore(peers=2, rules=Rules().without("votes_persisted"), timers=1, crashes=1, progress=False)
     assert result and "Term and Vote Kept" in " ".join(str(result).split())
@@ -223,6 +224,7 @@ def terms_are_not_negative(nodes):
     return all(node.term >= 0 for node in nodes)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(4))
 def test_remembering_leaders_and_commits_does_not_use_up_the_limit_of_states(seed):
     random = Random(seed)
@@ -233,9 +235,94 @@ def test_remembering_leaders_and_commits_does_not_use_up_the_limit_of_states(see
     assert (result.verdict, result.states) == ("holds", without_past.states)
 
 
+@pytest.mark.further
 def test_report_on_the_builtin_raft_names_the_properties_that_were_not_checked():
     result = explore(peers=2, timers=1, progress=False)
     assert "Append-Only" in str(result) and "Append-Only" in result._repr_html_()
     assert "Append-Only" not in " ".join(result.assumptions), "programs compare this attribute"
     assert "assumed" not in str(explore(peers=2, timers=1, most_states=1, progress=False)), "it has no verdict"
     assert "Append-Only" not in str(explore(Raft, 2, timers=1, progress=False))
+
+
+# -- short histories, in which the violation is never visible in a single state
+
+
+class Puppet(Node):
+    """Sets the attributes that a request names. A restart resets them."""
+
+    def __init__(self):
+        self.role, self.term, self.log, self.committed = "follower", 0, [], 0
+
+    def on_client_request(self, request, attributes):
+        for name, value in attributes.items():
+            setattr(self, name, value)
+
+
+class OnlyElects(Puppet):
+    def __init__(self):
+        self.role, self.term = "follower", 0
+
+
+class OnlyCommits(Puppet):
+    def __init__(self):
+        self.log, self.committed = [], 0
+
+
+def leads(term, log=""):
+    return {"role": "leader", "term": term, "log": list(log)}
+
+
+def commits(log, **attributes):
+    return {"log": list(log), "committed": len(log), **attributes}
+
+
+def violation_after(first, second, checks=RAFT_SAFETY, peers=None, order="ab"):
+    """One peer takes the attributes ``first`` and forgets them in a restart. Then the other one takes ``second``."""
+    peers = peers or {"a": Puppet, "b": Puppet}
+    play = Stepping(peers=peers, invariants=checks, requests=list(zip(order, [first, second])), crashes=1)
+    for step in (f"a client asks {order[0]}", f"{order[0]} .*restarts", f"a client asks {order[1]}"):
+        play.take(next(choice for choice in play.choices if re.match(step, choice)))
+    return play.violation.partition(" ")[0]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "broken"),
+    [
+        (leads(2), leads(1), None),
+        (leads(2), leads(2), one_leader_a_term),
+        (leads(2), leads(3), None),
+        (commits("xy"), commits("x"), None),
+        (commits("xy"), commits("xyz"), None),
+        (commits("xy"), commits("xz"), committed_entries_equal),
+        (commits("xy"), commits("zy"), committed_entries_equal),
+        (commits("xy", term=2), leads(1), None),
+        (commits("xy", term=2), leads(2, "x"), leader_has_committed_entries),
+        (commits("xy", term=2), leads(3, "xy"), None),
+        (commits("xy", term=0), leads(1, "zy"), leader_has_committed_entries),
+        (commits("xy", committed=1), leads(1, "x"), None),
+    ],
+)
+def test_each_invariant_reports_only_its_own_conflict_with_a_forgotten_state(first, second, broken):
+    for check in RAFT_SAFETY:
+        assert violation_after(first, second, [check]) == (check.__name__ if check is broken else "")
+
+
+@pytest.mark.parametrize("order", ["ab", "ba"])
+def test_leaders_and_commits_of_one_named_group_do_not_bind_another(order):
+    peers = {"left": {"a": Puppet}, "right": {"b": Puppet}}
+    assert not violation_after(leads(1) | commits("x"), leads(1) | commits("y"), peers=peers, order=order)
+
+
+def test_commits_are_remembered_in_a_protocol_without_terms():
+    checks, peers = [committed_entries_equal], {"a": OnlyCommits, "b": OnlyCommits}
+    assert violation_after(commits("x"), commits("y"), checks, peers) == "committed_entries_equal"
+
+
+@pytest.mark.parametrize("other", [OnlyElects, OnlyCommits])
+def test_commits_do_not_bind_a_node_that_lacks_some_of_rafts_attributes(other):
+    second = {"role": "leader", "term": 1} if other is OnlyElects else commits("y")
+    assert not violation_after(commits("x"), second, peers={"a": Puppet, "b": other})
+
+
+def test_negative_commit_index_is_not_remembered_as_a_commit():
+    assert not violation_after(commits("xy", committed=-1), leads(1), [leader_has_committed_entries])

@@ -13,6 +13,7 @@ from pytest import approx
 from groupkit import Cluster
 from groupkit.cluster.network import run_of
 from groupkit.runtime.notebook import cells
+from groupkit.timeline.content.rests import last_rest
 from tests.simulated_notebook import simulated_notebook
 
 CREATE = "cluster = Cluster(3, machine=Counter, seed=7, autopause=True)"
@@ -24,6 +25,7 @@ async def app(group):
     await event.wait()
     await group.feed(ADD)
 """
+adapted_only = pytest.mark.parametrize("notebook", [True], indirect=True, ids=["adapted"])
 
 
 @pytest.fixture(params=[True, False], ids=["adapted", "not adapted"])
@@ -33,6 +35,10 @@ def notebook(request):
         notebook.run(CREATE)
         notebook.read()
         yield notebook
+
+
+def autopause_of(notebook):
+    return run_of(notebook.peek("cluster")).pump.autopause
 
 
 def seconds_of(notebook, cell):
@@ -75,7 +81,7 @@ def test_click_that_switches_autopause_off_starts_the_clock_from_where_it_was_wa
 def test_switching_autopause_off_during_a_play_out_leaves_nothing_to_skip(notebook):
     notebook.run("cluster.clock.resume()")
     notebook.click("cluster.clock.autopause = False")
-    assert not run_of(notebook.peek("cluster")).pump.autopause.is_playing_out
+    assert not autopause_of(notebook).is_playing_out
     assert seconds_of(notebook, "pass") == approx(10, abs=0.01)
 
 
@@ -138,7 +144,118 @@ def test_autopause_in_marimo_says_that_the_clock_keeps_running(monkeypatch, capl
     assert "The clock keeps running" in caplog.text
 
 
-def test_pause_refuses_any_other_end_than_await(notebook):
+@pytest.mark.parametrize("until", ["'leader'", "0"])
+def test_pause_refuses_any_other_end_than_await(notebook, until):
     with pytest.raises(ValueError, match='until must be "await" or None'):
-        notebook.run("cluster.clock.pause(until='leader')")
+        notebook.run(f"cluster.clock.pause(until={until})")
     assert not notebook.peek("cluster.clock.paused")
+
+
+@pytest.mark.parametrize("guard", [cells.CALLBACKS, cells.AWAITED], ids=["callbacks", "awaited"])
+@adapted_only
+def test_autopause_says_that_the_clock_keeps_running_if_asyncio_cannot_be_inspected(notebook, monkeypatch, guard):
+    monkeypatch.setattr(guard, "lost", "a name is gone")
+    notebook.run("other = Cluster(1, autopause=True)")
+    assert "The clock keeps running" in notebook.notes[0].texts[0]
+
+
+# -- switching autopause
+
+
+@adapted_only
+def test_click_that_switches_autopause_off_and_on_again_plays_out_from_the_time_of_the_click(notebook):
+    before = notebook.peek("cluster.clock.now")
+    notebook.run("cluster.clock.autopause = False")
+    notebook.read(1.1)
+    notebook.click("for on in (True, False, True): cluster.clock.autopause = on")
+    notebook.read()
+    assert notebook.peek("cluster.clock.now") - before == approx(1.1 + 3, abs=0.002)
+
+
+@adapted_only
+def test_switching_autopause_off_forgets_the_skipped_time_and_ignores_the_dashboards_play_out(notebook):
+    notebook.run("cluster.clock.resume()")
+    notebook.run("cluster.clock.autopause = False")
+    autopause = autopause_of(notebook)
+    assert autopause.skipped_seconds == 0
+    autopause.play_out(5)
+    assert not autopause.is_playing_out
+
+
+@adapted_only
+def test_switching_autopause_on_for_a_closed_cluster_does_not_delay_the_next_cell(notebook):
+    notebook.run("cluster.kill('a'); cluster.close(); cluster.clock.autopause = True")
+    assert notebook.run("pass") < 0.01
+
+
+@adapted_only
+def test_cluster_that_is_closed_during_the_skip_of_another_does_not_delay_the_next_cell(notebook):
+    notebook.run("other = Cluster(1, autopause=True); cluster.at(1, lambda: other.close())")
+    assert notebook.run("pass") < 0.01
+
+
+# -- tasks and apps
+
+
+@adapted_only
+def test_tasks_of_earlier_cells_do_not_prolong_a_play_out_or_start_one(notebook):
+    notebook.run("""
+async def poll():
+    while True:
+        await cluster.when().leader_elected()
+        await asyncio.sleep(0.7)
+
+first = asyncio.create_task(poll())""")
+    notebook.read(5)
+    assert seconds_of(notebook, "second = asyncio.create_task(poll())") == approx(3, abs=0.01)
+
+
+def test_task_that_sleeps_in_virtual_time_does_not_prolong_a_play_out(notebook):
+    notebook.run("async def tick():\n    while True: await cluster.clock.sleep(0.7)")
+    assert seconds_of(notebook, "task = asyncio.create_task(tick())") == approx(3, abs=0.01)
+
+
+@pytest.mark.parametrize("notebook", [False], indirect=True)
+def test_kernel_that_is_not_adapted_cannot_skip_past_a_waiting_app_and_says_so_only_during_a_play_out(notebook):
+    before = notebook.peek("cluster.clock.now")
+    notebook.run("@cluster.on_leader\nasync def app(group): await cluster.clock.sleep(100)")
+    notebook.read(1)
+    notebook.run("pass")
+    assert "cannot skip ahead" in notebook.notes[0].texts[0]
+    assert notebook.peek("cluster.clock.now") - before == approx(1, abs=0.01)
+    notebook.read()
+    notebook.run("pass")
+    assert notebook.notes == []
+
+
+@adapted_only
+def test_click_that_awaits_the_cluster_between_cells_does_not_end_a_pause_until_await(notebook):
+    notebook.run("cluster.clock.pause(until='await')\nasync def look(): await cluster.when().leader_elected()")
+    notebook.click("task = asyncio.create_task(look())")
+    notebook.read()
+    assert notebook.peek("task.done() and cluster.clock.paused")
+
+
+# -- what widgets are told
+
+
+@pytest.mark.parametrize("cell", ["cluster.clock.resume()", "await cluster.clock.settle()"])
+@adapted_only
+def test_live_charts_learn_when_an_experiment_came_to_rest(notebook, cell):
+    before = notebook.peek("cluster.clock.now")
+    seconds_of(notebook, cell)
+    assert last_rest(notebook.peek("cluster.recorder"), before + 100) == approx(before + 3)
+
+
+@adapted_only
+def test_clock_is_not_shown_as_waiting_while_a_cell_awaits_or_once_a_click_has_acted(notebook):
+    notebook.shell.user_ns["autopause"] = autopause_of(notebook)
+    notebook.click("before = autopause.is_idle; cluster.clock.resume(); after = autopause.is_idle")
+    notebook.run("await cluster.clock.sleep(1); during = autopause.is_idle")
+    assert notebook.peek("before, after, during") == (True, False, False)
+
+
+@adapted_only
+def test_cancelled_settle_is_not_taken_for_the_end_of_an_experiment(notebook):
+    cell = "cluster.clock.settle().cancel(); cluster.clock.resume(); await asyncio.sleep(4); cluster.clock.now"
+    assert seconds_of(notebook, cell) == approx(4 + 3, abs=0.01)
