@@ -389,3 +389,11 @@ async def test_timer_that_is_as_long_as_the_limit_does_not_prolong_settling():
             self.after(30, self.on_start)
 
     assert await seconds_to_settle(Cluster(1, node=Sleepy)) == pytest.approx(3)
+
+
+@virtual
+async def test_settling_fails_if_the_cluster_closes_before_it_is_awaited():
+    cluster = Cluster(1)
+    settled = cluster.clock.settle()
+    await cluster.close()
+    assert "closed" in str(settled.exception())

@@ -5,8 +5,9 @@ import gc
 
 import pytest
 
-from groupkit import Cluster, Counter, Network
+from groupkit import Cluster, Counter, Network, run
 from groupkit.cluster.network import run_of
+from groupkit.runtime.clock import switch_count
 from tests.fake_time import in_wall_time
 from tests.helpers import virtual
 
@@ -127,3 +128,42 @@ async def test_finalizer_can_close_a_cluster_whose_weak_references_are_already_c
     await asyncio.sleep(0)
     gc.collect()
     assert closed == [True]
+
+
+@pytest.mark.parametrize("stop", ["pause", "hold"])
+@virtual
+async def test_await_ends_the_pause_if_an_earlier_plain_pause_or_hold_was_resumed(stop):
+    clock = Cluster(1).clock
+    getattr(clock, stop)()
+    clock.resume()
+    clock.pause(until="await")
+    await clock.sleep(1)
+    assert not clock.paused
+
+
+@virtual
+async def test_clock_cannot_be_switched_from_another_thread():
+    clock = Cluster(1).clock
+    for call in (clock.pause, clock.resume, clock.settle, lambda: setattr(clock, "autopause", True)):
+        with pytest.raises(RuntimeError, match=r"use network\.post"):
+            await asyncio.to_thread(call)
+    assert not clock.paused and not clock.autopause
+
+
+def test_script_with_nothing_else_to_wait_for_raises_only_under_a_plain_pause():
+    async def main():
+        cluster, _ = await paused_cluster()
+        await cluster.clock.settle()
+        cluster.clock.pause()
+        with pytest.raises(RuntimeError, match="the clock is paused"):
+            await cluster.clock.settle()
+
+    run(main, seed=1)  # The timeout of ``@virtual`` would count as something else to wait for.
+
+
+@virtual
+async def test_dashboard_can_tell_that_the_user_has_paused_or_resumed_even_without_effect():
+    clock = Cluster(1).clock
+    for count, call in enumerate([clock.resume, clock.pause, clock.pause], 1):
+        call()
+        assert switch_count(clock) == count

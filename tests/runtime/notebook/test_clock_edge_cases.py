@@ -3,9 +3,11 @@
 As in ``test_clock_decisions.py``, the pace is 1, and a cluster settles after 3 s without a change.
 """
 
+import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from pytest import approx
@@ -259,3 +261,66 @@ def test_clock_is_not_shown_as_waiting_while_a_cell_awaits_or_once_a_click_has_a
 def test_cancelled_settle_is_not_taken_for_the_end_of_an_experiment(notebook):
     cell = "cluster.clock.settle().cancel(); cluster.clock.resume(); await asyncio.sleep(4); cluster.clock.now"
     assert seconds_of(notebook, cell) == approx(4 + 3, abs=0.01)
+
+
+@adapted_only
+def test_cell_that_acts_without_autopause_starts_no_play_out(notebook):
+    before = notebook.peek("cluster.clock.now")
+    seconds_of(notebook, "cluster.clock.autopause = False; cluster.clock.resume()")
+    assert last_rest(notebook.peek("cluster.recorder"), before + 100) == before
+
+
+@adapted_only
+def test_live_plots_are_told_once_that_the_clock_has_begun_to_wait(notebook):
+    autopause, states = autopause_of(notebook), []
+    plot = Mock(poll=lambda: states.append(autopause.is_idle))
+    notebook.run("cluster.clock.resume()")
+    run_of(notebook.peek("cluster")).world.watchers[plot] = None
+    notebook.read()
+    seconds_of(notebook, "pass")
+    assert states[-1] and states.count(True) == 1
+
+
+# -- who is acting
+
+
+@adapted_only
+def test_output_of_events_appears_under_the_cell_that_resumed_the_clock(notebook):
+    cell_ids = []
+    notebook.run("cluster.clock.pause()", cell_id="pause")
+    notebook.peek("cluster").drop(lambda message: cell_ids.append(cells.current_cell().id))
+    notebook.run("cluster.clock.resume()", cell_id="resume")
+    notebook.read()
+    assert set(cell_ids) == {"resume"}
+
+
+@adapted_only
+def test_task_of_an_earlier_cell_does_not_act_for_the_running_cell(notebook):
+    notebook.run("async def tick():\n    while True: await cluster.clock.sleep(0.1)")
+    seconds_of(notebook, "task = asyncio.create_task(tick())")
+    assert seconds_of(notebook, "await asyncio.sleep(1)") == approx(1, abs=0.11)
+
+
+def test_scheduled_function_that_acts_during_a_skip_does_not_discard_the_new_leader(notebook):
+    notebook.run("cluster.kill('a'); cluster.at(6, lambda: cluster.restart('a'))")
+    assert notebook.run("await cluster.when().leader_changed(timeout=1)") < 0.01
+
+
+def test_cell_follows_the_wall_clock_after_a_skip(notebook):
+    notebook.run("cluster.clock.resume()")
+    assert notebook.run("await cluster.clock.sleep(2)") == approx(2, abs=0.01)
+
+
+@adapted_only
+def test_skip_restores_the_handler_of_the_stop_button(notebook):
+    before = signal.getsignal(signal.SIGINT)
+    notebook.run("cluster.clock.resume()")
+    notebook.run("pass")
+    assert signal.getsignal(signal.SIGINT) is before
+
+
+@adapted_only
+def test_request_that_does_not_mention_the_history_is_a_cell_and_skips_a_play_out(notebook):
+    notebook.run("cluster.clock.resume()", cell_id="1")
+    notebook.run("pass")
+    assert autopause_of(notebook).skipped_seconds == approx(3, abs=0.01)

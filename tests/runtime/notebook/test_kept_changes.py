@@ -168,3 +168,8 @@ task = asyncio.create_task(write())"""
     assert notebook.peek("task.done()")
     assert received(notebook, NEW_VOTERS) == ("a", "b")
     assert received(notebook, "b.when().log().reverted") is None
+
+
+def test_cell_can_cause_a_fault_and_close_its_cluster(notebook, caplog):
+    play(notebook, "cluster.kill('a'); cluster.close()")
+    assert (notebook.notes, caplog.text) == ([], "")
