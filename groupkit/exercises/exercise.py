@@ -13,8 +13,8 @@ A run that never calls ``Trial.start`` is not repeated with other seeds.
 
 A part of a built-in exercise may also contain ``SmallCases``, which test a method exhaustively on small inputs. They
 are checked after the runs, and either can fail the part. A failing run shows what harm a bug does, while the smallest
-failing case shows where the bug is. If the runs pass but the small cases are inconclusive (``NoVerdict``), the solution
-is not graded.
+failing case shows where the bug is. If no bug is found, but the small cases or a built-in run cannot test the solution
+(``NoVerdict``), the solution is not graded.
 
 If a run turns out to be nondeterministic, all parts fail; see ``repeatable.py``. groupkit's warnings are added to the
 grade. In a notebook, so is any text that would appear on stderr; see ``notebook_stderr.py``.
@@ -391,6 +391,7 @@ class Exercise:
         if not runs:
             return Part(part.name, True, "")
         missed: list[str] = []  # the scenarios that were not reached with any seed
+        no_verdict = ""  # why a run cannot test this solution. The remaining runs may still find a bug
         variant = (seed - 1) % 10**6  # affects only what clients send; 0 for the default seed
         # If the solution appears to use real randomness or the real clock, each run is executed twice and the results
         # are compared. The extra execution is the run's *twin*. Twins have a separate cache, so that both executions
@@ -415,6 +416,9 @@ class Exercise:
                     if mistake:
                         return Part(part.name, False, _explained(mistake, steps), trial.cluster)
                     reached += 1
+                except NoVerdict as error:
+                    no_verdict = str(error)
+                    break
                 except NotReached as error:
                     situation = str(error)
                 # A run that does not use its seed would only repeat itself.
@@ -422,6 +426,8 @@ class Exercise:
                     break
             if not reached:
                 missed.append(f"{situation} (run {getattr(steps, '__name__', part.name)})")
+        if no_verdict:
+            return Part(part.name, False, f"{NOT_GRADED}{no_verdict}", trial.cluster, (no_verdict,))
         # ``may_miss`` allows for correct solutions that rule out a scenario, as pre-vote does. Even then, at least one
         # run must reach its scenario.
         if missed and (not self._trial.may_miss or len(missed) == len(runs)):

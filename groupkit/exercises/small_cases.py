@@ -57,7 +57,7 @@ Search = Callable[[type[Node]], Iterator[Case]]  # yields the failing cases, sma
 
 
 class NoVerdict(NotReached):
-    """The small cases cannot decide whether a solution is correct, so it is not graded. The message explains why."""
+    """A test cannot decide whether a solution is correct, so it is not graded. The message explains why."""
 
 
 class SmallCases:

@@ -236,7 +236,7 @@ class Proposals(Turns):
             await self.repeat_old(self.others(peer), peer)
         await self.repeat_old(self.others(peer), peer)
         for _ in range(2):  # the peer may send an announcement first, and a value only after a timer
-            await self.sends(peer, TIME_LIMIT)
+            await self.sends(peer, self.run.idle_seconds)
             await self.exchange(peer, step.reaches)
 
     async def _disturb(self, peer: str, rival: str) -> None:

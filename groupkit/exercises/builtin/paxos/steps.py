@@ -46,6 +46,7 @@ class Peers(Directed):
     # The message kind used for phase 1, if those messages contain the proposed value. It is "" if they do not, and None
     # until the first message has been seen.
     _phase_1_kind: str | None = None
+    idle_seconds = TIME_LIMIT  # how long to watch peers that may have nothing left to do
 
     def invariants(self) -> list[Any]:
         """Returns the invariants for a new cluster, and resets the list of proposed values."""
@@ -98,6 +99,13 @@ class Peers(Directed):
         """Sends a client's proposal, and waits until the peer has sent its first message."""
         self.propose(peer, name)
         await self.sends(peer)
+
+    async def wait_for_answers(self) -> None:
+        """Waits in steps of ``idle_seconds`` until all clients have a response, or ``TIME_LIMIT`` has passed."""
+        for _ in range(round(TIME_LIMIT / self.idle_seconds)):
+            await self.wait(self.idle_seconds)
+            if all(operation.ret is not None for operation in self.cluster.history()):
+                return
 
     def direct(self, peers: int) -> Any:
         """Starts a cluster for use with ``turn``, in which one proposer acts at a time and the others only reply."""
