@@ -324,3 +324,10 @@ def test_request_that_does_not_mention_the_history_is_a_cell_and_skips_a_play_ou
     notebook.run("cluster.clock.resume()", cell_id="1")
     notebook.run("pass")
     assert autopause_of(notebook).skipped_seconds == approx(3, abs=0.01)
+
+
+@adapted_only
+def test_skip_of_thousands_of_events_runs_to_its_end_at_an_infinite_pace(notebook):
+    notebook.run("cluster.clock.pace = math.inf; cluster.client(every=0.01); cluster.at(9, 'heal')")
+    assert notebook.run("pass") < 0.1
+    assert autopause_of(notebook).skipped_seconds > 0
