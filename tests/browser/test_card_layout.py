@@ -67,10 +67,12 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
             page.wait_for_function(IS_STEP_WHOLE, arg=index)
 
         page.keyboard.press("Escape")
+        page.locator(".gk[data-card=false]").wait_for()  # The dashboard is not redrawn if its cell is out of view.
         from_menu(nb, "Show in its cell")
         page.set_viewport_size({"width": 760, "height": 768})  # The ring is now above the card.
         nb.click_on("[data-do=open-card]")
         page.locator(".gk-card-steps > button").last.click()
+        page.wait_for_function(IS_STEP_WHOLE, arg=count - 1)  # Drawing this step moves the Watch button.
         page.locator(".gk[data-time=rewound]").wait_for()
         page.locator(".gk-card").evaluate("card => card.scrollIntoView({ block: 'start' })")
         expect(page.locator(".gk-ring")).not_to_be_in_viewport(ratio=0.5)

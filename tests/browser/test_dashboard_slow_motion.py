@@ -8,7 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, copied, from_menu, led_dashboard, value, wait_attribute, x_of
+from tests.browser.dashboards import (
+    BUILD,
+    LEADER,
+    copied,
+    led_dashboard,
+    toggle_full_screen,
+    value,
+    wait_attribute,
+    x_of,
+)
+from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
@@ -27,6 +37,26 @@ reading.WORDS_PER_SECOND *= {0}
 reading.MARGIN_SECONDS /= {0}
 slow_motion.TICK_WALL_SECONDS /= {0}
 """
+# A hurried caption lasts for about half a second, and a busy page can go for longer without drawing. With this code,
+# the clock nearly stops at each caption until REPORT_CAPTIONS tells the kernel that the page has drawn it.
+WAIT_FOR_PAGE = """
+import comm
+drawn = {"caption": ""}
+comm.get_comm_manager().register_target("drawn", lambda _, message: drawn.update(message["content"]["data"]))
+
+class WaitingTimer(reading.ReadingTimer):
+    def count(self, seconds):
+        super().count(seconds if self._text == drawn["caption"] else 0)
+
+    def pace(self, scene):
+        return super().pace(scene) / (1 if self._text == drawn["caption"] else 10_000)
+
+slow_motion.ReadingTimer = WaitingTimer
+"""
+REPORT_CAPTIONS = f"""(band) => {{
+  const report = () => {PANEL}.sessionContext.session.kernel.createComm("drawn").open({{ caption: band.textContent }});
+  new MutationObserver(report).observe(band, {{ childList: true }});
+}}"""
 # Counts the frames of the browser in which the buttons of the past and of the present are seen together.
 COUNT_UNDRAWN = """() => {
   window.undrawn = 0;
@@ -108,12 +138,15 @@ def check_band(nb):
 
 @pytest.mark.parametrize("haste", [8, 1])  # At its own speed, the lecture takes four minutes.
 def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow_motion(notebook, haste):
-    nb = notebook([HURRY.format(haste) + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
+    hurry = HURRY.format(haste) + WAIT_FOR_PAGE if haste > 1 else ""
+    nb = notebook([hurry + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
     nb.run_cell(0)
     nb.wait_text(LEADER, "d leads term 1")
     nb.locator(".gk-change").evaluate(KEEP_SENTENCES)
+    if hurry:
+        nb.locator(".gk-change").evaluate(REPORT_CAPTIONS)
 
     def hear(*parts):
         """Waits for these sentences in their order, and then for the end of the scene."""
@@ -135,8 +168,7 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
     nb.wait_text(".gk-cause", "A request is stuck")  # With a wide font, the health line has no room for that.
     nb.screenshot("lecture-side", ".gk-side")
 
-    from_menu(nb, "Full screen")
-    nb.locator(".gk:fullscreen").wait_for()
+    toggle_full_screen(nb)
     at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
     at("d", "Weak read")
@@ -155,7 +187,7 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
     assert not nb.locator(".gk-cause").is_visible()
     nb.screenshot("lecture-full", ".gk")
 
-    from_menu(nb, "Full screen")
+    toggle_full_screen(nb)
     reads = [line for line in copied(nb).splitlines() if ".query(" in line]
     assert reads == [f"cluster['d'].group.query(Counter.Value(){more})" for more in (", 'weak'", "")]
     nb.run_cell(1)

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.dashboards import choose, copied, from_menu, wait_attribute
+from tests.browser.dashboards import choose, copied, toggle_full_screen, wait_attribute
 
 pytestmark = pytest.mark.browser
 
@@ -36,7 +36,7 @@ def test_viewer_types_a_write_and_a_stale_read_and_heals_the_partition_in_full_s
     nb = notebook([SEATS], shared=True)
     nb.run_cell(0)
     keyboard = nb.page.keyboard
-    from_menu(nb, "Full screen")
+    toggle_full_screen(nb)
 
     nb.click_on("[data-do=write]")
     expect(nb.locator("[name=seat]")).to_be_focused()
@@ -63,4 +63,4 @@ def test_viewer_types_a_write_and_a_stale_read_and_heals_the_partition_in_full_s
         "cluster['b'].group.query(1, 'weak')",
         "cluster.heal()",
     ]
-    from_menu(nb, "Full screen")
+    toggle_full_screen(nb)
