@@ -106,3 +106,35 @@ def test_bug_is_reported_even_if_an_earlier_run_could_not_test_the_solution():
     solution = flushing(mistakes.ForgetsWhatItAccepted, 0.02, min_age=0.01)
     (part,) = check(solution, written_runs.old_proposal, written_runs.restarts).parts
     assert "was chosen before the crash" in part.text and not part.missed
+
+
+def test_direct_paxos_that_needs_an_extra_round_trip_is_graded_as_it_is():
+    class LearnsFromAnEcho(Paxos):
+        def on_chosen(self, sender, value):
+            if sender != self.id and self.chosen is None:
+                self.send(sender, "chosen", value=value)
+                super().on_chosen(sender, value)
+
+    assert groupkit.run(find_reply_timers, LearnsFromAnEcho) == ()
+
+
+def test_paxos_with_delays_that_needs_more_than_a_majority_is_graded_as_it_is():
+    assert groupkit.run(find_reply_timers, handling_late(mistakes.AsksAll, 0.002)) == ()
+
+
+def test_node_handles_its_messages_to_itself_before_a_timer_fires_early():
+    class NotesFirst(Paxos):
+        noted = False
+
+        def on_accept(self, sender, number, value):
+            self.send(self.id, "note")
+            self.after(0.002, self.store, sender, number, value)
+
+        def on_note(self, sender):
+            self.noted = True
+
+        def store(self, *message):
+            assert self.noted
+            super().on_accept(*message)
+
+    assert check(NotesFirst, written_runs.old_proposal)
