@@ -10,7 +10,8 @@ stopped clocks. There are three outcomes:
 - The solution needs the acceptors' clocks, and firing timers early does not help, for example because it waits for
   ``self.now`` to pass a deadline. The runs that stop clocks are inconclusive, so the solution is not graded.
 
-A bug that depends on the delay itself can only be found by the runs that leave the clocks running.
+A bug that depends on the delay itself can only be found by the runs that leave the clocks running. A timer that the
+probe never sees, such as one that only delays refusals, is still held back.
 """
 
 from __future__ import annotations
