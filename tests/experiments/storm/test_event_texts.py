@@ -164,3 +164,8 @@ def test_equal_requests_between_repeated_timers_are_not_merged():
 def test_repeated_timers_that_change_the_state_are_not_merged():
     events = [Event(time, ["a"], lambda: "timer tick", changes=[lambda: "leader"], timer="tick") for time in range(5)]
     assert list(without_repeats(events)) == events
+
+
+def test_timer_that_sends_a_message_to_its_own_peer_only_twice_is_listed_twice():
+    events = [Event(time, ["a"], lambda: "timer retry", timer="retry", folded_messages=1) for time in range(2)]
+    assert list(without_repeats(events)) == events
