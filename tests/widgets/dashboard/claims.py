@@ -61,6 +61,8 @@ def pattern_of(text):
 def text_of(command):
     if command is BLANK:
         return "an empty entry"
+    if isinstance(command, str):
+        return f"“{command}”"
     return f"+{command.n}" if hasattr(command, "n") else command_text(command)
 
 
@@ -512,7 +514,9 @@ class Truth:
                 lambda who, text: is_sent(who, 0, text)
             ),
             f"So {leader} adds (an empty entry), to replace (.+)": (
-                lambda new, text: model[-1][1] == new and any(describes(text, own) for own in surplus.values())
+                lambda new, text: any(
+                    describes(new, missing[one][:1]) and describes(text, surplus[one]) for one in peers
+                )
             ),
             "The logs agree again": lambda: each(it, is_level),
             f"Next, @ must learn from {leader} what is committed": (

@@ -2,6 +2,9 @@
 
 from itertools import combinations
 
+from matplotlib.font_manager import FontProperties
+from matplotlib.textpath import text_to_path
+
 from groupkit import Node
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
@@ -52,6 +55,9 @@ def check_labels(shapes):
     boxes = []
     for shape in (shape for shape in shapes if "text" in shape):
         width = 0.6 * shape["size"] * len(shape["text"])
+        if shape["x"] == 0:  # A lane's name has a fixed margin, so measure it in a wide font, DejaVu Sans.
+            font = FontProperties(family="DejaVu Sans", size=shape["size"])
+            width, _, _ = text_to_path.get_text_width_height_descent(shape["text"], font, ismath=False)
         left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
         boxes.append((left, left + width, shape["y"], shape["size"], shape["text"]))
     for a, b in combinations(boxes, 2):

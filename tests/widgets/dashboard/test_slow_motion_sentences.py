@@ -130,7 +130,8 @@ def watch_a_viewer(seed, degrades=False):
 
 @pytest.mark.slow
 # In seed 107, the leader appends an entry during a snapshot. In seed 188, only one of two peers refuses a check.
-@pytest.mark.parametrize("seed", sorted({*seeds(14), 107, 188}))
+# In seed 55, a write follows the empty entry that replaces a follower's surplus.
+@pytest.mark.parametrize("seed", sorted({*seeds(14), 55, 107, 188}))
 def test_slow_motion_captions_stay_true_while_a_user_injects_faults_and_sends_requests(seed):
     assert watch_a_viewer(seed).checked > 20
 
