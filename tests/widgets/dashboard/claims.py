@@ -10,7 +10,6 @@ from functools import cache
 from itertools import pairwise
 
 from groupkit.plain import BLANK
-from groupkit.timeline.short_texts import command_text
 from tests.widgets.dashboard import claims_of_calls, claims_of_writes
 
 PEERS = r"((?:[a-z], )*[a-z] and [a-z]|\d+ peers|[a-z])"
@@ -61,9 +60,7 @@ def pattern_of(text):
 def text_of(command):
     if command is BLANK:
         return "an empty entry"
-    if isinstance(command, str):
-        return f"“{command}”"
-    return f"+{command.n}" if hasattr(command, "n") else command_text(command)
+    return f"+{command.n}" if hasattr(command, "n") else claims_of_writes.caption_text(command)
 
 
 def describes(text, entries):

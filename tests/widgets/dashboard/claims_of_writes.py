@@ -18,6 +18,10 @@ ENDINGS = {  # A pattern for each of the five ways in which a write can end.
 }
 
 
+def caption_text(command):
+    return f"“{command}”" if isinstance(command, str) else command_text(command)
+
+
 def endings_in(captions):
     return {name for name, pattern in ENDINGS.items() if any(re.search(pattern, caption) for caption in captions)}
 
@@ -25,7 +29,7 @@ def endings_in(captions):
 def of_writes(truth):
     """Finds the latest command that the caption mentions, and returns the checks for its last two writes."""
     calls = [row for row in truth.cluster.recorder.rows if row[1] in ("command", "call") and row[4] == "submitted"]
-    calls = [(time, at, number, command_text(commands[-1])) for time, _, at, number, _, (_, commands) in calls]
+    calls = [(time, at, number, caption_text(commands[-1])) for time, _, at, number, _, (_, commands) in calls]
     for *_, text in reversed(calls):
         if re.search(rf"(?<![\w+])(?<!term )(?<!of )(?<!only )(?<!into ){re.escape(text)}(?!\w| of \d)", truth.caption):
             writes = [Write(truth, *call) for call in [call for call in calls if call[-1] == text][-2:]]
@@ -46,7 +50,7 @@ class Write:
                 for index, (term, command, _) in enumerate(row[4], row[3]):
                     if row[0] < time:
                         of_others.add((index, term))
-                    elif command_text(command) == text and (index, term) not in of_others:
+                    elif caption_text(command) == text and (index, term) not in of_others:
                         self.writers.setdefault((index, term), row[2])
 
         self.committed = [entry for entry in self.writers if self.is_in(truth.committed_log, entry)]
@@ -74,7 +78,7 @@ class Write:
             (number, dst, one.term)
             for number, sent, _, src, dst, one in self.truth.cluster.recorder.messages
             if sent >= self.time and src == self.at and one.kind == "forward"
-            if any(command_text(command) == self.text for _, command, _ in one.commands)
+            if any(caption_text(command) == self.text for _, command, _ in one.commands)
         ]
 
     def flying_forwards(self):

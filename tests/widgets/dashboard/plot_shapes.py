@@ -55,10 +55,10 @@ def check_labels(shapes):
     boxes = []
     for shape in (shape for shape in shapes if "text" in shape):
         width = 0.6 * shape["size"] * len(shape["text"])
-        if shape["x"] == 0:  # A lane's name has a fixed margin, so measure it in a wide font, DejaVu Sans.
+        left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
+        if left == 0:  # The estimate for a lane's name can exceed the fixed margin, so measure it in a wide font.
             font = FontProperties(family="DejaVu Sans", size=shape["size"])
             width, _, _ = text_to_path.get_text_width_height_descent(shape["text"], font, ismath=False)
-        left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
         boxes.append((left, left + width, shape["y"], shape["size"], shape["text"]))
     for a, b in combinations(boxes, 2):
         assert abs(a[2] - b[2]) >= min(11, a[3], b[3]) or a[1] <= b[0] or b[1] <= a[0], (a, b)
