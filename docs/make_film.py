@@ -3,7 +3,7 @@
     python docs/make_film.py [file]
 
 It shows a live plot and a dashboard in headless Chromium. The script advances the wall clocks of the cluster and of the
-browser in lockstep, so a slow computer makes the same film.
+browser in lockstep, so a slow computer makes the same film. It fails if the page shows an error.
 """
 
 import asyncio
@@ -11,6 +11,7 @@ import io
 import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from playwright.sync_api import Page, sync_playwright
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, TimelinePlot
 from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
+from tests.browser.shown_errors import screenshot_without_errors
 from tests.fake_time import WallLoop
 
 WIDTH, HEIGHT = 920, 620  # pixels
@@ -84,6 +86,11 @@ class Kernel:
         sent, self.sent = self.sent, []
         return json.loads(json.dumps(sent))
 
+    async def stop(self) -> None:
+        for widget in self.widgets:
+            widget.close()
+        await self.cluster.close()
+
 
 class Camera:
     """Connects a page to a kernel, and takes the pictures. The kernel needs its own thread, next to Playwright."""
@@ -94,6 +101,9 @@ class Camera:
         self.pictures: list[Image.Image] = []
         self.pointer = (300.0, 600.0)
 
+        page.clock.install(time=0)
+        page.set_content('<!DOCTYPE html><body><div id="pointer"></div></body>')
+        page.clock.pause_at(3600)
         states = self.in_kernel(self.kernel.start())
         page.add_style_tag(content=states[0]["_css"] + STYLE)
         page.evaluate(MOUNT, states)
@@ -102,11 +112,15 @@ class Camera:
     def in_kernel(self, coroutine: Any) -> Any:
         return self.thread.submit(self.loop.run_until_complete, coroutine).result()
 
+    def close(self) -> None:
+        self.in_kernel(self.kernel.stop())
+        self.loop.close()
+
     def record(self, count: int = 1) -> None:
         for _ in range(count):
             self.page.evaluate(DELIVER, self.in_kernel(self.kernel.step(self.page.evaluate("requests.splice(0)"))))
             self.page.clock.run_for(MILLISECONDS)
-            self.pictures.append(Image.open(io.BytesIO(self.page.screenshot())).convert("RGB"))
+            self.pictures.append(Image.open(io.BytesIO(screenshot_without_errors(self.page))).convert("RGB"))
 
     def click(self, x: float, y: float) -> None:
         """Moves the visible pointer to this point, and clicks there."""
@@ -158,10 +172,8 @@ def main(path: Path) -> None:
         flags = [*CHROMIUM_FLAGS, "--disable-lcd-text"]  # Coloured edges of letters would use up the palette.
         browser = playwright.chromium.launch(executable_path=find_chromium(), args=flags)
         page = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT})
-        page.clock.install(time=0)
-        page.set_content('<!DOCTYPE html><body><div id="pointer"></div></body>')
-        page.clock.pause_at(3600)
-        pictures = film(Camera(page, thread))
+        with closing(Camera(page, thread)) as camera:
+            pictures = film(camera)
         browser.close()
     frames = with_one_palette(pictures)
     frames[0].save(path, save_all=True, append_images=frames[1:], duration=MILLISECONDS, loop=0, optimize=True)

@@ -2,7 +2,8 @@
 
     python docs/make_screens.py [folder]
 
-Time passes between the cells and clicks, so the pictures differ a little each time.
+Time passes between the cells and clicks, so the pictures differ a little each time. The script fails if a
+page shows an error.
 """
 
 import re
@@ -14,6 +15,7 @@ from playwright.sync_api import sync_playwright
 
 from tests.browser.lab import Lab
 from tests.browser.notebook import Notebook
+from tests.browser.shown_errors import screenshot_without_errors
 
 DOCS = Path(__file__).parent
 CELLS = [
@@ -55,7 +57,7 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
     notebook.locator(".gk-card [aria-current=step]").wait_for()
     lab.page.wait_for_timeout(1000)  # the values of the peers arrive
     lab.page.mouse.move(0, 0)
-    lab.page.screenshot(path=path)
+    screenshot_without_errors(lab.page, path=path)
 
 
 def own_widgets(lab: Lab, path: Path) -> None:
@@ -73,7 +75,7 @@ def own_widgets(lab: Lab, path: Path) -> None:
     lab.page.wait_for_timeout(15_000)  # the plot is drawn after a pause, which is longer on a busy computer
     box = notebook.locator(".widget-vbox").bounding_box()
     assert box
-    lab.page.screenshot(path=path, clip={**box, "width": 600})
+    screenshot_without_errors(lab.page, path=path, clip={**box, "width": 600})
 
 
 def live_plots(lab: Lab, path: Path) -> None:
@@ -83,7 +85,7 @@ def live_plots(lab: Lab, path: Path) -> None:
     notebook = lab.open(lab.write("plots.ipynb", [first_cell("widgets.md"), later]))
     notebook.run_all()
     lab.page.wait_for_timeout(3000)  # the last frame arrives
-    notebook.locator(".gk").screenshot(path=path)
+    screenshot_without_errors(notebook.locator(".gk"), path=path)
 
 
 def dashboard(lab: Lab, path: Path) -> None:
@@ -98,7 +100,7 @@ def dashboard(lab: Lab, path: Path) -> None:
     picture = notebook.locator(".gk[data-leader]:not([data-leader=''])")
     picture.wait_for()
     lab.page.wait_for_timeout(3000)  # the last frame arrives
-    picture.screenshot(path=path)
+    screenshot_without_errors(picture, path=path)
 
 
 def machine(lab: Lab, path: Path) -> None:
@@ -123,7 +125,7 @@ Dashboard(cluster, show="state")
     notebook = lab.open(lab.write("machine.ipynb", [first_cell("machines.md"), partition]))
     notebook.run_all()
     notebook.wait_text(".gk-state-panel", "values differ")
-    notebook.locator(".gk[data-state=waiting]").screenshot(path=path)
+    screenshot_without_errors(notebook.locator(".gk[data-state=waiting]"), path=path)
 
 
 def stepper(lab: Lab, path: Path) -> None:
@@ -134,7 +136,7 @@ def stepper(lab: Lab, path: Path) -> None:
     notebook.run_all()
     notebook.wait_text(".gk-stepper", "vote granted")
     lab.page.wait_for_timeout(1000)
-    notebook.locator(".gk-stepper").screenshot(path=path)
+    screenshot_without_errors(notebook.locator(".gk-stepper"), path=path)
 
 
 def main(folder: Path) -> None:

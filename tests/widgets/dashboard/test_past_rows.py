@@ -12,9 +12,10 @@ from groupkit import Cluster, Counter, run
 from groupkit.timeline.analysis.timers import with_timers
 from groupkit_widgets.dashboard import past, updates
 from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.helpers import virtual
 from tests.page import Page
 from tests.timeline.analysis.link_states import seen as links_seen
-from tests.widgets.dashboard.wire import wired
+from tests.widgets.dashboard.wire import click, wired
 
 
 async def run_with_faults():
@@ -194,3 +195,13 @@ def test_newly_opened_dashboard_gets_an_old_message_in_flight_and_the_time_from_
         assert [one[0] for one in frame["late"]] == [slow] and frame["oldest"] == 0.0
 
     run(main, seed=3)
+
+
+@virtual
+async def test_headline_query_treats_null_like_an_omitted_field():
+    cluster, _, wire = wired(pace=float("inf"))
+    await cluster.clock.advance(10)
+    cluster.clock.pause()
+    omitted = await click(wire, "headline", time=1)
+    null = await click(wire, "headline", time=1, until=None, since=None)  # A host may send `undefined` as null.
+    assert null.get("headline") == omitted["headline"] and omitted["headline"]["texts"]
