@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from matplotlib.axes import Axes
 from matplotlib.figure import FigureBase
 
+from groupkit.internal.arguments import require
 from groupkit.pictures.figure.layers import Layers
 from groupkit.pictures.figure.layout import Layout
 from groupkit.pictures.figure.value_lane import last_texts, number_text, value_range, value_shapes, value_ticks
@@ -24,7 +25,6 @@ from groupkit.plot.request import Size, parse_request
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.value_lines import ShownNumber, lines_between, peer_values
 from groupkit.timeline.shown_values import restored
-from groupkit.timeline.value_frame import check_arguments
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
@@ -85,6 +85,9 @@ def values(
     >>> await cluster.clock.advance(8)
     >>> ax = plot.values(cluster.timeline, "value")
     """
+    require("pandas")
+    from groupkit.timeline.value_frame import check_arguments  # It imports pandas, which the other plots do not need.
+
     request = parse_request(timeline, "", ax, start, end, around, figsize, closeups=False, fold=None, headline=headline)
     check_arguments(timeline, name, key)
     number = ShownNumber(name, key)

@@ -110,3 +110,24 @@ def test_core_works_without_pandas_and_matplotlib_and_errors_say_what_to_install
         frames.format("matplotlib"),
         "plot() needs matplotlib: pip install matplotlib",
     ], answer.stderr
+
+
+PLOT_OF_A_RUN = """
+import sys
+from groupkit import Cluster, run
+
+async def main():
+    async with Cluster(3) as cluster:
+        await cluster.clock.advance(3)
+    cluster.timeline.plot()
+
+run(main)
+print("pandas" in sys.modules)
+"""
+
+
+@pytest.mark.slow
+def test_plot_of_a_run_does_not_import_pandas():
+    command = [sys.executable, "-c", PLOT_OF_A_RUN]
+    answer = subprocess.run(command, capture_output=True, text=True, cwd=tree.ROOT, timeout=600)
+    assert answer.stdout == "False\n", answer.stderr

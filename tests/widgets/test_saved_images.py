@@ -17,7 +17,7 @@ from IPython.core.formatters import DisplayFormatter
 from groupkit import Cluster, Counter, Timeline
 from groupkit.cluster.replays import fork_description
 from groupkit_widgets import Dashboard, Logs, Replay, TimelinePlot, saved
-from groupkit_widgets.dashboard import saved_moment, timeline_plot
+from groupkit_widgets.dashboard import saved_moment, static_image, timeline_plot
 from groupkit_widgets.dashboard.explanation import Explanation
 from tests.fake_time import in_wall_time
 
@@ -128,6 +128,7 @@ def test_images_are_redrawn_equally_often_and_take_under_five_percent_of_the_tim
     wall = SimpleNamespace(now=1000.0, monotonic=lambda: wall.now)
     monkeypatch.setattr(saved_moment, "time", wall)
     monkeypatch.setattr(saved_moment, "cpu_time", wall.monotonic)
+    monkeypatch.setattr(static_image, "progress_of", lambda network: wall.now)  # as if the run changed all the time
     drawn = []
 
     def draw(widget):
@@ -299,3 +300,41 @@ def test_widget_in_colab_publishes_no_separate_output_for_its_static_image(shell
     asyncio.run(main())
     gc.collect()
     assert not shell.outputs
+
+
+@pytest.mark.parametrize("kind", [Dashboard, TimelinePlot])
+def test_static_image_is_redrawn_after_a_cell_only_if_it_may_have_changed(shell, kind):
+    async def main(loop):
+        cluster = Cluster(3, machine=Counter, seed=2)
+        cluster.clock.pause()
+        await cluster.clock.advance(4)
+        widget, drawings = kind(cluster), []
+        draw = widget._still
+        widget._still = lambda: drawings.append(None) or draw()
+        widget._ipython_display_()
+
+        def check_one_redraw():
+            drawings.clear()
+            end_cell(shell)
+            end_cell(shell)
+            assert len(drawings) == 1
+            text, svg = draw()
+            assert widget._drawn["text/plain"] == text
+            assert base64.b64encode(svg.encode()).decode() in widget._drawn["text/html"]
+
+        await cluster.clock.advance(0.001)
+        check_one_redraw()
+        cluster.kill("a")
+        check_one_redraw()
+        if kind is TimelinePlot:
+            for trait, value in {"title": "A crash", "window": (1, 4), "time": 3}.items():
+                setattr(widget, trait, value)
+                check_one_redraw()
+        else:
+            for time in (3, 2, None):
+                widget._receive({"do": "look", "time": time})
+                check_one_redraw()
+        await cluster.close()
+        check_one_redraw()
+
+    in_wall_time(main)

@@ -137,3 +137,17 @@ def test_slow_page_reaches_the_same_state_as_a_new_page_from_fewer_updates(monke
         assert page.led and (page.led, page.down, page.bands) == (new.led, new.down, new.bands)
 
     run(main, seed=seed)
+
+
+def test_widget_ticks_less_often_while_the_clock_is_paused_and_nothing_changes(monkeypatch):
+    async def main():
+        kernel, delays = Kernel(monkeypatch, "one"), []
+        kernel.widget._tick_later = delays.append
+        kernel.cluster.clock.pause()
+        await kernel.tick()
+        kernel.widget._tick()
+        kernel.cluster.kill("a")
+        kernel.widget._tick()
+        return [delay == live_widget.WAITING_INTERVAL for delay in delays]
+
+    assert run(main) == [False, True, False]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import weakref
 from typing import TYPE_CHECKING
 
 from groupkit import Counter
@@ -27,6 +28,13 @@ MAX_CHANGES_IN_ROWS = 60  # With more faults and elections than this, the peers'
 MAX_PEERS = 26  # The maximum number of peers that the text lists.
 # The charts for ``CommitPlot`` and ``Leadership``, keyed by the ``parts`` of these widgets.
 TALL_CHARTS: dict[tuple[str, ...], static.ChartKind] = {("timeline",): "tall", ("leadership",): "roles"}
+
+
+def progress_of(network: Network) -> tuple[object, ...]:
+    """Returns a value that changes whenever anything happens in ``network``. It does not keep the network alive."""
+    recorder = network.recorder
+    counts = recorder.events(), recorder.count, len(recorder.inputs)
+    return weakref.ref(network), recorder.now(), counts, network.view(wires=False)["ended"]
 
 
 def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = None) -> str:
