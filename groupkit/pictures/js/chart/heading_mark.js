@@ -6,6 +6,8 @@ import { pill } from "../base/shapes.js";
 /** @import {View} from "./chart_view.js" */
 /** @import {Shape} from "../base/shapes.js" */
 
+export const HEADING_MARK_TEXT = "The blue band marks the period that the heading describes";
+
 /**
  * Returns a tint that ends in a bar at `axis`. Draw it first, so that it does not change the colours of the chart.
  * @type {(left: number, top: number, right: number, axis: number) => Shape[]}

@@ -21,13 +21,11 @@ export class LabelRoom {
   /**
    * @param {View} view
    * @param {Strip} strip
-   * @param {number} most the maximum number of labels
    */
-  constructor({ time, measure }, strip, most) {
+  constructor({ time, measure }, strip) {
     this.time = time;
     this.measure = measure;
     this.strip = strip;
-    this.most = most;
   }
 
   /** @param {Point[]} corners the vertices of a line that labels must not cover */
@@ -97,7 +95,6 @@ export class LabelRoom {
   /** @param {LabelBox} box */
   #isFree({ left, right, y }) {
     const { time, strip } = this;
-    if (this.boxes.length >= this.most) return false;
     if (left < time.first + 2 || right > time.last + 2 || y < strip.top + 5 || y > strip.bottom - 4) return false;
     if (this.points.some(([a, b]) => left - 2 < a && a < right + 2 && Math.abs(b - y) < 6.5)) return false;
     return !this.boxes.some((other) => left - 7 < other.right && other.left < right + 7 && Math.abs(other.y - y) < 12);

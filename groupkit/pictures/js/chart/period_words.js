@@ -1,9 +1,10 @@
 // The words around the headline of a live chart that shows a part of a long run (see run/framing.js): how long ago that
 // was, and the notes about problems outside that part. Times are in virtual seconds.
 
+import { lengthOf } from "../base/shapes.js";
 import { contains } from "../run/periods.js";
 
-/** @import {Band, Content} from "./chart_layout.js" */
+/** @import {Band, Bar, Content} from "./chart_layout.js" */
 /** @import {Incident, Period} from "../run/periods.js" */
 
 /** @type {(seconds: number, hasEnded: boolean) => string} Returns a text such as "3 min ago". */
@@ -15,13 +16,31 @@ export function ageText(seconds, hasEnded) {
 }
 
 /**
- * Returns the time from which the age of a period is counted: the start of its incident, or else its own end. A zoom
- * therefore gives an incident the same age as the view that it came from.
- * @type {(period: Period, incidents: Incident[]) => number}
+ * Returns the time from which the age of a period is counted. Readers take the age to be that of the event in the
+ * headline, so this is the start of the longest outage, or else of the last fault, or else of the incident. A period in
+ * which none of these begins is dated by its end.
+ * @type {(period: Period, run: {incidents: Incident[], bands: Band[], faults: Bar[]}) => number}
  */
-export function dateOf(period, incidents) {
-  const candidates = period.incident ? [period.incident] : incidents;
-  return candidates.findLast(({ start }) => contains(period, start))?.start ?? period.high;
+export function dateOf(period, { incidents, bands, faults }) {
+  const beginsInside = (/** @type {{start: number}} */ { start }) => contains(period.focus ?? period, start);
+  const outages = bands.filter((band) => band.look === "outage" && beginsInside(band));
+  const longest = outages.sort((one, other) => lengthOf(other) - lengthOf(one)).at(0);
+  const lastFault = faults
+    .filter(beginsInside)
+    .sort((one, other) => other.start - one.start)
+    .at(0);
+  const incident = (period.incident ? [period.incident] : incidents).findLast(beginsInside);
+  return (longest ?? lastFault ?? incident)?.start ?? period.high;
+}
+
+/**
+ * Splits a headline around its words `red`. During an outage, a headline that lacks such words is red as a whole.
+ * @type {(text: string, red: string, isStopped: boolean) => [before: string, red: string, after: string]}
+ */
+export function redPartOf(text, red, isStopped) {
+  const start = red ? text.indexOf(red) : -1;
+  if (start >= 0) return [text.slice(0, start), red, text.slice(start + red.length)];
+  return isStopped ? ["", text, ""] : [text, "", ""];
 }
 
 /**

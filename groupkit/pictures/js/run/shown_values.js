@@ -21,7 +21,8 @@ const TIME_RESOLUTION = 1e-6;
 const MAX_TIMES = 3000; // With more changes in a period, its lines are sampled.
 
 export class ShownValues {
-  chosen = ""; // The label of the number to draw. Any other text selects the default.
+  /** @type {string | null} The choice on this page. */
+  #chosen = null;
   /** @type {Data} */
   #data = { numbers: [], names: [], start: 0, exact: 0, peers: {} };
   /** @type {Range | null} The last request. It is not repeated, even if it has failed. */
@@ -34,6 +35,21 @@ export class ShownValues {
   /** @param {Store} store */
   constructor(store) {
     this.store = store;
+  }
+
+  /**
+   * The label of the number to draw. Any other text selects the default. The kernel remembers it for a new page.
+   * @returns {string | null} null if the user has not chosen yet
+   */
+  get chosen() {
+    return this.#chosen ?? this.store.meta.curve ?? null;
+  }
+
+  /** @param {string} label */
+  choose(label) {
+    this.#chosen = label;
+    this.store.version += 1;
+    if (this.store.isLive) this.store.send({ do: "curve", label });
   }
 
   get numbers() {

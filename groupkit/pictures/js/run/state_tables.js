@@ -46,6 +46,11 @@ export class StateTables {
     this.isTabOpen = null;
   }
 
+  // Whether the widget has a *State* tab. A ring on its own and a recording have none.
+  get hasTab() {
+    return this.isTabOpen !== null;
+  }
+
   /** @param {boolean} open */
   reportTab(open) {
     const wasOpen = this.isTabOpen;
