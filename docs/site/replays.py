@@ -4,7 +4,8 @@ In JupyterLab, the dashboard stays beside the text, which describes it as it is 
 So ``conf.py`` adds a call of ``show_snapshots`` after each cell. A replay of a whole run would answer later questions,
 so ``show_replays`` adds the replays at the end of the lesson.
 
-Nobody can click a choice on the site, so the answer to each ``Predict`` question is folded.
+Nobody can click a choice on the site, so the answer to each ``Predict`` question is marked, and ``folded_answers.py``
+folds it.
 """
 
 import json
@@ -100,12 +101,12 @@ def show_control(widget):
         display(HTML(f"<p><kbd>{escape(text)}</kbd> (this widget works only in a running notebook)</p>"))
 
 
-def show_folded(question, output):
-    display(HTML(f"<details><summary>Answer</summary>{output['text/html']}</details>"))
+def show_answer(question, output):
+    display(HTML(f'<div class="gk-answer">{output["text/html"]}</div>'))
 
 
 ipywidgets.Widget._ipython_display_ = show_control
 TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
-Predict._display_answer = show_folded
+Predict._display_answer = show_answer
 SavedWidget._ipython_display_ = lambda widget: displayed.append(widget)
 Replay._ipython_display_ = lambda replay: display(page(replay))

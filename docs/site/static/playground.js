@@ -8,7 +8,7 @@ if (box) {
   box.append(text);
   const worker = new Worker(new URL("worker.js", import.meta.url), { type: "module" });
   const listeners = [];
-  worker.onerror = () => (text.textContent = "The live cluster could not be loaded, so this is a recording.");
+  worker.onerror = () => (text.textContent = "The live cluster could not be loaded, so this is a screenshot.");
   worker.onmessage = async ({ data }) => {
     if (data.progress) bar.value = data.progress;
     else if (data.message) for (const listener of listeners) listener(JSON.parse(data.message));
