@@ -21,6 +21,8 @@ OWNERS = {
 PACKAGES = ("groupkit", "groupkit_widgets", "groupkit.check")
 # A method of these classes is often mentioned on its own, as in "`heal` repairs all links".
 MAIN_CLASSES = ("Cluster", "Network", "Group", "Timeline")
+# On its own, each of these names can also mean a column, a parameter, a widget's part, or a class of dask.
+AMBIGUOUS = {"Client", "at", "faults", "feed", "history", "last", "link", "log_position", "messages", "role", "save"}
 ARGUMENTS = re.compile(r"\([^()]*\)|\[[^\[\]]*\]")
 
 
@@ -37,6 +39,8 @@ def find_entry(code: str, kinds: dict[str, str]) -> str | None:
     ``kinds`` maps the full name of each entry to its kind, such as "class" or "method".
     """
     *owners, name = dotted_name(code)
+    if not owners and name in AMBIGUOUS:
+        return None
     for package in PACKAGES:
         entry = ".".join([package, *owners, name])
         # Without parentheses, a word such as `storm` or `run` may be a variable.
@@ -68,7 +72,8 @@ def add_links(app, doctree, page):
     is_guide = page == app.config.root_doc or re.fullmatch(r"docs/[\w-]+", page)
     if not is_guide:
         return
-    entries = {name: entry for name, entry in app.env.domains["py"].objects.items() if not entry.aliased}
+    documented = app.env.domains["py"].objects
+    entries = {name: entry for name, entry in documented.items() if not entry.aliased and entry.objtype != "module"}
     kinds = {name: entry.objtype for name, entry in entries.items()}
     linked = set()
     for code in list(doctree.findall(nodes.literal)):

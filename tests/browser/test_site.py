@@ -66,6 +66,12 @@ def check_pages(site):
     lesson = (site / "notebooks" / "01_first_group.html").read_text(encoding="utf-8")
     assert lesson.index('<div class="gk-run">') > lesson.rindex("<summary>Answer"), "a replay would answer questions"
     assert "IntSlider(value" not in lesson and "VBox(children" not in lesson
+    answers = re.findall(r'<details class="gk-folded">.*?</details>', lesson, flags=re.DOTALL)
+    assert any('class="gk-snapshot"' in answer for answer in answers), "a snapshot is folded with its answer"
+    quickstart = (site / "docs" / "quickstart.html").read_text(encoding="utf-8")
+    assert "reference/groups.html#groupkit.Group.execute" in quickstart
+    gallery = (site / "docs" / "gallery.html").read_text(encoding="utf-8")
+    assert gallery.count("image-reference") == gallery.count('src="../_images/') > 0
     for path in site.rglob("*.html"):
         loaded = re.findall(r'<(?:script|link|img)[^>]+(?:src|href)="(https?:[^"]+)', path.read_text(encoding="utf-8"))
         assert not loaded, f"{path.name} loads {loaded} from elsewhere"
@@ -81,6 +87,7 @@ def check_lesson(page, address, site):
     """The first two snapshots show the cluster before and after its election."""
     page.goto(f"{address}/notebooks/01_first_group.html")
     before, after = page.locator(".gk-snapshot").all()[:2]
+    page.locator(".gk-folded > summary").first.click()
     for snapshot in (before, after):
         snapshot.scroll_into_view_if_needed()
         snapshot.locator(".gk [data-peer=a]").first.wait_for(state="attached")  # its buttons are hidden

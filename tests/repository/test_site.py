@@ -61,3 +61,44 @@ asyncio.run(main())
 """
     done = subprocess.run([sys.executable, "-c", program], cwd=tree.ROOT, capture_output=True, text=True, timeout=120)
     assert done.stdout == "full\n", done.stderr
+
+
+ENTRIES = {
+    "groupkit.Cluster": "class",
+    "groupkit.Cluster.when": "method",
+    "groupkit.Group.when": "method",
+    "groupkit.Group.execute": "method",
+    "groupkit.Group.feed": "method",
+    "groupkit.Network.kill": "method",
+    "groupkit.When.leader_changed": "method",
+    "groupkit.Storm.harm": "attribute",
+    "groupkit.storm": "function",
+    "groupkit.plot.roles": "function",
+    "groupkit_widgets.Dashboard": "class",
+}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    ("code", "entry"),
+    [
+        ("Cluster(5, rules=Rules(pre_vote=False))", "groupkit.Cluster"),
+        ("Dashboard", "groupkit_widgets.Dashboard"),
+        ("cluster.kill(cluster.leader())", "groupkit.Network.kill"),
+        ('cluster["c"].group.when()', "groupkit.Group.when"),
+        ("await group.when().leader_changed()", "groupkit.When.leader_changed"),
+        ("execute", "groupkit.Group.execute"),
+        ("group.feed", "groupkit.Group.feed"),
+        ("storm(3)", "groupkit.storm"),
+        ("plot.roles", "groupkit.plot.roles"),
+        ("storm", None),
+        ("when()", None),
+        ("feed", None),
+        ("harm", None),
+        ("process.kill()", None),
+    ],
+)
+def test_inline_code_is_linked_to_the_reference_only_if_its_entry_is_clear(code, entry):
+    from reference_links import find_entry  # in docs/site; it imports Sphinx, which is slow
+
+    assert find_entry(code, ENTRIES) == entry

@@ -21,8 +21,10 @@ if (box) {
         send: (content) => worker.postMessage(JSON.stringify(content)),
       };
       const { default: dashboard } = await import("./dashboard.min.js");
-      box.replaceChildren();
-      dashboard.render({ model, el: box });
+      const view = document.createElement("div");
+      text.textContent = "This cluster runs in your browser. Click a peer to kill it.";
+      box.replaceChildren(text, view);
+      dashboard.render({ model, el: view });
     }
   };
 }
