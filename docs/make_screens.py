@@ -19,10 +19,11 @@ from tests.browser.shown_errors import screenshot_without_errors
 
 DOCS = Path(__file__).parent
 CELLS = [
-    "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7, autopause=True)\ncluster.client(every=0.2)\nDashboard(cluster)",
-    "cluster.kill(cluster.leader())\nawait cluster.when().leader_changed()",
-    "cluster.timeline.plot(figsize=(6, 3.5));",
+    "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, TimelinePlot\n"
+    "cluster = Cluster(5, machine=Counter, seed=7, autopause=True)\ncluster.client(every=0.2)\n"
+    'group = cluster["c"].group\nDashboard(cluster)',
+    "cluster.kill(cluster.leader())\nawait group.when().leader_changed()",
+    "TimelinePlot(cluster)",
 ]
 
 
@@ -44,17 +45,18 @@ def click(notebook: Notebook, button: str, times: int) -> None:
 
 
 def beside_the_cells(lab: Lab, path: Path) -> None:
-    """For the README: kill, await and plot, with the card of the outage in the dashboard's panel."""
-    lab.page.set_viewport_size({"width": 1180, "height": 740})
+    """For the README: kill, await and the live plot, with the card of the outage in the dashboard's panel."""
+    lab.page.set_viewport_size({"width": 1280, "height": 740})
     notebook = lab.open(lab.write("election.ipynb", CELLS))
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
-    notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
     for cell in (1, 2):
+        notebook.locator(".gk[data-state=waiting]").wait_for()
         notebook.run_cell(cell)
-    notebook.outputs()  # waits until they are drawn
+    notebook.wait_text(".gk-result", "killed")
     notebook.click("Explain")
-    notebook.locator(".gk-card [aria-current=step]").wait_for()
+    notebook.locator(".gk-card-steps > button").last.click()
+    lab.page.locator(".jp-Notebook .jp-Cell").nth(1).evaluate("cell => cell.scrollIntoView()")
     lab.page.wait_for_timeout(1000)  # the values of the peers arrive
     lab.page.mouse.move(0, 0)
     screenshot_without_errors(lab.page, path=path)

@@ -55,7 +55,9 @@ class Lecture:
 
     def shows(self, widget, pattern):
         """Waits for a headline, and returns the time range of the chart below it."""
-        expect(widget.locator(".gk-heading strong")).to_contain_text(re.compile(pattern, re.I), timeout=PATIENCE)
+        expect(widget.locator(":is(.gk-heading, .gk-result) > strong")).to_contain_text(
+            re.compile(pattern, re.I), timeout=PATIENCE
+        )
         return tuple(map(float, widget.locator("div.gk-chart").get_attribute("data-window").split()))
 
     def both_show_failover(self, pattern):

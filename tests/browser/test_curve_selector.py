@@ -1,4 +1,4 @@
-"""Tests the buttons that switch a chart between the commits and the numbers in ``shows``."""
+"""Tests the list that switches a chart between the commits and the numbers in ``shows``."""
 
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -25,12 +25,15 @@ def test_selector_of_a_saved_page_switches_the_curve_by_mouse_and_by_keyboard(pa
     with ThreadPoolExecutor() as pool:  # Playwright has an event loop on this thread.
         pool.submit(run, main).result()
     page.goto((tmp_path / "run.html").as_uri())
-    selector, chart = page.get_by_role("group", name="What the curve shows"), page.locator("div.gk-chart")
-    expect(selector.get_by_role("button", pressed=True)).to_have_text("Commits")
+    selector, chart = page.get_by_role("combobox", name="What the curve shows"), page.locator("div.gk-chart")
+    expect(selector.locator("option:checked")).to_have_text("Commits")
 
-    selector.get_by_role("button", name="value").click()
+    chart.press("End")
+    offer = page.get_by_role("button", name="or value")
+    offer.click()
+    expect(offer).to_be_hidden()
     chart.click()
     expect(chart).to_have_attribute("aria-valuetext", re.compile("value is 7 at every peer"))
 
-    selector.get_by_role("button", name="Commits").press("Enter")
+    selector.press("ArrowUp")
     expect(chart).not_to_have_attribute("aria-valuetext", re.compile("value is"))

@@ -58,7 +58,7 @@ def kill_in_slow_motion_and_select_the_numbers(lecture):
 
     period = lecture.shows(lecture.plot, "killed")
     lecture.plot.get_by_text("Select this period").click()
-    expect(lecture.plot).to_have_attribute("data-heading", "window", timeout=PATIENCE)
+    expect(lecture.plot.locator(".gk-plot-panel")).to_have_attribute("data-shows", "window", timeout=PATIENCE)
     assert lecture.run("", "plot.timeline.start, plot.timeline.end") == period
 
 

@@ -62,6 +62,6 @@ TimelinePlot(cluster, layout={"width": "490px"})
 def test_headline_of_the_last_change_is_shortened_rather_than_cut_off(notebook):
     nb = notebook([LATE_OUTAGE], shared=True)
     nb.run_cell(0)
-    headline = nb.page.locator("[data-shows=latest] .gk-heading strong")
+    headline = nb.page.locator(".gk:has(> [data-shows=latest]) .gk-result > strong")
     expect(headline).to_contain_text("killed")
     assert headline.evaluate_all(CLIPPED) == []

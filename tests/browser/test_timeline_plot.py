@@ -72,7 +72,7 @@ class Plot:
         self.root = nb.locator(".gk:has(> .gk-plot-panel)").nth(nth)
         self.chart = self.root.locator("div.gk-chart")
         self.heading = self.root.locator(".gk-heading")
-        self.summary = self.root.locator(".gk-health > strong")  # the large line above a window that has ended
+        self.summary = self.root.locator(".gk-result > strong")
 
     def shows(self, start, end):
         self.root.scroll_into_view_if_needed()
@@ -176,7 +176,7 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.run_cell(5)
     nb.wait_output(5, "counter: 1056")
     nb.wait_text(".gk-badge", r"Clock is\swaiting")
-    end = float(ask(nb, "cluster.clock.now")) - 0.5  # Only a window in the past replaces the health line.
+    end = float(ask(nb, "cluster.clock.now")) - 0.5
     start = float(ask(nb, "float(cluster.timeline.outages().start.iloc[-1])")) - 2
     ask(nb, f"setattr(live_plot, 'window', {(start, end)})")
     plot.root.scroll_into_view_if_needed()
@@ -210,6 +210,13 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     nb.run_cell(0)
     plot = Plot(nb)
     plot.shows(0, 20)
+    expect(plot.root.locator(".gk-health")).to_contain_text(re.compile("leads term 2"), use_inner_text=True)
+    expect(plot.root.locator(".gk-plot-foot")).to_contain_text("Click an outage")
+
+    plot.root.locator(".gk-help").click()
+    expect(plot.root.locator(".gk-legend li").first).to_be_in_viewport(timeout=PATIENCE)
+    expect(plot.chart).to_be_in_viewport(ratio=0.99)
+    plot.root.locator(".gk-help").click()
 
     window = plot.select(12, 4)
     assert ask(nb, "plot.window, plot.time") == f"({window}, inf)"
@@ -226,7 +233,8 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
         plot.chart.press(key)
         plot.shows(*ends)
     assert ask(nb, "plot.window") == "(-10.0, inf)"
-    nb.wait_text(".gk-clock", "now 20.0 s")
+    nb.wait_text(".gk-clock", "at 20.0 s")
+    expect(plot.root.locator(".gk-plot-foot > span")).to_have_text("Double-click to reset")
 
     plot.drag(19, 15, on_axis=True)
     plot.mouse.dblclick(*plot.point(12))
@@ -253,7 +261,7 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
 
     ask(nb, "setattr(plot, 'window', (60, 70)), setattr(plot, 'title', '<b>$1 or $2</b>')")
     plot.shows(60, 70)
-    expect(plot.heading).to_contain_text("still to come")
+    expect(plot.summary).to_contain_text("still to come")
     expect(plot.root.locator(".gk-plot-title")).to_have_text("<b>$1 or $2</b>")
     nb.click("Clear window")
     plot.shows(0, 20)

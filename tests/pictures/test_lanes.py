@@ -3,8 +3,6 @@
 The expected values come from the run's DataFrames, or from the times in a scripted scenario.
 """
 
-from itertools import combinations
-
 import pytest
 
 from groupkit import Cluster, Counter, Rules, run
@@ -13,6 +11,7 @@ from groupkit.timeline.content.times import duration_text
 from tests.page import Page
 from tests.timeline.conftest import Story
 from tests.timeline.outage_scenarios import story
+from tests.widgets.dashboard.plot_shapes import check_labels, texts_of
 
 
 def chart_of(timeline, width=330, height=180, window=None, detailed=False):
@@ -23,8 +22,13 @@ def lanes_of(page):
     return {lane["name"]: lane["pieces"] for lane in page.lanes}
 
 
-def texts_of(shapes):
-    return [shape["text"] for shape in shapes if "text" in shape]
+def fault_pieces(page):
+    return [piece for lane in page.lanes if lane.get("look") == "faults" for piece in lane["pieces"]]
+
+
+def outage_labels(page):
+    labels = [shape for shape in page.shapes if "text" in shape and shape["y"] < 12]
+    return sorted(labels, key=lambda label: label["x"])
 
 
 def stormy(seed):
@@ -45,51 +49,90 @@ def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap
     timeline = stormy(seed)
     outages, faults = timeline.outages(), timeline.faults()
     kills = faults[faults.verb == "kill"]
-    lanes = lanes_of(chart_of(timeline, width=100_000, height=600))  # so wide that no pieces are joined
-    pieces = lanes.get("Outage", [])
-    assert [piece["start"] for piece in pieces] == pytest.approx(list(outages.start), abs=1e-5)
-    assert [piece["texts"] for piece in pieces] == [[duration_text(length)] for length in outages.duration]
-    assert [piece["lasts"] for piece in pieces] == list(outages.open)
+    page = chart_of(timeline, width=100_000, height=600)  # so wide that no pieces are joined
+    labels = outage_labels(page)
+    assert [label["colour"] == "red" for label in labels] == list(outages.open)
+    for label, outage in zip(labels, outages.itertuples(), strict=True):
+        assert duration_text(outage.duration) in label["text"]
+        assert (label["x"] - 74) / 99_929 * timeline.end == pytest.approx(outage.start + outage.duration / 2, abs=0.1)
     for time in (step + 0.123 for step in range(int(timeline.end))):
-        down = sorted(kills[(kills.start <= time) & (time < kills.end)].peer)
-        shown = [piece["texts"][0] for piece in lanes.get("Down", []) if piece["start"] <= time < piece["end"]]
-        assert shown == ([", ".join(down) + " down" if len(down) <= 3 else f"{len(down)} peers"] if down else [])
+        bars = [bar for piece in fault_pieces(page) if piece["start"] <= time < piece["end"] for bar in piece["bars"]]
+        shown = [name for bar in bars if bar["subject"] == "down" for name in bar["members"]]
+        assert sorted(shown) == sorted(kills[(kills.start <= time) & (time < kills.end)].peer)
     for view in {}, {"width": 800, "height": 260}, {"window": (11.3, 27.1), "height": 150, "detailed": True}:
         page = chart_of(timeline, **view)
         assert all(lane["pieces"] for lane in page.lanes)
-        boxes = []
-        for shape in page.shapes:
-            if "text" in shape and (shape["x"], shape["align"]) != (0, "left"):  # the names stand left of the chart
-                width = 0.6 * shape["size"] * len(shape["text"])
-                left = shape["x"] - (width / 2 if shape["align"] == "center" else 0)
-                boxes.append((left, left + width, shape["y"], shape["text"]))
-        for a, b in combinations(boxes, 2):
-            assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
+        check_labels(page.shapes)
+    for height in range(152, 240, 22):
+        assert chart_of(timeline, height=height).curve_height >= 80
 
 
 def test_chart_lanes_have_one_order_whichever_fault_came_first():
-    faults = [lambda c: c.freeze(c.leader()), lambda c: c.kill(c.leader())]
+    faults = [lambda c: c.freeze("a", "b"), lambda c: c.kill("c", "d")]
     for first, second in faults, faults[::-1]:
-        names = lanes_of(chart_of(story(10, first, 20, second, end=30), height=400))
-        expected = ["Leader", "Outage", "Down", "Frozen"]
-        assert [name for name in names if name in expected] == expected
+        timeline = story(10, first, 12, lambda c: c.recover(), 14, first, 16, second, end=30)
+        names = lanes_of(chart_of(timeline, height=400, width=100))
+        assert list(names) == ["Leader", "Down", "Frozen"]
 
 
 def test_held_chart_draws_its_total_large_only_if_the_ring_shows_the_same_number():
     data = whole_run(story(1, lambda c: c.client(every=1), end=30))
-    for ring_time, is_large in (5, False), (15, True), (30, False):
-        page = Page({**data, "chart": [10, 20, 330, 180, False, ring_time, True]})
-        assert any(shape.get("size", 0) > 11 for shape in page.plot) == is_large
+    for ring_time, is_large in (5, False), (20, True), (30, False):
+        page = Page({**data, "chart": [10, 20, 600, 180, False, ring_time, True]})
+        assert any(shape.get("size", 0) > 11 for shape in page.shapes) == is_large
 
 
-def test_chart_draws_different_kinds_of_fault_in_one_row_only_if_its_height_is_small():
+def test_chart_draws_simultaneous_faults_in_one_row_only_if_its_height_is_small():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
-    high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
-    assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [
-        ["c frozen"],
-        ["c isolated"],
-    ]
-    assert [piece["texts"][0] for piece in low["Faults"]] == ["c frozen", "c frozen; c isolated"]
+    high, low = (
+        [[piece["texts"][0] for piece in lane["pieces"]] for lane in chart_of(timeline, height=height).lanes[1:]]
+        for height in (200, 160)
+    )
+    assert high == [["peer c frozen"], ["peer c isolated"]]
+    assert low == [["c frozen", "c frozen; c isolated"]]
+
+
+def test_rolling_restart_stays_in_one_row_and_the_current_fault_is_labelled():
+    steps = []
+    for number, name in enumerate("abcdeabc"):
+        steps += [10 + 4 * number, lambda c, name=name: c.kill(name), 11 + 4 * number, lambda c: c.recover()]
+    page = chart_of(story(*steps, 55, lambda c: c.kill("e"), end=55.5), width=400, height=240)
+    assert [lane["name"] for lane in page.lanes if lane.get("look") == "faults"] == ["Down"]
+    assert "e down" in texts_of(page.shapes)
+
+
+@pytest.mark.parametrize(
+    ("height", "names"),
+    [
+        (240, ["Leader", "Old leader", "Faults", "Client stuck", "Events"]),
+        (180, ["Leader", "Old leader", "Faults", "Client stuck"]),
+        (166, ["Leader", "Faults", "Client stuck"]),
+        (152, ["Leader", "Faults"]),
+    ],
+)
+def test_low_chart_omits_its_least_important_lanes_to_keep_80_pixels_for_the_curve(height, names):
+    async def main():
+        async with Cluster(3, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
+            old = await cluster.when().leader_elected()
+            cluster.client(peer=old)
+            await cluster.clock.advance(3)
+            cluster.isolate(old)
+            await cluster.clock.advance(12)
+            cluster.heal()
+            await cluster.clock.advance(3)
+            return cluster.timeline
+
+    page = chart_of(run(main, seed=1), height=height)
+    assert list(lanes_of(page)) == names and page.curve_height >= 80
+
+
+@pytest.mark.parametrize("shown_time", [6, 12, 25])
+def test_number_of_commits_of_a_rewound_chart_does_not_cross_an_outage(shown_time):
+    timeline = story(1, lambda c: c.client(every=1), 5, lambda c: c.kill(c.leader()), end=30)
+    page = Page({**whole_run(timeline), "chart": [0, 30, 420, 200, False, shown_time, True]})
+    (total,) = [shape for shape in page.shapes if f"by {shown_time}" in shape.get("text", "")]
+    assert total["text"].startswith(f"{timeline.until(shown_time).committed().max().max():.0f} ")
+    assert total["x"] > 74 + 14 * timeline.outages().end.max()
 
 
 @pytest.mark.parametrize("pause, counts", [(0.25, ["7 faults"]), (0.5, [])])
@@ -112,16 +155,13 @@ def test_fault_that_ends_at_the_present_time_has_no_arrowhead_in_its_lane():
 
 def test_partly_healed_isolation_is_labelled_partly_isolated():
     timeline = story(10, lambda c: c.isolate("c"), 15, lambda c: c.heal("c", "a"), end=20)
-    assert [piece["texts"][0] for piece in lanes_of(chart_of(timeline))["Isolated"]] == [
-        "c isolated",
-        "c partly isolated",
-    ]
+    assert "c fully or partly isolated" in texts_of(chart_of(timeline, width=400).shapes)
 
 
 def test_outage_that_began_before_an_excerpt_is_labelled_with_a_lower_bound():
     timeline = story(10, lambda c: c.kill("a", "b", "c"), end=20)
     for part, text in (timeline, "10.0 s"), (timeline.last(5), "≥ 5.0 s"):
-        assert [piece["texts"] for piece in lanes_of(chart_of(part))["Outage"]] == [[text]]
+        assert texts_of(outage_labels(chart_of(part))) == [f"outage {text}"]
 
 
 def test_nearby_client_waits_are_merged_and_labelled_with_their_count_and_range():
@@ -148,7 +188,8 @@ def test_isolated_old_leader_gets_its_own_chart_row_and_a_warning_in_the_health_
     old, new, timeline = run(main, seed=1)
     page = chart_of(timeline)
     names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
-    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Old leader"] == [f"{old}: no majority"]
+    assert names["Leader"] == [f"peer {old} leads term 1", f"peer {new} leads term 2"]
+    assert names["Old leader"] == [f"peer {old} still believes it leads, but has no majority"]
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
 
 
@@ -171,11 +212,12 @@ def test_surviving_history_is_drawn_solid_and_the_lost_history_dashed_in_red(eve
     lost = timeline.commands().query("outcome == 'reverted'")
     (loser,) = set(lost.origin)
     page = chart_of(timeline, width=600, height=300)
-    lines = [shape for shape in page.plot if shape["kind"] == "line" and shape["width"] == 2]
+    lines = [shape for shape in page.shapes if shape["kind"] == "line" and shape["width"] == 2.5]
     assert {line["colour"] == "red" for line in lines} == {True, False}
     assert all(line["dashed"] == (line["colour"] == "red") for line in lines)
-    red = [shape for shape in page.plot if shape["colour"] == "red"]
-    assert sorted(texts_of(red)) == [f"{len(lost)} lost", "history of a, b" if loser == "a" else "history of c, d, e"]
+    red = [shape for shape in page.shapes if shape["colour"] == "red"]
+    history = "history of a, b" if loser == "a" else "history of c, d, e"
+    assert set(texts_of(red)) == {f"{len(lost)} lost", history}
     assert page.health["phrases"] == [[f"{len(lost)} writes lost", "damage"]] and " leads " in page.health["present"]
 
 
@@ -193,9 +235,11 @@ def test_commit_line_of_a_restarted_peer_falls_only_if_its_disk_was_wiped(wipe):
             await cluster.clock.advance(4)
             return cluster.timeline
 
-    shapes = chart_of(run(main), window=(0, 16), detailed=True).plot
-    heights = [[y for _, y in shape["points"]] for shape in shapes if shape["kind"] == "line"]
-    assert any(line != sorted(line, reverse=True) for line in heights) == wipe
+    shapes = chart_of(run(main), window=(0, 16), detailed=True).shapes
+    (heights,) = [
+        [y for _, y in one["points"]] for one in shapes if one["kind"] == "line" and one["colour"] == "amber_text"
+    ]
+    assert (heights != sorted(heights, reverse=True)) == wipe
 
 
 @pytest.mark.further
@@ -211,8 +255,8 @@ def test_only_the_detailed_chart_labels_the_peers_that_are_behind():
     timeline = run(main)
     for detailed in False, True:
         texts = texts_of(chart_of(timeline, window=(3, 15), detailed=detailed).shapes)
-        assert ("a, b behind" in texts) == detailed
-        assert {"Split", "a b | c d e", str(int(timeline.committed().max().max()))} <= set(texts)
+        assert any(text.startswith(("a, b are", "peers a, b are")) for text in texts) == detailed
+        assert {"Faults", "split: a, b cut off from c, d, e", str(int(timeline.committed().max().max()))} <= set(texts)
 
 
 @pytest.mark.parametrize("seconds, bars", [(0.01, 1), (0.5, 2)])
@@ -221,7 +265,7 @@ def test_leader_bar_is_split_only_if_the_interruption_is_wide_enough_to_see(seco
     assert len(lanes_of(chart_of(timeline))["Leader"]) == bars
 
 
-def test_chart_moves_a_leader_stalled_by_a_slow_disk_to_the_old_leader_row_when_the_outage_starts():
+def test_chart_ends_the_bar_of_a_leader_stalled_by_a_slow_disk_when_the_outage_starts():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             leader = await cluster.when().leader_elected()
@@ -234,6 +278,5 @@ def test_chart_moves_a_leader_stalled_by_a_slow_disk_to_the_old_leader_row_when_
 
     timeline = run(main, seed=12)
     (start,) = timeline.outages().start
-    lanes = lanes_of(chart_of(timeline))
-    (strong,), (pale,) = lanes["Leader"], lanes["Old leader"]
-    assert strong["end"] == pale["start"] == pytest.approx(start, abs=1e-5) and "no majority" in pale["texts"][0]
+    (strong,) = lanes_of(chart_of(timeline))["Leader"]
+    assert strong["end"] == pytest.approx(start, abs=1e-5)

@@ -9,22 +9,16 @@ from tests.pictures.ring_labels import words, words_of
 from tests.timeline.conftest import Story
 
 
-@pytest.mark.parametrize(
-    "since, pace, expected",
-    [
-        (None, 0.01, {"below": ["State: value = 2"]}),
-        (9.9, 1, {"below": ["State: value = 2"]}),
-        (9.9, 0.01, {"below": ["State at a: value = 2"], "c": ["value = 1"]}),
-        (5, 1, {"below": ["State at a: value = 2"], "c": ["VALUE = 1", "behind"]}),
-    ],
-)
-def test_cluster_diagram_shows_a_shared_value_once_and_uses_bold_only_for_a_peer_that_stays_behind(
-    since, pace, expected
+@pytest.mark.parametrize("has_state_tab", [False, True])
+@pytest.mark.parametrize("since, beside", [(None, {}), (9.9, {}), (5, {"c": ["behind"]})])
+def test_cluster_diagram_shows_the_newest_state_only_without_a_state_tab_and_labels_a_peer_that_stays_behind(
+    since, beside, has_state_tab
 ):
     story = Story("abc", config={"election_timeout": 2.0}).everybody(1, "a").committed(1)
     frame = whole_run(story.at(since or 1).committed(2, "ab" if since else "abc").at(10).timeline)
     frame["rows"] += [[10, "machine", name, [["", "1" if since and name == "c" else "2"]]] for name in "abc"]
-    assert words_of({**frame, "pace": pace}) == expected
+    below = {} if has_state_tab else {"below": ["State at a: value = 2"]}
+    assert words_of({**frame, "pace": 0.01, "has_state_tab": has_state_tab}) == {**below, **beside}
 
 
 @pytest.mark.parametrize("size, dead", [(2, ""), (5, "ad"), (9, "a")])
@@ -35,7 +29,7 @@ def test_cluster_diagram_shows_no_labels_for_peers_that_are_down(size, dead):
             cluster.kill(name)
         await cluster["b"].group.execute(Counter.Increment(3))
         await cluster.clock.advance(1)
-        assert words(cluster) == {"below": ["State: value = 3"]}
+        assert words(cluster) == {"below": [f"State at {cluster.leader()}: value = 3"]}
 
     run(main, seed=1)
 
@@ -58,7 +52,10 @@ def test_cluster_diagram_counts_pre_votes_in_a_partition_against_a_majority_of_a
         cluster = Cluster(size, machine=Counter)
         cluster.partition(*map(set, sides))
         await cluster.clock.advance(8)
-        assert words(cluster) == {"below": ["State: value = 0"], **{name: [text] for name, text in tallies.items()}}
+        assert words(cluster) == {
+            "below": ["State at a: value = 0"],
+            **{name: [text] for name, text in tallies.items()},
+        }
 
     run(main, seed=1)
 

@@ -149,8 +149,13 @@ async def test_equal_peers_share_a_named_line_and_disagreement_is_shaded(is_live
     assert (left, right) == pytest.approx((300, 600), abs=3)
 
     labels = {shape["text"]: shape for shape in shapes if shape["kind"] == "label" and shape["colour"] == "ink"}
-    assert labels.keys() == {"all 3", "c", "a, b", "−1.5", "−4"}
-    assert labels["all 3"]["x"] < left and labels["−4"]["x"] > right and labels["c"]["y"] < top
+    assert labels.keys() == {"c", "a, b", "−1.5", "−4", *([] if is_live else ["all 3"])}
+    if is_live:
+        (note,) = [shape for shape in shapes if shape.get("text") == "peers disagree"]
+        assert left < note["x"] < right and top < note["y"] < bottom
+    else:
+        assert labels["all 3"]["x"] < left
+    assert labels["−4"]["x"] > right and labels["c"]["y"] < top
     for names, value, y in ("c", "−1.5", top), ("a, b", "−4", bottom):
         assert abs(labels[names]["y"] - y) == 9 and 420 < labels[names]["x"] < 480
         assert labels[value]["y"] == pytest.approx(y, abs=1)

@@ -75,7 +75,7 @@ async def test_dashboard_event_list_merges_only_consecutive_identical_events_int
 @pytest.mark.in_ci
 @pytest.mark.parametrize("first, second", SIMILAR_VALUES, ids=range(len(SIMILAR_VALUES)))
 @virtual
-async def test_ring_shows_a_value_as_shared_only_if_it_is_equal_on_all_peers(first, second):
+async def test_ring_and_state_tab_show_a_value_as_shared_only_if_it_is_equal_on_all_peers(first, second):
     nodes = Cluster(3, node=Holder)
     for values in ([first, first, second], [second] * 3):
         for peer, value in zip(nodes, values):
@@ -87,10 +87,10 @@ async def test_ring_shows_a_value_as_shared_only_if_it_is_equal_on_all_peers(fir
     for value in (first, second):
         await cluster[leader].group.execute(Register.Write(value))
         await cluster.clock.advance(2)
-        assert Page(frame_with_table(cluster)).shared[0].startswith("State:" if value is first else "State at ")
+        assert (Page(frame_with_table(cluster)).state["summary"] == "3 peers agree") == (value is first)
         times.append(cluster.clock.now - 0.1)
         cluster.isolate(next(peer for peer in cluster if peer.id != leader))
-    assert [rewound(cluster, time)["shared"][0].startswith("State:") for time in times] == [True, False]
+    assert [rewound(cluster, time)["state"]["summary"].endswith("3 peers agree") for time in times] == [True, False]
 
 
 @pytest.mark.further

@@ -79,7 +79,7 @@ def test_narrow_plot_states_each_fact_once_and_gives_the_curve_100_pixels():
     texts = texts_of(chart["shapes"])
     assert row_labels(chart)["b"] == row_labels(chart)["c"] == []
     assert [text for text in texts if "client" in text.lower() or "cut off" in text] == ["Client stuck", "cut off"]
-    assert legend_of(chart)[-5:] == ["follows", "waits", "candidate", "elected", "believes it leads"]
+    assert legend_of(chart) == ["candidate", "believes it leads"]
 
     heights = [y for shape in chart["shapes"] if shape.get("width") == 2.5 for _, y in shape["points"]]
     assert max(heights) - min(heights) >= 100
@@ -103,15 +103,40 @@ def test_leader_and_follower_are_cut_off_for_exactly_as_long_as_the_partition_la
     assert [(bar[0][0], bar[1][0]) for bar in bars] == [(round(time.pixel(SPLIT)), round(time.pixel(HEAL)))] * 2
 
 
-def test_partition_gets_a_lane_if_no_row_has_space_to_name_it():
-    assert "Network" not in texts_of(chart_of(two_faults()[0])["shapes"])
-    assert "Network" in texts_of(chart_of(two_faults()[0], width=330)["shapes"])
+@pytest.mark.parametrize(("width", "is_in_legend"), [(490, False), (330, True)])
+def test_partition_gets_no_lane_but_a_legend_entry_if_no_row_has_space_to_name_it(width, is_in_legend):
+    chart = chart_of(two_faults()[0], width=width)
+    assert "Other faults" not in texts_of(chart["shapes"]) and ("cut off" in legend_of(chart)) == is_in_legend
 
 
-def test_period_of_the_heading_is_marked_and_explained():
+@pytest.mark.parametrize("height", [50, 250, 350])
+def test_low_plot_grows_to_keep_100_pixels_for_the_curve(height):
+    chart = chart_of(two_faults()[0], height=height)
+    (title,) = [shape for shape in chart["shapes"] if shape.get("text") == "Commits"]
+    assert chart["bottom"] - (title["y"] - 4) >= 100 and chart["height"] >= height
+
+
+@pytest.mark.parametrize("show", ["both", "leadership"])
+@virtual
+async def test_plot_names_the_violated_property_next_to_a_lost_write(show):
+    cluster = Cluster(3, machine=Counter, seed=7)
+    await cluster.clock.advance(40)
+    for peer in cluster:
+        cluster.unsynced_disk(peer, 3)
+    await cluster["a"].group.execute(Counter.Increment(1))
+    cluster.kill(*"abc")
+    cluster.restart(*"abc")
+    await cluster.clock.advance(5)
+
+    texts = texts_of(chart_of(frame_of(cluster), end=cluster.clock.now, show=show)["shapes"])
+    assert {"1 lost", "1 write lost"} & set(texts)
+    assert any(text.startswith("Leader Completeness violated") for text in texts)
+
+
+def test_period_of_the_heading_is_marked():
     chart = chart_of(two_faults()[0], focus={"low": END / 2, "high": END}, width=491)
     tint, *_ = (shape["points"] for shape in chart["shapes"] if shape["colour"] == "accent")
-    assert (tint[0][0], tint[1][0]) == (281, 488) and "heading's period" in legend_of(chart)
+    assert (tint[0][0], tint[1][0]) == (281, 488)
 
 
 @pytest.mark.parametrize(("since", "has_lane"), [(HEAL, True), (HEAL + 1, False)])

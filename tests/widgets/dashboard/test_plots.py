@@ -117,7 +117,8 @@ def test_peers_with_the_same_role_history_share_a_leadership_row():
             page = page_of(cluster)
             assert [row["names"] for row in page.rows] == [others[:4], [leader], [dead], [deaf], others[4:]]
             assert "4 peers" in static_image_texts(cluster, "leadership")
-            assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.leadership)
+            assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.commit_plot)
+            assert not any("split" in text for text in texts_of(page.leadership)), "the rows show the partition"
             assert {"4 were", "other 10", "cut off", "candidate"} <= set(texts_of(page.leadership))
             assert page_of(cluster, is_zoomed=True).leadership == page.leadership, "a zoom follows the same rules"
 

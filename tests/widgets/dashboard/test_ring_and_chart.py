@@ -193,11 +193,12 @@ async def test_chart_rows_keep_their_order_and_the_commit_label_matches_the_sele
             names = {lane["name"] for lane in page.lanes}
             now = {shape["text"]: shape["y"] for shape in page.shapes if shape.get("text") in names}
             assert places == now or places.keys() != now.keys()  # Only a lane that comes or goes moves the others.
-            assert places.keys() - now.keys() <= {"Client stuck", "Client failing"}
+            assert "Leader" in now and page.curve_height >= 80
             kept = places.keys() & now.keys()
             assert sorted(kept, key=places.get) == sorted(kept, key=now.get) and min(now, key=now.get) == "Leader"
             places = now
-            assert page.plot[1]["text"] == str(counts[shown])
+            (total,) = [one["text"] for one in page.shapes if one.get("bold") and one["y"] > 12]
+            assert total.split()[0] == str(counts[shown])
 
 
 @pytest.mark.sampled(1)
@@ -213,9 +214,9 @@ async def test_smoothed_commit_curve_is_nearly_flat_while_nothing_is_committed(s
     await cluster.clock.advance(5)
     cluster.client(every=every)
     await cluster.clock.advance(85 - stop)
-    page = Page({**frame_of(cluster), "chart": [0, 90, 360, 110, False]})
-    pieces = [pair for shape in page.plot if shape["kind"] == "line" for pair in pairwise(shape["points"])]
-    middle = 4 * (stop + 2.5)
+    page = Page({**frame_of(cluster), "chart": [0, 90, 360, 135, False]})
+    pieces = [pair for shape in page.shapes if shape.get("width") == 2.5 for pair in pairwise(shape["points"])]
+    middle = 74 + 4 * (stop + 2.5)
     ((x, y), (end_x, end_y)), *_ = (pair for pair in pieces if pair[0][0] <= middle < pair[1][0])
     usual = (pieces[0][0][1] - pieces[-1][1][1]) / 235 / 4  # the slope of the client's writes
     assert (y - end_y) / (end_x - x) < 0.3 * usual and len(pieces) < 30

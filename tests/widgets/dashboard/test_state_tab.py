@@ -60,17 +60,14 @@ async def test_lagging_peer_shows_the_field_that_differs(size):
         [("in Kiel", others, False), ("in Bonn", 1, True)],
         [("Oslo", others + 1, False)],
     ]
-    assert [line["text"] for line in page.words[late] if "=" in line["text"]] == (
-        ["book.status = in Bonn"] if size == 3 else []
-    )
-    assert page.shared[0].startswith(f"State at {cluster.leader()}: book.status = in Kiel, book.route")
 
 
 @virtual
 async def test_past_has_the_displayed_states_and_otherwise_only_shows():
     for machine in (Parcels, CountedParcels):
         cluster = Cluster(3, machine=machine)
-        assert ("scans = 0" in frame_with_table(cluster)["state"]["summary"]) == (machine is CountedParcels)
+        names = [row["name"] for row in frame_with_table(cluster)["state"]["rows"]]
+        assert ("scans" in names) == (machine is CountedParcels)
         unseen, seen = await scan(cluster, "book", "Bonn"), await scan(cluster, "book", "Kiel")
         frame_with_table(cluster)
         await scan(cluster, "pen", "Rome")
@@ -122,7 +119,8 @@ async def test_nodes_with_equal_dicts_in_different_orders_agree():
         await peer.request(counts)
     await cluster.clock.advance(1)
     page = Page(frame_with_table(cluster))
-    assert page.words["b"] == page.words["c"]
+    assert page.words["b"] == page.words["c"] and page.words["a"][0]["text"].startswith("counts = {")
+    assert not any(Page({**frame_with_table(cluster), "has_state_tab": True}).words.values())
     assert [value["text"] for value in page.inside["values"].values()] == ["5", "1", "1"]
     for layout in (page.state, rewound(cluster, cluster.clock.now - 0.1)["state"]):
         cells = [[(cell["span"], cell["isMarked"]) for cell in line["cells"]] for line in layout["lines"]]
@@ -138,6 +136,7 @@ async def test_large_state_is_read_only_for_an_open_tab_and_within_its_share_of_
     cluster = Cluster(1, machine=KeyValue)
     await cluster["a"].group.execute(KeyValue.Put("x", tuple(range(600))))
     writer = FrameWriter(cluster, says=False, messages=False)
+    cluster.drift("a", 1.01)
     assert writer.full(cluster)["state"]["problem"] == "unread"
     writer.with_state_rows, wall.monotonic = True, lambda: 17
     assert "state" not in writer.delta(cluster)
@@ -149,21 +148,6 @@ async def test_large_state_is_read_only_for_an_open_tab_and_within_its_share_of_
     monkeypatch.setattr(observer, "MAX_ITEMS", 599)
     await cluster["a"].group.execute(KeyValue.Put("y", tuple(range(600))))
     assert writer.delta(cluster)["state"]["problem"] == "large"
-
-
-@virtual
-async def test_ring_reads_a_large_state_during_a_fault_unless_a_client_is_writing():
-    def is_read():
-        return "summary" in FrameWriter(cluster, says=False, messages=False).full(cluster)["state"]
-
-    cluster = Cluster(3, machine=KeyValue)
-    await cluster["a"].group.execute(KeyValue.Put("x", tuple(range(600))))
-    cluster.isolate("b")
-    assert is_read()
-    cluster.client()
-    assert not is_read()
-    cluster.clock.pause()
-    assert is_read()
 
 
 @virtual

@@ -131,17 +131,3 @@ def test_large_state_lists_differences_then_changes_then_the_newest_keys():
     table = table_of(after, {"v": {**after["v"], 3: 1}}, recent=changed_paths(before, after, [("v", 9), ("v", "gone")]))
     assert [row["name"] for row in table["rows"][:4]] == ["3", "7", "9", "499"]
     assert len(table["rows"]) == 60 and table["more"] and not table_of({"v": dict.fromkeys(range(60))})["more"]
-    assert table["summary"] == ["7 = 1", "9 = 0", "499 = 0", "498 = 0", "…"]
-
-
-def test_ring_names_a_missing_or_surplus_key_and_shortens_a_long_name():
-    def state(**parcels):
-        return {"count": 1, "parcels": parcels}
-
-    book = {"status": "in Kiel"}
-    table = table_of(state(book=book), state(), state(book=book, pen=5), state(book={"status": "in Bonn"}))
-    assert [[one["line"], one["expected"]] for (one,) in table["differences"][1:]] == [
-        ["no parcels.book", "parcels.book.status = in Kiel"],
-        ["parcels.pen = 5", "no parcels.pen"],
-        ["book.status = in Bonn", "parcels.book.status = in Kiel"],
-    ]

@@ -59,6 +59,23 @@ def test_rewinding_a_linked_plot_and_dashboard_does_not_move_other_plots_other_c
     in_wall_time(main)
 
 
+@pytest.mark.parametrize("assigned", [None, 3])
+def test_plot_returns_to_the_present_with_the_dashboard_after_a_fork_unless_python_has_set_its_time(assigned):
+    async def main(_):
+        _, plot, tab = await linked()
+        tab.do("dashboard", click="Try another future")
+        tab.settle()
+        assert tab.times() == [6.5, None]
+
+        if assigned:
+            plot.time = assigned
+        tab.to_kernel.append(("dashboard", {"do": "original", "page": "dashboard"}))
+        tab.settle()
+        assert tab.times() == [assigned, None] and plot.time == (assigned or inf)
+
+    in_wall_time(main)
+
+
 def test_dashboard_stops_sharing_the_time_of_a_plot_after_a_new_cell_but_not_after_one_already_running(shell):
     async def main(_):
         _, plot, tab = await linked()

@@ -87,7 +87,7 @@ def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_lab
         [name] for name in "abcde"
     ]
     assert min(y for _, y in curve_of(chart)) > max(shape["y"] for shape in in_rows)
-    assert {"Commits", "elected", "Client stuck"} <= set(texts_of(chart["shapes"]))
+    assert {"Commits", "Client stuck"} <= set(texts_of(chart["shapes"]))
     assert texts_of(chart["shapes"]).count("20 s") == 1
 
 

@@ -379,6 +379,39 @@ def test_picked_experiment_keeps_its_own_headline_and_has_the_same_age_after_a_z
 
 
 @pytest.mark.further
+def test_age_of_an_outage_is_counted_from_its_start_even_if_its_incident_began_earlier():
+    async def main(_):
+        cluster = Cluster(3, machine=Counter, seed=7, pace=1)
+        cluster.clock.pause()
+        await cluster.clock.advance(55)
+        cluster.drift("a", 1.01)
+        await cluster.clock.advance(7)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(40)
+        tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
+        assert chart(tab)["date"] == 62
+
+        tab.do("dashboard", close_up={"span": 8, "end": 67})
+        assert chart(tab, "dashboard")["date"] == 62
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("widget", [TimelinePlot, Dashboard])
+def test_chosen_curve_survives_a_reload(widget):
+    async def main(_):
+        shown = widget(await failover_at(5, until=6))
+        tab = Tab(first=shown)
+        assert tab.shown["first"]["curve"] is None
+        for label in "oxygen", "":
+            tab.do("first", curve=label)
+            tab.deliver()
+            assert Tab(second=shown).shown["second"]["curve"] == label
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
 def test_stale_read_is_marked_and_heads_a_short_run_that_never_settled():
     async def main(_):
         cluster = await failover_at(5, until=10)

@@ -108,7 +108,7 @@ class FullFrame(Content, Beginning):
     oldest: float  # The earliest time that the recorder still has.
     mail: float  # From this time on, the page has every message.
     outages: JsonObject  # The chart's bands, headline and summary sentence, among others. See ``outages_as_json``.
-    state: JsonObject | None  # The comparison of the peers' states, if the widget has a ring. See ``states/``.
+    state: JsonObject | None  # The comparison of the peers' states, for the *State* tab. See ``states/``.
     outline: JsonObject | None  # The chart's summary of the time before ``since``, if earlier rows were omitted.
 
 

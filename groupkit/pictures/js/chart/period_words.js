@@ -22,14 +22,16 @@ export function ageText(seconds, hasEnded) {
  * @type {(period: Period, run: {incidents: Incident[], bands: Band[], faults: Bar[]}) => number}
  */
 export function dateOf(period, { incidents, bands, faults }) {
-  const beginsInside = (/** @type {{start: number}} */ { start }) => contains(period.focus ?? period, start);
+  const { low, high } = period.focus ?? period;
+  // An event at the very end belongs to the next incident.
+  const beginsInside = (/** @type {{start: number}} */ { start }) => low <= start && start < high;
   const outages = bands.filter((band) => band.look === "outage" && beginsInside(band));
   const longest = outages.sort((one, other) => lengthOf(other) - lengthOf(one)).at(0);
   const lastFault = faults
     .filter(beginsInside)
     .sort((one, other) => other.start - one.start)
     .at(0);
-  const incident = (period.incident ? [period.incident] : incidents).findLast(beginsInside);
+  const incident = (period.incident ? [period.incident] : incidents).findLast(({ start }) => contains(period, start));
   return (longest ?? lastFault ?? incident)?.start ?? period.high;
 }
 

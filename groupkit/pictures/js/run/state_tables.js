@@ -1,4 +1,4 @@
-// Holds the kernel's comparison of the peers' states, for the *State* tab and the ring. Updates carry the table of the
+// Holds the kernel's comparison of the peers' states, for the *State* tab. Updates carry the table of the
 // present, and that of a past time is requested. See widgets/groupkit_widgets/dashboard/states/.
 
 import { firstAfter } from "../base/drawing.js";
@@ -16,9 +16,6 @@ import { firstAfter } from "../base/drawing.js";
  * @property {string} reference
  * @property {Record<string, number>} variants By peer. A peer is missing if it is down or its state is unknown.
  * @property {Record<string, number | null>} indexes The commit index of each running peer.
- * @property {{name: string, line: string, expected: string}[][]} differences For each variant, up to two values that
- *   differ. `expected` describes the same value in variant 0, and `name` is its label among the shown numbers.
- * @property {string[]} summary A few values of variant 0.
  * @property {Row[]} [rows] In the present, these are sent only while the *State* tab is open.
  * @property {boolean} [more] Whether further rows were left out.
  * @property {boolean} [partial] Whether the table has only the `shows` of a state machine.

@@ -1,4 +1,4 @@
-"""Builds the table of the *State* tab, and the ring's lines about the peers' states.
+"""Builds the table of the *State* tab.
 
 The table has a row for each value that is not itself a dict or an object. Rows in which peers differ come first, and
 then those that changed most recently. ``js/run/state_tables.js`` describes the JSON data.
@@ -7,20 +7,17 @@ then those that changed most recently. ``js/run/state_tables.js`` describes the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import reduce
 from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
-from groupkit.timeline.shown_values import label_of
 from groupkit_widgets.dashboard.states.copies import MISSING, Record, State
 from groupkit_widgets.dashboard.states.texts import Path, distinct, distinct_texts, path_text, text_of
 from groupkit_widgets.dashboard.update_schema import JsonObject
 
 MAX_ROWS: Final = 60
 MAX_KEYS_IN_ORDER: Final = 12  # A larger dict is listed from its newest key backwards.
-ROWS_IN_RING: Final = 4
 # Lengths of texts, in characters.
-CELL_LENGTH, TOOLTIP_LENGTH, RING_VALUE_LENGTH, RING_LINE_LENGTH = 44, 400, 16, 24
+CELL_LENGTH, MIN_CELL_LENGTH, TOOLTIP_LENGTH = 44, 16, 400
 
 
 class Row(NamedTuple):
@@ -48,16 +45,15 @@ def changed_paths(before: State, after: State, earlier: Sequence[Path]) -> tuple
 def table_as_json(states: Mapping[str, State], recent: Sequence[Path], *, with_rows: bool) -> JsonObject:
     """Compares the peers' states with the first one. ``recent`` lists the paths that changed, newest first."""
     variants = distinct(states.values())
-    names = _Names(variants)
     table = {
         "reference": next(iter(states)),
         "variants": {peer: variants.index(state) for peer, state in states.items()},
-        "differences": [[], *(_differences(variants[0], other, recent, names) for other in variants[1:])],
-        "summary": _summary(variants[:1], recent, names),
     }
     if with_rows:
         rows = _first_rows(variants, recent, MAX_ROWS + 1)
-        return {**table, "rows": [_row_as_json(row, names) for row in rows[:MAX_ROWS]], "more": len(rows) > MAX_ROWS}
+        has_one_attribute = len(set(chain(*variants))) == 1
+        shown = [_row_as_json(row, has_one_attribute=has_one_attribute) for row in rows[:MAX_ROWS]]
+        return {**table, "rows": shown, "more": len(rows) > MAX_ROWS}
     return table
 
 
@@ -106,59 +102,13 @@ def _fields_show_everything(values: list[Any], *, is_missing_somewhere: bool) ->
     return len(classes) == 1 and (all(values) if is_missing_somewhere else any(values))
 
 
-class _Names:
-    """Names the rows. If there is only one attribute, as in ``KeyValue``, its fields do not repeat its name."""
-
-    def __init__(self, states: list[State]) -> None:
-        self._has_one_attribute = len(set(chain(*states))) == 1
-
-    def full(self, path: Path) -> str:
-        return path_text(path[1:] if self._has_one_attribute and path[1:] else path)
-
-    def brief(self, path: Path, most: int) -> str:
-        name = self.full(path)
-        return name if len(name) <= most else path_text(path[1:][-2:] or path)
-
-
-def _row_as_json(row: Row, names: _Names) -> JsonObject:
+def _row_as_json(row: Row, *, has_one_attribute: bool) -> JsonObject:
+    """If the states have only one attribute, as in ``KeyValue``, the name of a field does not repeat its name."""
     values = distinct(row.values)
-    length = max(CELL_LENGTH // len(values), RING_VALUE_LENGTH) if row.has_container() else CELL_LENGTH
+    length = max(CELL_LENGTH // len(values), MIN_CELL_LENGTH) if row.has_container() else CELL_LENGTH
     return {
-        "name": names.full(row.path),
+        "name": path_text(row.path[1:] if has_one_attribute and row.path[1:] else row.path),
         "cells": [values.index(value) for value in row.values],
         "texts": distinct_texts(values, length),
         "tips": ["missing" if value is MISSING else text_of(value, TOOLTIP_LENGTH) for value in values],
     }
-
-
-def _summary(states: list[State], recent: Sequence[Path], names: _Names) -> list[str]:
-    """Returns the first values of one state, as in "x = 5". If those are all, their order does not change."""
-    rows = sorted(_first_rows(states, recent, ROWS_IN_RING + 1), key=Row.has_container)
-    texts = [f"{names.full(path)} = {text_of(value, CELL_LENGTH)}" for path, (value,) in rows]
-    return sorted(texts) if len(texts) <= ROWS_IN_RING else [*texts[:ROWS_IN_RING], "…"]
-
-
-def _differences(reference: State, state: State, recent: Sequence[Path], names: _Names) -> list[JsonObject]:
-    """Describes two differences between the states, since the ring may already show one of them inside the peer."""
-    rows = [row for row in _first_rows([reference, state], recent, ROWS_IN_RING) if row.differs]
-    return [_difference(row, reference, state, names) for row in sorted(rows, key=Row.has_container)[:2]]
-
-
-def _difference(row: Row, reference: State, state: State, names: _Names) -> JsonObject:
-    path, values = row
-    _, own = distinct_texts(values, RING_VALUE_LENGTH)
-    if (absent := _absent_part(state, path)) is not None:
-        line = f"no {names.brief(absent, RING_LINE_LENGTH - len('no '))}"
-    else:
-        line = f"{names.brief(path, RING_LINE_LENGTH - len(f' = {own}'))} = {own}"
-    if (absent := _absent_part(reference, path)) is not None:
-        expected = f"no {names.full(absent)}"
-    else:
-        expected = f"{names.full(path)} = {distinct_texts(values, CELL_LENGTH)[0]}"
-    return {"name": reduce(label_of, path), "line": line, "expected": expected}
-
-
-def _absent_part(state: State, path: Path) -> Path | None:
-    """Returns the shortest beginning of ``path`` that ``state`` does not have, if any."""
-    beginnings = (path[:length] for length in range(1, len(path) + 1))
-    return next((part for part in beginnings if _value_at(state, part) is MISSING), None)

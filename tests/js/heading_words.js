@@ -1,0 +1,12 @@
+// Calls a function that words a chart's heading or hint, without a browser. tests/pictures/test_heading_words.py runs it.
+
+import { createInterface } from "node:readline";
+import { ageText, redPartOf } from "../../groupkit/pictures/js/chart/period_words.js";
+import { adviceText } from "../../groupkit/pictures/js/tall/timeline_panel.js";
+
+const FUNCTIONS = { adviceText, ageText, redPartOf };
+
+createInterface({ input: process.stdin }).on("line", (line) => {
+  const [name, ...values] = JSON.parse(line);
+  console.log(JSON.stringify(FUNCTIONS[name](...values)));
+});

@@ -1,0 +1,37 @@
+"""Tests the words and colours of a live chart's heading and hint. The expected texts are worked out by hand."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.page import ask_node
+
+SCRIPT = Path(__file__).parents[1] / "js" / "heading_words.js"
+AGES = {1.9: "1 s", 59.9: "59 s", 60: "1 min", 61: "1 min", 119.9: "1 min", 120: "2 min", 5999: "99 min"}
+
+
+@pytest.mark.parametrize(("has_ended", "suffix"), [(False, "ago"), (True, "before the end")])
+def test_live_chart_rounds_the_age_of_an_event_down_to_whole_seconds_or_minutes(has_ended, suffix):
+    texts = [ask_node(["ageText", seconds, has_ended], SCRIPT) for seconds in AGES]
+    assert texts == [f"{age} {suffix}" for age in AGES.values()]
+
+
+@pytest.mark.parametrize(
+    ("red", "is_stopped", "parts"),
+    [
+        ("", False, ["a killed: no leader", "", ""]),
+        ("", True, ["", "a killed: no leader", ""]),
+        ("outage of 3 s", True, ["", "a killed: no leader", ""]),
+        ("no leader", True, ["a killed: ", "no leader", ""]),
+        ("killed", False, ["a ", "killed", ": no leader"]),
+    ],
+)
+def test_headline_without_red_words_is_red_as_a_whole_during_an_outage(red, is_stopped, parts):
+    assert ask_node(["redPartOf", "a killed: no leader", red, is_stopped], SCRIPT) == parts
+
+
+@pytest.mark.parametrize("has_window", [False, True])
+@pytest.mark.parametrize("has_outage", [False, True])
+def test_hint_mentions_an_outage_only_if_there_is_one(has_outage, has_window):
+    text = ask_node(["adviceText", has_outage, has_window], SCRIPT)
+    assert ("Click an outage" in text, "reset" in text) == (has_outage, has_window)
