@@ -68,7 +68,7 @@ def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap
 
 
 def test_chart_lanes_have_one_order_whichever_fault_came_first():
-    faults = [lambda c: c.freeze("a", "b"), lambda c: c.kill("c", "d")]
+    faults = [lambda c: c.freeze("a"), lambda c: c.kill("c")]
     for first, second in faults, faults[::-1]:
         timeline = story(10, first, 12, lambda c: c.recover(), 14, first, 16, second, end=30)
         names = lanes_of(chart_of(timeline, height=400, width=100))
@@ -94,19 +94,19 @@ def test_chart_draws_simultaneous_faults_in_one_row_only_if_its_height_is_small(
 
 def test_rolling_restart_stays_in_one_row_and_the_current_fault_is_labelled():
     steps = []
-    for number, name in enumerate("abcdeabc"):
+    for number, name in enumerate("abcabcab"):
         steps += [10 + 4 * number, lambda c, name=name: c.kill(name), 11 + 4 * number, lambda c: c.recover()]
-    page = chart_of(story(*steps, 55, lambda c: c.kill("e"), end=55.5), width=400, height=240)
+    page = chart_of(story(*steps, 55, lambda c: c.kill("c"), end=55.5), width=400, height=240)
     assert [lane["name"] for lane in page.lanes if lane.get("look") == "faults"] == ["Down"]
-    assert "e down" in texts_of(page.shapes)
+    assert any(shape.get("text") == "c down" and shape["x"] > 400 for shape in page.shapes)
 
 
 @pytest.mark.parametrize(
     ("height", "names"),
     [
-        (240, ["Leader", "Old leader", "Faults", "Client stuck", "Events"]),
-        (180, ["Leader", "Old leader", "Faults", "Client stuck"]),
-        (166, ["Leader", "Faults", "Client stuck"]),
+        (240, ["Leader", "Old leader", "Faults", "Client failing", "Events"]),
+        (180, ["Leader", "Old leader", "Faults", "Client failing"]),
+        (166, ["Leader", "Faults", "Client failing"]),
         (152, ["Leader", "Faults"]),
     ],
 )
@@ -256,7 +256,11 @@ def test_only_the_detailed_chart_labels_the_peers_that_are_behind():
     for detailed in False, True:
         texts = texts_of(chart_of(timeline, window=(3, 15), detailed=detailed).shapes)
         assert any(text.startswith(("a, b are", "peers a, b are")) for text in texts) == detailed
-        assert {"Faults", "split: a, b cut off from c, d, e", str(int(timeline.committed().max().max()))} <= set(texts)
+        assert {
+            "Faults",
+            "network split: a, b cut off from c, d, e",
+            str(int(timeline.committed().max().max())),
+        } <= set(texts)
 
 
 @pytest.mark.parametrize("seconds, bars", [(0.01, 1), (0.5, 2)])

@@ -94,7 +94,7 @@ def test_zoom_adds_the_words_that_now_fit_and_drops_their_legend_entries():
         "d": ["times out", "leads term 3"],
         "e": ["cut off", "candidate"],
     }
-    assert legend_of(chart) == ["follows", "waits", "elected"]
+    assert legend_of(chart) == []
 
 
 def test_leader_and_follower_are_cut_off_for_exactly_as_long_as_the_partition_lasts():

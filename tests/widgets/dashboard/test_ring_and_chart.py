@@ -106,9 +106,8 @@ async def test_ring_shows_each_peers_counter_or_commit_index_and_marks_a_lagging
         else "in each peer: its counter (10 after 2 commits)" if machine is Counter
         else "#: commit index"
     )  # fmt: skip
-    assert any("=" in line["text"] for line in live["beside"][late]) == (
-        machine is KeyValue
-    )  # A counter is not repeated.
+    assert not any("=" in line["text"] for line in live["beside"][late])
+    assert (f"State at {leader}: x = 1" in live["below"]) == (machine is KeyValue)  # A counter is not repeated.
     assert texts_of(Page({**whole_run(cluster.timeline), "paused": True}).inside) == expected("#1", "#2")
     for past, texts in ((None, texts_of(live)), (cluster.timeline, expected("#1", "#2"))):
         svg = static_image.picture(cluster, ("topology",), past)
