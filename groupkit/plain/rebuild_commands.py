@@ -54,7 +54,7 @@ def revived(value: Any, machine: Any) -> Any:
     # Example: {"shown": "Pay(amount=5)", "type": "bank:Pay", "fields": {"amount": 5}}. Only dataclasses and named
     # tuples have "fields". If the class is not found, ``kind`` is ``object``, and only the text is parsed.
     form = value.form or {}
-    kind = _find(str(form.get("type", "")), machine)
+    kind = find_class(str(form.get("type", "")), machine)
     values = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
     if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
         recorded = [field for field in fields(kind) if field.name in values]
@@ -102,7 +102,7 @@ def _modules(machine: Any) -> list[str]:
     return [getattr(machine, "__module__", "")]
 
 
-def _find(name: str, machine: Any) -> Any:
+def find_class(name: str, machine: Any) -> Any:
     """Returns the class called "module:path", or ``object`` if it is not found.
 
     It searches groupkit's own classes, the module of ``machine``, and ``__main__``.

@@ -7,11 +7,12 @@ import random
 from dataclasses import dataclass, field
 from decimal import Decimal
 from fractions import Fraction
+from functools import partial
 
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Node, ReplayDiverged, StateMachine, Timeline, replay
+from groupkit import Cluster, ConsensusConfig, Node, ReplayDiverged, StateMachine, Timeline, fork, replay
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.shown_values import TOO_LARGE, numbers_in
 from tests.helpers import virtual
@@ -113,6 +114,66 @@ async def test_replay_with_shows_adds_the_values_and_changes_nothing_else(tmp_pa
     pd.testing.assert_frame_equal(new.events(), replay(old).timeline.events())
     assert whole_run(new)["says"] == whole_run(old)["says"]
     assert (format_of(old, tmp_path), format_of(new, tmp_path)) == (9, 11)
+
+
+class Till(StateMachine):
+    def __init__(self, total=100):
+        self.total = total
+
+    def apply(self, command, ctx):
+        self.total += command
+
+
+class ShownTill(Till):
+    shows = ("total",)
+
+
+class TillThatSetsShows(Till):
+    def __init__(self):
+        super().__init__()
+        self.shows = ("total",)
+
+
+@pytest.mark.parametrize(
+    "machine",
+    [
+        ShownTill,
+        partial(ShownTill, total=100),
+        lambda: ShownTill(100),
+        partial(lambda n: ShownTill(n), 100),
+        TillThatSetsShows,
+    ],
+    ids=["class", "partial", "function", "partial of a function", "set in the constructor"],
+)
+@pytest.mark.further
+@virtual
+async def test_any_factory_can_add_shows_in_a_replay_or_a_fork(machine, tmp_path):
+    cluster = Cluster(3, machine=partial(Till, 100), config=ConsensusConfig(snapshot_every=2))
+    for _ in range(5):
+        await cluster["a"].group.execute(1)
+    cluster.kill("b")
+    cluster.restart("b")
+    await cluster.clock.advance(3)
+    old = cluster.timeline
+
+    new = replay(old, machine=machine).timeline
+    assert new.digest() == old.digest()
+    forked = fork(old, machine=machine).timeline
+    assert forked.origin.count("with the code of ShownTill") + forked.origin.count("TillThatSetsShows") == 1
+    from_file = fork(reloaded(new, tmp_path), at=old.end - 0.5, machine=machine).timeline
+    for timeline in (new, forked, from_file, fork(forked).timeline):
+        assert list(timeline.values("total").iloc[-1]) == [105] * 3
+    assert fork(old, at=1, config=ConsensusConfig(), machine=machine).timeline.values("total")["a"].iloc[0] == 100
+
+
+@virtual
+async def test_fork_keeps_the_machine_as_it_was_passed_unless_the_past_needs_another_signature():
+    old = await run_of(Till, 1)
+    assert fork(old, at=0, machine=ShownTill).machine is ShownTill
+    factory = partial(Till, 100)
+    assert fork(old, machine=factory).machine is factory
+    with pytest.raises(ReplayDiverged):
+        fork(old, machine=lambda: type("Other", (Till,), {})())
 
 
 @pytest.mark.parametrize("value", [Decimal("-0.10"), Fraction(-1, 3), {"ann": [Decimal(2)]}, 2**70 + 1, True, "42"])

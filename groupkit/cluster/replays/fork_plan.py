@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.network import raft_of
 from groupkit.cluster.replays import omissions
 from groupkit.cluster.replays.omissions import Omissions
 from groupkit.cluster.replays.origin import other_settings
@@ -22,10 +23,12 @@ from groupkit.cluster.replays.playback import (
     Call,
     calls_of,
     upcoming_calls_of,
+    with_current_classes,
 )
 from groupkit.cluster.replays.replay import (
     checked_time,
 )
+from groupkit.raft.shown import given_name
 from groupkit.sim.world import TIME_TOLERANCE, Seeds
 
 if TYPE_CHECKING:
@@ -62,16 +65,20 @@ class ForkPlan:
 
 
 def make_plan(
-    original: Timeline, *, at: float | None, without: Any, seed: int | None, overrides_settings: bool
+    original: Timeline, *, at: float | None, without: Any, seed: int | None, overrides_settings: bool, code: Any
 ) -> ForkPlan:
-    """Returns the plan for these arguments of ``fork``. Raises ``TypeError`` or ``ValueError`` if one is invalid."""
+    """Returns the plan for these arguments of ``fork``. Raises ``TypeError`` or ``ValueError`` if one is invalid.
+
+    ``code`` is the ``machine`` or ``node`` that the user has passed, or None.
+    """
     if seed is not None:
         seed = Seeds(seed).seed
     if at is not None:
         at = checked_time(original, at, "at")
 
-    made = calls_of(original.recorder)
-    upcoming = upcoming_calls_of(original.recorder)
+    recording = original.recorder
+    made = with_current_classes(calls_of(recording), recording, code)
+    upcoming = with_current_classes(upcoming_calls_of(recording), recording, code)
     recorded = made + upcoming
     left_out = _find_omissions(original, recorded, without, at)
 
@@ -191,4 +198,6 @@ def _name_of_other_code(original: Timeline, cluster: Cluster) -> str:
 
     # A redefined class keeps its name, so compare the classes too. A recording loaded from a file has no class.
     is_redefined = original.recorder.machine not in (None, cluster.machine)
-    return name if is_redefined else ""
+    if not is_redefined:
+        return ""
+    return name if key == "protocol" else given_name(next(iter(raft_of(cluster).members())).replica.machine)
