@@ -7,6 +7,8 @@ DataFrames that are derived from that one, including copies and pickles, are dis
 from __future__ import annotations
 
 import re
+import weakref
+from collections.abc import Callable
 from functools import partial
 from itertools import cycle
 from typing import Any
@@ -20,14 +22,12 @@ from groupkit.internal.wording import counted
 
 def with_full_why(frame: pd.DataFrame) -> pd.DataFrame:
     """Makes ``frame`` display the whole sentences of its ``why`` column, which pandas would cut off. Returns it."""
-    vars(frame)["_repr_html_"] = partial(_html_with_full_why, frame)
-    return frame
+    return _displayed_by(_html_with_full_why, frame)
 
 
 def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
     """Makes a DataFrame of faults display one line that counts its stalls, instead of their rows. Returns it."""
-    vars(frame)["_repr_html_"] = partial(_html_without_stalls, frame)
-    return frame
+    return _displayed_by(_html_without_stalls, frame)
 
 
 def with_steps_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) -> pd.DataFrame:
@@ -37,8 +37,22 @@ def with_steps_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) 
         sentences.append("A restart resets an index; `resets=False` keeps it.")
     if has_pairs:
         sentences.append("Rows are paired, 2 ns apart, to plot as steps; `corners=False` or `every=1` avoids that.")
-    if sentences:
-        vars(frame)["_repr_html_"] = partial(_html_with_footer, frame, " ".join(sentences))
+    return _displayed_by(partial(_html_with_footer, footer=" ".join(sentences)), frame) if sentences else frame
+
+
+def _displayed_by(html_of: Callable[[pd.DataFrame], str | None], frame: pd.DataFrame) -> pd.DataFrame:
+    """Sets the ``_repr_html_`` of ``frame``, and returns it.
+
+    The reference is weak, because a DataFrame that refers to itself keeps its memory until the garbage collector runs.
+    In ``timeline.outages()._repr_html_()``, the DataFrame is gone before the call, so a shallow copy takes its place.
+    """
+    reference, copy = weakref.ref(frame), frame.copy(deep=False)
+
+    def html() -> str | None:
+        current = reference()
+        return html_of(copy if current is None else current)
+
+    vars(frame)["_repr_html_"] = html
     return frame
 
 

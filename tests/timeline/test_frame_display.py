@@ -1,7 +1,9 @@
 """Tests how a notebook displays a timeline's DataFrames. The expected cells are the DataFrames' own values."""
 
+import gc
 import pickle
 import re
+import weakref
 from html import unescape
 
 import pandas as pd
@@ -73,6 +75,20 @@ def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(t
     assert "<table" in frame._repr_html_()
     del frame["verb" if method == "faults" else "why"]
     assert frame._repr_html_() == frame.copy()._repr_html_()
+
+
+@pytest.mark.parametrize("method", ["committed", "outages", "downtime", "elections", "faults"])
+def test_dataframe_is_freed_without_the_garbage_collector_and_its_display_outlives_it(timeline, method):
+    gc.disable()
+    try:
+        frame = getattr(timeline, method)()
+        display, reference = frame._repr_html_, weakref.ref(frame)
+        expected = display()
+        del frame
+        assert reference() is None
+    finally:
+        gc.enable()
+    assert display() == expected and "groupkit-" in expected
 
 
 def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(timeline):

@@ -7,11 +7,15 @@ end of the previous cell. Checking after each command would slow down the simula
 
 from __future__ import annotations
 
+import gc
 import inspect
+import sys
 import weakref
 from collections import deque
 from collections.abc import Sized
+from contextlib import suppress
 from functools import cache
+from types import FunctionType, MethodDescriptorType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.notebook.user_bugs import is_interactive
@@ -25,6 +29,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.raft.machine import StateMachine
 
+MAX_BYTES: Final = 20_000  # A larger container is compared only by its length.
 _watched: Final[weakref.WeakKeyDictionary[Run, ClassState]] = weakref.WeakKeyDictionary()
 
 
@@ -39,7 +44,7 @@ class ClassState:
     def _fingerprint(self, name: str) -> int | None:
         """Returns a hash of the container, or its length if hashing it would slow down every cell."""
         value = getattr(self._class, name, None)
-        if isinstance(value, Sized) and is_too_large(value):
+        if isinstance(value, Sized) and (is_too_large(value) or _uses_much_memory(value)):
             return len(value)
         return fingerprint({name: value}, self)[0]
 
@@ -56,6 +61,45 @@ class ClassState:
             f"To give each peer its own, set `self.{name}` in `__init__`, and create the cluster again."
             for name in changed
         ]
+
+
+def _uses_much_memory(container: Any) -> bool:
+    """Whether the objects in ``container`` take more than ``MAX_BYTES``, as a DataFrame in a small dict may.
+
+    The search stops at that limit, so it takes little time whatever the size of the container.
+    """
+    total, seen, unvisited = 0, set(), [container]
+    while unvisited:
+        part = unvisited.pop()
+        if id(part) in seen or issubclass(type(part), type | ModuleType):
+            continue
+        seen.add(id(part))
+        total += _own_size(part)
+        if total > MAX_BYTES:
+            return True
+        unvisited += _held_by(part)
+    return False
+
+
+def _own_size(value: Any) -> int:
+    """Estimates the bytes that ``value`` takes, without the objects that it holds."""
+    # pandas defines its own ``__sizeof__``, which reads every cell.
+    sizes = [sys.getsizeof(value) if isinstance(type(value).__sizeof__, MethodDescriptorType) else 0]
+    with suppress(Exception):  # The data of an array, or of a table from another library, is not a Python object.
+        if hasattr(type(value), "nbytes"):
+            sizes.append(int(value.nbytes))
+        elif isinstance(value, Sized):
+            sizes.append(len(value))
+    return max(sizes)
+
+
+def _held_by(value: Any) -> list[Any]:
+    if type(value) is FunctionType:  # Its global variables are not hashed.
+        return [value.__closure__, value.__defaults__]
+    numpy = sys.modules.get("numpy")
+    if numpy is not None and issubclass(type(value), numpy.ndarray) and value.dtype == object:
+        return list(value.flat)  # The garbage collector does not see these.
+    return gc.get_referents(value)
 
 
 def _is_shared(machine: StateMachine, name: str) -> bool:

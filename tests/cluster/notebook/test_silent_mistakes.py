@@ -3,12 +3,16 @@
 import asyncio
 import logging
 import time
+from types import SimpleNamespace
 
+import pandas as pd
 import pytest
 
 import groupkit
+from benchmarks.class_tables import TABLES
 from groupkit import Cluster, CommandError, GroupTerminated, StateMachine
 from groupkit.cluster.network import run_of
+from groupkit.cluster.notebook import class_state
 from groupkit.cluster.notebook.class_state import ClassState
 from groupkit.cluster.notebook.mistakes import explain_mistakes
 from groupkit.cluster.notebook.real_sleeps import ASYNC_SLEEP, BLOCKING_SLEEP, sleep_notes
@@ -87,6 +91,31 @@ async def test_large_container_in_a_class_body_is_compared_only_by_its_length():
     await cluster[leader].group.execute(1)
     assert [note.split()[0] for note in state.check(run_of(cluster))] == ["`Shop.orders`"]
     assert not copies, "reading a large table would slow down every cell"
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("name", TABLES)
+@virtual
+async def test_large_table_inside_a_small_container_is_not_hashed(name, monkeypatch):
+    monkeypatch.setattr(class_state, "fingerprint", lambda *_: pytest.fail("hashing would slow down every cell"))
+    shop = type("Shop", (StateMachine,), {"tables": {"prices": TABLES[name](50_000)}})
+    assert ClassState(shop()).fingerprints == {"tables": 1}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("make", [lambda: SimpleNamespace(sold=0), lambda: pd.Series({"sold": 0})])
+@virtual
+async def test_change_of_a_small_object_in_a_class_body_is_reported(make):
+    class Shop(StateMachine):
+        stock = {"tea": make(), "kind": StateMachine, "helper": led}
+
+        def apply(self, command, ctx):
+            self.stock["tea"].sold += 1
+
+    cluster, leader = await led(machine=Shop)
+    state = ClassState(Shop())
+    await cluster[leader].group.execute(1)
+    assert [note.split()[0] for note in state.check(run_of(cluster))] == ["`Shop.stock`"]
 
 
 @virtual
