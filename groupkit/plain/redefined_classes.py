@@ -53,7 +53,7 @@ class Renewer:
         values = {name: self.renewed(part) for name, part in recorded.items()}
         if kind is type(record) and all(map(is_, values.values(), recorded.values())):
             return record
-        if not is_dataclass(kind):
+        if is_named_tuple(kind):
             return kind(**values)
 
         kept = [field for field in fields(kind) if field.name in values]

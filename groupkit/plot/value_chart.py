@@ -24,6 +24,7 @@ from groupkit.plot.panes import draw
 from groupkit.plot.request import Size, parse_request
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.value_lines import ShownNumber, lines_between, peer_values
+from groupkit.timeline.nested_values import value_named
 from groupkit.timeline.shown_values import restored
 
 if TYPE_CHECKING:
@@ -55,7 +56,8 @@ def values(
     timeline : Timeline
         The run to plot, such as ``cluster.timeline``.
     name : str
-        The name of an attribute or property in the ``shows`` of your state machine or node.
+        The name of an attribute or property in the ``shows`` of your state machine or node, or of a value inside one,
+        as for ``Timeline.values``.
     key : hashable, optional
         Select this key of a dict, or this position in a list or tuple.
     ax : Axes, Figure or SubFigure, optional
@@ -86,11 +88,10 @@ def values(
     >>> ax = plot.values(cluster.timeline, "value")
     """
     require("pandas")
-    from groupkit.timeline.value_frame import check_arguments  # It imports pandas, which the other plots do not need.
+    from groupkit.timeline.value_frame import checked_name  # It imports pandas, which the other plots do not need.
 
     request = parse_request(timeline, "", ax, start, end, around, figsize, closeups=False, fold=None, headline=headline)
-    check_arguments(timeline, name, key)
-    number = ShownNumber(name, key)
+    number = ShownNumber(checked_name(timeline, name, key), key)
     _check_is_number(timeline, number)
 
     axes = draw(timeline, partial(_pane, timeline, number), request)
@@ -105,7 +106,7 @@ def _check_is_number(timeline: Timeline, number: ShownNumber) -> None:
         for shown in peer.values:
             if number.read(shown) is not None:
                 return
-            value = dict(shown).get(number.attribute)
+            value = value_named(shown, number.attribute)
             if value not in (None, {}, []):
                 example = value
     if example is None:

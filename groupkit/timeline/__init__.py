@@ -7,6 +7,7 @@ lists the fields of each kind of row. Then read ``timeline.py``, which defines t
 - ``excerpt_keys.py``: the keys under which an excerpt stores its own data in ``meta``.
 - ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``value_frame.py``, ``frame_classes.py``: the DataFrames.
 - ``shown_values.py``: the limits on the values in ``shows``, and which of them are numbers.
+- ``nested_values.py``: selects a value inside a shown attribute by a name such as "tanks.water.level".
 - ``frame_display.py``: how a notebook displays the DataFrames with long sentences or with stalls.
 - ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
 - ``command_labels.py``: shortens users' commands and their results for widgets.

@@ -35,6 +35,8 @@ class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
 class _FrameOverTime(_Frame):
     """A DataFrame that is indexed by time in seconds."""
 
+    _resample_note = ""  # names the right call, if the error of ``resample`` does not
+
     def resample(self, *args: Any, **options: Any) -> Any:  # type: ignore[misc]  # The stubs call it final.
         """Like ``pandas.DataFrame.resample``, but the error for an index in seconds suggests ``every=``.
 
@@ -47,10 +49,13 @@ class _FrameOverTime(_Frame):
         except (TypeError, ValueError) as error:
             if self.index.dtype != "float64" or "on" in options:
                 raise
-            raise type(error)(
+            advice = type(error)(
                 "resample does not work here, because the index is in seconds. For evenly spaced rows, use "
                 'timeline.committed(every="1s"); log(), status() and leadership() also accept every='
-            ) from None
+            )
+            if self._resample_note:
+                advice.add_note(self._resample_note)
+            raise advice from None
 
 
 class WideFrame(_FrameOverTime):
@@ -60,7 +65,7 @@ class WideFrame(_FrameOverTime):
     column labels would not be enough, because ``reset_index`` converts them to strings.
     """
 
-    _metadata = ["_peers"]  # pandas copies these attributes to derived DataFrames
+    _metadata = ["_peers", "_resample_note"]  # pandas copies these attributes to derived DataFrames
     _peers: tuple[str, ...] = ()
 
     @property

@@ -17,6 +17,7 @@ from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.value_history import PeerValues, values_of
 from groupkit.timeline.content.roles import RoleChange
+from groupkit.timeline.nested_values import value_named
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.short_texts import value_text
@@ -29,7 +30,7 @@ MAX_LABEL_STEPS: Final = 400  # The labels are based on samples if a peer's valu
 
 
 class ShownNumber(NamedTuple):
-    """A number that can be drawn as lines: an attribute, or the item ``key`` of one."""
+    """A number that can be drawn as lines: an attribute or a nested value, or the item ``key`` of one."""
 
     attribute: str
     key: Hashable = None
@@ -41,7 +42,7 @@ class ShownNumber(NamedTuple):
 
     def read(self, values: Values) -> float | None:
         """Returns this number from a peer's values, or None if it is missing or cannot be drawn."""
-        value = dict(values).get(self.attribute)
+        value = value_named(values, self.attribute)
         number = as_number(value if self.key is None else item_of(value, self.key))
         return number if number is not None and abs(number) <= MAX_DRAWN_NUMBER else None
 
