@@ -6,6 +6,7 @@ The module also tests that commands and query results are copied, and the two co
 from __future__ import annotations
 
 import datetime
+import itertools
 import math
 import re
 from dataclasses import dataclass, field
@@ -28,6 +29,7 @@ from groupkit import (
     run,
     run_sync,
 )
+from groupkit.cluster.network import run_of
 from groupkit.plain import checked, opened
 from groupkit.raft.machine import OBSERVER
 from tests.helpers import INC, led, virtual
@@ -118,6 +120,23 @@ BAD: list[tuple[str, tuple[Any, ...], str]] = [
     ("drift", ("a", math.inf), "not inf"), ("drift", ("a", "2"), "not '2'"), ("drift", ("a", True), "not True"),
     ("drop", (3,), "drop takes a predicate, a function of a message, not 3"), ("kill", (3,), "not 3"),
 ]  # fmt: skip
+
+
+@pytest.mark.parametrize("names", ["b", "bb", "bc", "bcd"])
+@virtual
+async def test_partition_of_bare_names_suggests_how_to_separate_them(names: str) -> None:
+    cluster = Cluster(5)
+    with pytest.raises(TypeError) as caught:
+        cluster.partition(*names)
+    assert str(caught.value).endswith(f"not 'b': write partition({{{', '.join(map(repr, names))}}})")
+    calls = re.findall(r"write (\w+\(.*?\))", "".join(getattr(caught.value, "__notes__", ())))
+    assert len(calls) == {"bc": 2, "bcd": 1}.get(names, 0)
+    for call in calls:
+        cluster.heal()
+        eval(f"cluster.{call}")
+        links = run_of(cluster).world.link
+        assert all(links(one, other).reasons for one, other in itertools.permutations(names, 2))
+        assert not links("a", "e").reasons
 
 
 @pytest.mark.parametrize(("verb", "arguments", "text"), BAD)

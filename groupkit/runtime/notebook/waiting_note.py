@@ -62,7 +62,10 @@ class WaitingNote:
         if not reason:
             return heading
         if nested_wait() is not None:  # The kernel does not handle clicks during ``run_sync``.
-            return f"{heading} To stop, interrupt this cell.\nCause{self._explanation}"
+            return (
+                f"{heading} To stop, interrupt this cell.\nCause{self._explanation}\n"
+                "Clicks are held back until this call returns. To use a dashboard during a wait, use `await`."
+            )
         if self._pump.paused:
             return (
                 f"{heading} The clock is paused; press Play in a dashboard.\n"

@@ -129,6 +129,9 @@ ADVICE = {
     "Feed(cluster)": "Did you mean `from groupkit_widgets import Feed`?",
     "Dashbord(cluster)": "Did you mean `Dashboard`?",
     "dashboard(cluster)": "Did you mean `Dashboard`?",
+    "Clustr(3)": "Did you mean `Cluster`?",
+    "Dashboarrd(cluster)": "Did you mean `Dashboard`?",
+    "Strom": "Did you mean `from groupkit import Storm`?",
     "clutser": "Did you mean `cluster`?",
     "cluster.kill(a)": "Did you mean `'a'`?",
     "Increment(1)": "Did you mean `Counter.Increment`?",
@@ -142,6 +145,9 @@ ADVICE = {
     in_machine("def query(self): pass", "query(1)"): "Define the method as `def query(self, query)`.",
     in_handler("self.name"): "To use `self.name`*`id`*",
     in_handler("self.send('a')"): "Usage: `self.send(to, kind, *",
+    in_handler("self.send('a', ballot=1)"): "Usage: `self.send(to, kind, **fields)`",
+    in_handler("self.send(to='a', kind='vote', ballot=1)"): "Usage: `self.send(to, kind, **fields)`",
+    "cluster.kill('a'); status = cluster['a'].group.status(); status.leader()": "*Remove the parentheses after it.",
     in_handler("self.peers()"): "`self.peers` is not a method*",
 }
 WITHOUT_ADVICE = [
@@ -151,6 +157,11 @@ WITHOUT_ADVICE = [
     "x = 1; x()", "asyncio()", "pd.DataFrame().shape = 1", "{}[cluster.leader()]", "exec('cluster.kill(0)')",
     "x = cluster.timeline.votes(); y = pd.DataFrame(); y['a']", "x = cluster.heal(); x = 1; x()",
     "cluster.clock.now.x", "cluster.clock.now[0]",
+    # These call None, although they need a function.
+    "cluster.heal()()", "stop = cluster.heal(); stop()", in_handler("self.callback = None; self.callback(1)"),
+    in_machine("hook = None\n    def apply(self, command, ctx): self.hook()"),
+    # This is about a field of the message, whose name is free.
+    in_handler("self.send('a', 'vote', ballot=len)"),
     # The messages of these name the fix.
     "cluster.now", "cluster.leadr", "cluster.kill('z')", "cluster.heal('a')", "groupkit.Feed",
     "groupkit.Clutser", "Cluster(3, election_timeout=1)", "Cluster(3, machine=Counter())", "group.execute(1)",
@@ -186,6 +197,14 @@ async def test_advice_names_the_fix(cell):
 @virtual
 async def test_unrelated_or_self_explanatory_error_gets_no_advice(cell):
     assert advice_for(await error_of(cell)) == ""
+
+
+@pytest.mark.parametrize("setup", ["", "from groupkit import *"])
+@virtual
+async def test_undefined_word_that_resembles_a_public_name_gets_no_advice(setup):
+    words = "Store Story Item Server Note Mode Code Lock Block Team Bound Count Contest Content Pear Rule Nodes store"
+    for word in set(words.split()) - set(groupkit.__all__):
+        assert advice_for(await error_of(f"{word}()", setup=setup)) == "", word
 
 
 def public_calls():

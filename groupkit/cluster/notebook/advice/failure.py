@@ -10,7 +10,7 @@ from typing import Any
 
 from groupkit.cluster.network import Network, run_of
 from groupkit.cluster.notebook.advice.inference import Inferred, infer
-from groupkit.runtime.notebook.tracebacks import entries_of, is_users
+from groupkit.runtime.notebook.tracebacks import entries_of, users_innermost
 
 
 @dataclass(frozen=True)
@@ -26,10 +26,9 @@ class Failure:
     @classmethod
     def of(cls, error: BaseException) -> Failure | None:
         """Returns None if the traceback has no frame of the user, or if the source of that frame is not available."""
-        users = [entry for entry in entries_of(error.__traceback__) if is_users(entry)]
-        if not users:
+        entry = users_innermost(error.__traceback__)
+        if entry is None:
             return None
-        entry = users[-1]
         [position] = traceback.extract_tb(entry, limit=1)
         module = ast.parse("".join(linecache.getlines(position.filename)))
         node = _node_at(module, position)

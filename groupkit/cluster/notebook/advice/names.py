@@ -9,7 +9,15 @@ from types import ModuleType
 
 from groupkit.cluster.notebook.advice.failure import Failure, peer_names
 from groupkit.cluster.notebook.advice.inference import Inferred
-from groupkit.cluster.notebook.advice.wording import as_code, did_you_mean, full_use, lines, misspellings, similar
+from groupkit.cluster.notebook.advice.wording import (
+    as_code,
+    did_you_mean,
+    full_use,
+    is_typing_slip,
+    lines,
+    misspellings,
+    similar,
+)
 from groupkit.machines import Counter, KeyValue, Register
 from groupkit.plain.user_code import OWN_PACKAGES, module_of, package_of
 
@@ -106,7 +114,9 @@ def undefined_name(failure: Failure) -> str:
     own = [one for one, value in failure.variables.items() if one[0] != "_" and Inferred.of(value).is_own]
     # Many ordinary variables resemble a public name, as ``plt`` resembles ``plot`` and ``nodes`` resembles ``Node``.
     candidates = [one for one in [*homes, *own] if one.lower() == name.lower() or (one[0] + name[0]).isupper()]
-    candidates += [one for one in own if one.islower()]
+    candidates += [one for one in own if one.islower() and not name[0].isupper()]
+    # A name that merely resembles a public one, as ``Store`` resembles ``Storm``, is probably the user's own.
+    candidates = [one for one in candidates if one not in homes or is_typing_slip(name, one)]
     closest = [name] if name in homes else misspellings(name, candidates)[:1]
     return did_you_mean(right if right in own else f"from {homes[right]} import {right}" for right in closest)
 

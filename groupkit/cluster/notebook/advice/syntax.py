@@ -9,7 +9,9 @@ from ast import unparse
 from types import MethodType
 
 from groupkit.cluster.notebook.advice.failure import Failure
+from groupkit.cluster.notebook.advice.inference import Inferred
 from groupkit.cluster.notebook.advice.wording import as_code, full_use, lines
+from groupkit.plain.user_code import OWN_PACKAGES, package_of
 from groupkit.runtime.futures import Wait
 
 
@@ -80,7 +82,11 @@ def surplus_parentheses(failure: Failure) -> str:
     if not (isinstance(call, ast.Call) and failure.message.endswith("is not callable")) or failure.callee_variables:
         return ""
     called, source = failure.infer(call.func), unparse(call.func)
-    if isinstance(call.func, ast.Attribute) and (owner := failure.infer(call.func.value)).is_own:
+    owner = failure.infer(call.func.value) if isinstance(call.func, ast.Attribute) else Inferred()
+    # None usually means that a function is missing, unless it is the value of one of groupkit's own attributes.
+    if "'NoneType'" in failure.message and package_of(owner.kind) not in OWN_PACKAGES:
+        return ""
+    if isinstance(call.func, ast.Attribute) and owner.is_own:
         if len(call.args) == 1 and owner.is_settable(call.func.attr):
             return f"`{source}` is not a method. To change it, write `{source} = {unparse(call.args[0])}`."
     elif not called.is_own:

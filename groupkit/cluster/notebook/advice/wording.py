@@ -15,6 +15,7 @@ from groupkit.runtime.futures import Wait
 
 MAX_SUGGESTIONS: Final = 3
 MIN_WORD_LENGTH: Final = 4  # Shorter words, such as "get" and "is", say nothing about what a name means.
+MIN_LONG_NAME_LENGTH: Final = 7  # A shorter name without one of its letters is often another word.
 
 
 def misspellings(wrong: str, names: Iterable[str]) -> list[str]:
@@ -24,6 +25,21 @@ def misspellings(wrong: str, names: Iterable[str]) -> list[str]:
         return [by_lower_case[wrong.lower()]]
     closest = get_close_matches(wrong.lower(), by_lower_case, MAX_SUGGESTIONS, MIN_SIMILARITY)
     return [by_lower_case[name] for name in closest]
+
+
+def is_typing_slip(wrong: str, right: str) -> bool:
+    """Whether ``wrong`` is ``right`` with a slip that rarely produces another word. Case is ignored.
+
+    The slips are two swapped letters, a doubled letter, and a letter that is missing from the inside of a long name.
+    """
+    wrong, right = wrong.lower(), right.lower()
+    slips = {right}
+    for position, letter in enumerate(right):
+        before, after = right[:position], right[position + 1 :]
+        slips |= {before + after[:1] + letter + after[1:], before + letter * 2 + after}
+        if before and after and len(right) >= MIN_LONG_NAME_LENGTH:
+            slips.add(before + after)
+    return wrong in slips
 
 
 def similar(wrong: str, names: list[str]) -> list[str]:
