@@ -145,8 +145,6 @@ ADVICE = {
     in_machine("def query(self): pass", "query(1)"): "Define the method as `def query(self, query)`.",
     in_handler("self.name"): "To use `self.name`*`id`*",
     in_handler("self.send('a')"): "Usage: `self.send(to, kind, *",
-    in_handler("self.send('a', ballot=1)"): "Usage: `self.send(to, kind, **fields)`",
-    in_handler("self.send(to='a', kind='vote', ballot=1)"): "Usage: `self.send(to, kind, **fields)`",
     "cluster.kill('a'); status = cluster['a'].group.status(); status.leader()": "*Remove the parentheses after it.",
     in_handler("self.peers()"): "`self.peers` is not a method*",
 }
@@ -160,8 +158,6 @@ WITHOUT_ADVICE = [
     # These call None, although they need a function.
     "cluster.heal()()", "stop = cluster.heal(); stop()", in_handler("self.callback = None; self.callback(1)"),
     in_machine("hook = None\n    def apply(self, command, ctx): self.hook()"),
-    # This is about a field of the message, whose name is free.
-    in_handler("self.send('a', 'vote', ballot=len)"),
     # The messages of these name the fix.
     "cluster.now", "cluster.leadr", "cluster.kill('z')", "cluster.heal('a')", "groupkit.Feed",
     "groupkit.Clutser", "Cluster(3, election_timeout=1)", "Cluster(3, machine=Counter())", "group.execute(1)",
@@ -205,6 +201,19 @@ async def test_undefined_word_that_resembles_a_public_name_gets_no_advice(setup)
     words = "Store Story Item Server Note Mode Code Lock Block Team Bound Count Contest Content Pear Rule Nodes store"
     for word in set(words.split()) - set(groupkit.__all__):
         assert advice_for(await error_of(f"{word}()", setup=setup)) == "", word
+
+
+@pytest.mark.parametrize(
+    "call, advice",
+    [
+        ("self.send('a', ballot=1)", "Usage: `self.send(to, kind, **fields)`"),
+        ("self.broadcast(ballot=1)", "Usage: `self.broadcast(kind, **fields)`"),
+        ("self.send('a', 'vote', ballot=len)", ""),
+    ],
+)
+@virtual
+async def test_field_of_a_message_is_not_blamed_as_an_unknown_keyword(call, advice):
+    assert advice_for(await error_of(in_handler(call))) == advice
 
 
 def public_calls():
