@@ -7,6 +7,7 @@ This package does not depend on any protocol or event loop. Start reading at ``w
 - ``links.py``: links, packet loss and drop rules; dropping, delaying and duplicating individual messages
 - ``places.py``: the latencies between peers, and between places such as datacentres
 - ``latency_table.py``: reads those latencies from a DataFrame
+- ``latency_layouts.py``: advises how to reshape a DataFrame that is not square
 - ``faults.py``: what each fault does (kill, freeze, partition and so on), and how its arguments are checked
 - ``verbs.py``: a description of each fault as data, for files, menus and labels
 - ``random_faults.py``: a continuous series of random faults

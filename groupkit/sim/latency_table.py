@@ -17,14 +17,11 @@ Cells = dict[tuple[str, str], Any]  # by row and column
 def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) -> Cells:
     """Returns the latencies by (row, column), leaving out the diagonal, empty cells and unused places.
 
-    If the DataFrame has no labels, its rows and columns are named after ``peers``.
+    If the DataFrame has no labels, its rows and columns are named after ``peers``, unless ``places`` are named after
+    their numbers.
     """
-    # Spreadsheets add empty rows and columns, and people type spaces around commas.
-    # Without the conversion to ``object``, NumPy would turn a timedelta into a number of nanoseconds.
-    frame = _without_empty_rows(_without_empty_rows(frame.astype(object)).T).T
-    rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
-    if rows == columns == list(range(len(peers))):
-        rows = columns = list(peers)
+    frame = without_empty_lines(frame)
+    rows, columns = _labels(frame, peers, places)
 
     known = {*peers, *places}
     if _missing_names(rows, columns, peers, places):
@@ -55,6 +52,66 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         raise _name_error(unknown_name_text(nearest, peers, places), missing)
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
     return cells
+
+
+def without_empty_lines(frame: Any) -> Any:
+    """Returns the DataFrame without the empty rows and columns that spreadsheets add."""
+    # Without the conversion to ``object``, NumPy would turn a timedelta into a number of nanoseconds.
+    return _without_empty_rows(_without_empty_rows(frame.astype(object)).T).T
+
+
+def _labels(frame: Any, peers: Sequence[str], places: Collection[str]) -> tuple[list[Any], list[Any]]:
+    """Returns the labels of the rows and of the columns, with numbers replaced by the places or peers they refer to."""
+    rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
+    if _missing_names(rows, columns, peers, places) and _lists_numbered_places(frame, places):
+        rows, columns = ([_numbered(label, places) or label for label in labels] for labels in (rows, columns))
+    elif rows == columns == list(range(len(peers))):
+        rows = columns = list(peers)
+    return rows, columns
+
+
+def _lists_numbered_places(frame: Any, places: Collection[str]) -> bool:
+    """Whether the table is labelled with numbers, and each place is named after one of them."""
+    if not places or frame.empty:
+        return False
+    # If a file is read without its header or its index column, pandas numbers that axis by position. The numbers of
+    # the sites are then in the first row or column of the values.
+    if whole_number(frame.index[0]) is None or whole_number(frame.columns[0]) is None:
+        return False
+    corner, *first_row = frame.iloc[0]
+    if len(places) > 1 and whole_number(corner) is None and _has_numbers_of(first_row, places):
+        return False
+    return _has_numbers_of([*frame.index, *frame.columns], places)
+
+
+def _has_numbers_of(labels: Sequence[Any], places: Collection[str]) -> bool:
+    return {_numbered(label, places) for label in labels}.issuperset(places)
+
+
+def has_unexplained_numbers(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
+    """Whether both axes have the same numbers as labels, and these refer neither to places nor to peers."""
+    rows, columns = _labels(without_empty_lines(frame), peers, places)
+    numbers = set(map(whole_number, rows))
+    is_numbered = bool(numbers) and None not in numbers and numbers == set(map(whole_number, columns))
+    return is_numbered and {*peers, *places}.isdisjoint(rows)
+
+
+def whole_number(label: Any) -> int | None:
+    """Returns the number of a label such as 3, "3" or 3.0, or None. ``read_csv`` can produce each of these."""
+    digits = re.fullmatch(r"\s*([0-9]{1,40})(?:\.0)?\s*", str(label))
+    return int(digits[1]) if digits else None
+
+
+def _numbered(label: Any, names: Collection[str]) -> str | None:
+    """Returns the only name that spells the same number as ``label``, or None."""
+    number = whole_number(label)
+    matches = [name for name in names if number is not None and whole_number(name) == number]
+    return matches[0] if len(matches) == 1 else None
+
+
+def matching_name(label: Any, names: Collection[str]) -> str | None:
+    """Returns a name that differs from ``label`` at most in case, in spaces or in the type of its number, or None."""
+    return next((name for name in names if _folded(name) == _folded(label)), None) or _numbered(label, names)
 
 
 def unknown_name_text(name: str, peers: Sequence[str], places: Collection[str]) -> str:

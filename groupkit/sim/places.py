@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations, permutations
+from numbers import Integral
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
+from groupkit.sim.latency_layouts import layout_advice
 from groupkit.sim.latency_table import pairs_of_frame, unknown_name_text
 from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.sim.releases import release_of
@@ -155,17 +157,33 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
     """Checks the ``latency`` and ``places`` arguments of a ``Cluster`` with these ``peers``, and combines them.
 
     ``peers`` must be in the order in which the user listed them. If ``latency`` is a DataFrame without labels, its rows
-    and columns are taken to be in that order.
+    and columns are taken to be in that order, unless the places are named after their numbers.
     """
     place_of = _checked_places(places, peers)
-    if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
-        latency = pairs_of_frame(latency, peers, set(place_of.values()))
-    if not isinstance(latency, Mapping):
-        return Latencies(latency_range(latency), {}, place_of)
     place_names = set(place_of.values())
+    if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
+        try:
+            named = _checked_pairs(pairs_of_frame(latency, peers, place_names), place_names, peers)
+        except (TypeError, ValueError) as error:
+            if advice := layout_advice(latency, peers, place_names):
+                error.__notes__ = [advice]  # It replaces the advice to check the spelling.
+            raise
+        return Latencies(DEFAULT_LATENCY, named, place_of)
+    if isinstance(latency, Mapping):
+        return Latencies(DEFAULT_LATENCY, _checked_pairs(latency, place_names, peers), place_of)
+    return Latencies(latency_range(latency), {}, place_of)
+
+
+def place_name(place: Any) -> Any:
+    """Returns the digits of a place that is passed as an integer, and any other value unchanged."""
+    return str(place) if isinstance(place, Integral) and not isinstance(place, bool) else place
+
+
+def _checked_pairs(latency: Mapping[Any, Any], places: set[str], peers: Sequence[str]) -> dict[tuple[str, str], Range]:
+    """Checks the latencies between pairs of places or peers, and returns them by sorted pair."""
     named: dict[tuple[str, str], Range] = {}
     for key, value in latency.items():
-        a, b = pair = _checked_pair(key, place_names, peers)
+        a, b = pair = _checked_pair(key, places, peers)
         try:
             bounds = latency_range(value)
         except (TypeError, ValueError) as error:
@@ -175,7 +193,7 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
                 f"the latency between {a!r} and {b!r} is specified twice, as {named[pair]} and {bounds}: it applies to "
                 "both directions, so specify it only once. To change only one direction, set cluster.link(a, b).latency"
             )
-    return Latencies(DEFAULT_LATENCY, named, place_of)
+    return named
 
 
 def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
@@ -187,7 +205,8 @@ def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
             f'places must be a dict such as {{"east": ["a", "b"], "west": ["c"]}}, not {short_repr(places)}'
         )
     place_of: dict[str, str] = {}
-    for place, members in places.items():
+    for key, members in places.items():
+        place = place_name(key)
         if not isinstance(place, str) or not place.strip() or len(place) > 40 or not place.isprintable():
             raise ValueError(
                 f"the name of a place must have 1 to 40 printable characters and must not be blank, not {place!r}"
@@ -212,6 +231,8 @@ def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
 
 def _checked_pair(key: Any, places: set[str], peers: Sequence[str]) -> tuple[str, str]:
     """Checks a key of the argument ``latency``. Returns its two names, sorted."""
+    if isinstance(key, tuple) and all(isinstance(name, str) and name in places for name in map(place_name, key)):
+        key = tuple(map(place_name, key))
     if not isinstance(key, tuple) or len(key) != 2 or not all(isinstance(name, str) for name in key):
         raise TypeError(
             'each key of latency must be a pair of places or a pair of peers, such as ("east", "west"), not '

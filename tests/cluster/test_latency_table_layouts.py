@@ -1,0 +1,133 @@
+"""Tests latency tables with numbered sites, and the advice for tables that are not square.
+
+The tables are generated from a known latency for each pair of sites. The advice is tested by running its code.
+"""
+
+import re
+from io import StringIO
+from itertools import combinations, permutations
+from random import Random
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster
+from groupkit.sim.links import DEFAULT_LATENCY
+from groupkit.sim.places import checked_latencies
+from tests.helpers import virtual
+
+pytestmark = pytest.mark.further
+
+PEERS = list("abcd")
+SITES = [[0, 1, 2, 3], [1, 2, 3, 4], [10, 20, 30, 40], ["east", "west", "US north", "asia"]]
+
+
+def random_table(random, sites):
+    frame = pd.DataFrame(0.0, sites, sites)
+    for a, b in combinations(sites, 2):
+        frame.loc[a, b] = frame.loc[b, a] = random.randint(1, 99) / 1000
+    return frame
+
+
+def random_places(random, sites):
+    """Returns the site of each peer, and the argument ``places``."""
+    site_of = dict(zip(PEERS, random.sample(sites, 3) + random.sample(sites, 1)))
+    spell = random.choice([str, lambda site: site])
+    return site_of, {spell(site): [peer for peer in PEERS if site_of[peer] == site] for site in site_of.values()}
+
+
+def assert_follows(table, site_of, frame, places):
+    latencies = checked_latencies(frame, places, PEERS)
+    for a, b in permutations(PEERS, 2):
+        seconds = table.loc[site_of[a], site_of[b]]
+        assert latencies.between(a, b) == ((seconds, seconds) if seconds else DEFAULT_LATENCY), frame
+
+
+def notes_for(frame, places):
+    with pytest.raises((TypeError, ValueError)) as refusal:
+        checked_latencies(frame, places, PEERS)
+    return getattr(refusal.value, "__notes__", [])
+
+
+def advised_code(frame, places):
+    (note,) = notes_for(frame, places)
+    return re.search(r"(?:pass|with) ((?:frame|pd)\..*\))\.", note)[1]
+
+
+@pytest.mark.parametrize("sites", SITES[:3])
+def test_places_that_are_named_after_the_numbers_of_a_table_decide_the_latencies(sites):
+    for seed in range(12):
+        random = Random(seed)
+        table, (site_of, places) = random_table(random, sites), random_places(random, sites)
+        frame = table if seed % 2 else table.loc[random.sample(sites, 4), random.sample(sites, 4)]
+        if seed % 3:
+            frame = pd.read_csv(StringIO(frame.to_csv() + ",,,,\n" * (seed % 3 - 1)), index_col=0)
+        assert_follows(table, site_of, frame, places)
+
+
+@pytest.mark.parametrize("places", [None, {"east": ["a", "b"]}, {"3": ["a"], "4": ["b"]}, {"0": ["b"], "x": ["a"]}])
+def test_table_without_labels_follows_the_peers_unless_all_places_are_among_its_numbers(places):
+    table = random_table(Random(1), SITES[0])
+    assert_follows(table, dict(zip(PEERS, range(4))), table, places)
+
+
+def test_table_without_labels_follows_the_order_of_peers_whose_names_are_digits():
+    table = random_table(Random(1), [0, 1, 2])
+    assert checked_latencies(table, None, ["2", "0", "1"]).between("2", "0")[0] == table.loc[0, 1]
+
+
+@pytest.mark.parametrize("options", [{}, {"header": None}, {"header": None, "index_col": 0}])
+def test_positions_in_a_file_are_not_taken_for_its_numbered_sites(options):
+    frame = pd.read_csv(StringIO(",2,0,1,3\n2,,,,\n0,,,,\n1,,,,\n3,,,,\n"), **options)
+    with pytest.raises((TypeError, ValueError)):
+        checked_latencies(frame, {"1": ["a"], "2": ["b"]}, PEERS)
+
+
+@virtual
+async def test_place_that_is_passed_as_an_integer_is_named_by_its_digits():
+    async with Cluster(2, places={1: ["a"], 0: ["b"]}, latency={(0, 1): 0.04}) as cluster:
+        cluster.add_peer("c", place=0)
+        assert cluster.link("a", "c").latency == cluster.link("a", "b").latency == (0.04, 0.04)
+        assert list(cluster.recorder.meta["places"]) == ["1", "0"]
+    with pytest.raises(ValueError, match=r"the name of a place must have .* not True"):
+        Cluster(2, places={True: ["a"]})
+
+
+@pytest.mark.parametrize("sites", SITES[:2])
+def test_numbers_that_match_no_places_get_a_note_about_both_meanings(sites):
+    table = random_table(Random(1), sites)
+    frame = pd.read_csv(StringIO(table.to_csv()), index_col=0)
+    assert "name the places after them" in notes_for(frame, None)[0]
+    assert_follows(table, dict(zip(PEERS, sites)), eval(advised_code(frame, None)), None)
+
+
+def test_error_about_the_values_of_a_numbered_table_has_no_note_about_its_labels():
+    frame = random_table(Random(1), SITES[0])
+    frame.loc[0, 1] = 0.5
+    assert notes_for(frame, None) == notes_for(frame, {"0": ["a"], "1": ["b"]}) == []
+
+
+@pytest.mark.parametrize("sites", SITES)
+def test_advice_for_a_table_with_one_row_per_link_works(sites):
+    for seed in range(12):
+        random = Random(seed)
+        table, (site_of, places) = random_table(random, sites), random_places(random, sites)
+        links = [random.sample(pair, 2) for pair in random.choice([combinations, permutations])(sites, 2)]
+        if seed % 4 == 0:  # One site is linked only to one other.
+            links = [link for link in links if sites[3] not in link or sites[0] in link]
+            table.loc[sites[3], sites[1:]] = table.loc[sites[1:], sites[3]] = 0
+        rows = pd.DataFrame([(a, b, table.loc[a, b]) for a, b in links], columns=["from", "to", "seconds"])
+        frame = pd.read_csv(StringIO(rows.to_csv(index=seed % 3 == 0)), index_col=random.choice([None, 0]))
+        assert_follows(table, site_of, eval(advised_code(frame, places)), places)
+
+
+@pytest.mark.parametrize("sites", SITES)
+@pytest.mark.parametrize("title", ["Latencies\n", "Latencies\n\n", "Latencies,,,,\n", "Latencies,,,,\nMay,,,,\n,,,,\n"])
+def test_advice_for_a_table_with_a_title_works(tmp_path, sites, title):
+    path = tmp_path / "latencies.csv"
+    # pandas itself rejects index_col if the title has fewer cells than the other rows.
+    for seed, options in enumerate([{}, {"index_col": 0} if "," in title else {}]):
+        random = Random(seed)
+        table, (site_of, places) = random_table(random, sites), random_places(random, sites)
+        path.write_text(title + table.to_csv(index_label=["", "site"][seed]), encoding="utf-8")
+        assert_follows(table, site_of, eval(advised_code(pd.read_csv(path, **options), places)), places)
