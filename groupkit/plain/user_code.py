@@ -60,9 +60,10 @@ def is_library(module: str) -> bool:
         return package in sys.stdlib_module_names
     if not INSTALL_FOLDERS.isdisjoint(file.parts):
         return True
-    # For example, the user's own queue.py shadows the standard module.
-    hides_standard_module = file.suffix == ".py" and not file.is_relative_to(Path(os.__file__).parent)
-    return package in sys.stdlib_module_names and not hides_standard_module
+    if file.is_relative_to(Path(os.__file__).parent):  # Some modules there are not listed, such as _sysconfigdata_*.
+        return True
+    # A Python file elsewhere is the user's, even if it shadows a standard module, as their own queue.py would.
+    return package in sys.stdlib_module_names and file.suffix != ".py"
 
 
 def file_of(module: str) -> Path | None:

@@ -3,7 +3,9 @@
 The tests put fake modules into ``sys.modules``, and expect to find their folders in that line.
 """
 
+import os
 import sys
+from pathlib import Path
 from types import ModuleType
 
 import pytest
@@ -48,6 +50,14 @@ def test_sys_path_line_of_a_generated_script_follows_a_module_that_is_reloaded_f
 
     load("my_helpers", new, kind)
     assert is_in_path_line(new) and not is_in_path_line(old)
+
+
+@pytest.mark.parametrize("name", ["_sysconfigdata_other_platform", "_vendor_patch"])
+def test_sys_path_line_omits_the_standard_library_even_if_python_does_not_list_one_of_its_modules(load, tmp_path, name):
+    library = Path(os.__file__).parent
+    load("my_protocol", tmp_path)
+    load(name, library)
+    assert is_in_path_line(tmp_path) and not is_in_path_line(library)
 
 
 def test_generating_the_sys_path_lines_of_a_script_again_does_not_rescan_all_imported_modules(

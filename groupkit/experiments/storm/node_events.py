@@ -105,9 +105,9 @@ class NodeEvents:
             return
         last.folded_messages += 1
         if last.changes:  # These changes happened before the message was handled.
-            last.changes = (*last.changes, partial(to_itself_text, message))
+            last.changes = (*last.changes, partial(to_itself_text, peer, message))
         else:
-            last.describe = partial(to_itself_text, message, after=last.describe)
+            last.describe = partial(to_itself_text, peer, message, after=last.describe)
 
     def _last_event_at(self, time: float, peer: str) -> Event | None:
         """Returns the last event, if it happened to ``peer`` at ``time``."""

@@ -60,7 +60,7 @@ def unfolded(lines):
         if trigger := re.match(r"([\d.]+) (?:\w+ -> )?(\w)", first):
             time, peer = trigger.groups()
         for part in others:
-            message = part.removeprefix("to itself: ")
+            message = part.removeprefix(f"{peer} to itself: ")
             yield f"{peer} {part}" if message == part else f"{time} {peer} -> {peer} {message}"
 
 

@@ -146,10 +146,25 @@ def test_message_to_oneself_is_folded_into_its_cause_unless_an_event_lies_betwee
             if n < 4:
                 self.send(self.id, "count", n=n + 1)
 
-    middle = "count(n=1); to itself: count(n=2); to itself: count(n=3)"
-    folded = [f"0.100 a timer begin; to itself: {middle}", "0.100 a -> a count(n=4)"]
-    apart = ["0.100 a timer begin", "0.100 a printed: sent", f"0.100 a -> a {middle}; to itself: count(n=4)"]
+    middle = "count(n=1); a to itself: count(n=2); a to itself: count(n=3)"
+    folded = [f"0.100 a timer begin; a to itself: {middle}", "0.100 a -> a count(n=4)"]
+    apart = ["0.100 a timer begin", "0.100 a printed: sent", f"0.100 a -> a {middle}; a to itself: count(n=4)"]
     assert lines_of(Counts, [])[:-1] == (apart if prints else folded)
+
+
+def test_message_to_oneself_names_its_peer_and_not_the_sender_of_its_cause():
+    class Relays(Ends):
+        def on_start(self):
+            if self.id == "a":
+                self.send("b", "promise")
+
+        def on_promise(self, sender):
+            self.send(self.id, "accept")
+
+        def on_accept(self, sender):
+            pass
+
+    assert lines_of(Relays, [], peers=2)[:-1] == ["0.010 a -> b promise(); b to itself: accept()"]
 
 
 def test_equal_requests_between_repeated_timers_are_not_merged():
