@@ -11,6 +11,7 @@ from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
+from groupkit.timeline.analysis.reloaded_logs import sentence_in
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,
@@ -19,7 +20,6 @@ from groupkit.timeline.sentences import (
     POSSIBLE_CAUSES,
     reason_code,
     reason_text,
-    sentence,
 )
 from groupkit.timeline.violation_report import as_html
 
@@ -118,7 +118,8 @@ class Violation(BrokenProperty):
 
         Each event has the attributes ``time`` (in virtual seconds), ``kind``, ``peer`` and ``text``.
         """
-        causes = rows_leading_to(self, self._earlier_rows())
+        earlier = self._earlier_rows()
+        causes, sentence = rows_leading_to(self, earlier), sentence_in(earlier)
         return tuple([Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in causes])
 
     def _earlier_rows(self) -> list[Row]:

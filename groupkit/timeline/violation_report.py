@@ -12,8 +12,9 @@ from groupkit.internal.wording import counted
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import CLOSER_LOOK
 from groupkit.timeline.analysis.causes import rows_leading_to
+from groupkit.timeline.analysis.reloaded_logs import sentence_in
 from groupkit.timeline.schema import PEER, TIME, rows_of_kind
-from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code, sentence
+from groupkit.timeline.sentences import AFTER_OTHER_COMMANDS, AFTER_SAME_COMMANDS, reason_code
 
 if TYPE_CHECKING:
     from groupkit.timeline.violation import Violation
@@ -117,6 +118,7 @@ def _events(violation: Violation) -> list[tuple[str, str]]:
     chosen = {id(row) for row in rows_leading_to(violation, earlier)}
     if not chosen:
         return []
+    sentence = sentence_in(earlier)
     table: list[tuple[str, str]] = []
     for is_chosen, rows in groupby(earlier, key=lambda row: id(row) in chosen):
         if is_chosen:
