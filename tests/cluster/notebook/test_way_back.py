@@ -1,0 +1,194 @@
+"""Tests the note that says how to continue after a command has made ``apply`` raise an exception.
+
+The tests run the code in the note, and compare the resulting state with the good commands that they have submitted.
+"""
+
+import random
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import ApplyFailed, Cluster, CommandError, QueryError, StateMachine
+from groupkit.cluster import machine_errors
+from groupkit.cluster.notebook import earlier_clusters
+from groupkit.cluster.notebook.way_back import way_back
+from groupkit_widgets import Dashboard
+from tests.front_end import front_end
+from tests.helpers import virtual
+from tests.seeds import seeds
+from tests.widgets.dashboard.wire import Wire, click, last_full
+
+
+class Stock(StateMachine):
+    """Adds a number to the stock. The same command can succeed at first, and raise later."""
+
+    def __init__(self):
+        self.left = 3
+
+    def apply(self, command, ctx):
+        if self.left + command < 0:
+            raise ValueError("out of stock")
+        self.left += command
+        return self.left
+
+    def query(self, query):
+        return self.left
+
+
+@pytest.fixture
+def notebook(monkeypatch):
+    """Simulates a notebook. Its ``variables`` are the user's, and ``bugs`` holds the errors that got a note."""
+    notebook = SimpleNamespace(variables={}, bugs=[])
+    monkeypatch.setattr(earlier_clusters, "jupyter_shell", lambda: SimpleNamespace(user_ns=notebook.variables))
+    monkeypatch.setattr(machine_errors, "in_script", lambda: False)
+    monkeypatch.setattr(machine_errors, "is_interactive", lambda: True)
+    monkeypatch.setattr(machine_errors, "show_bug", notebook.bugs.append)
+    monkeypatch.setattr(machine_errors.oversights, "check_last", lambda check: None)
+    return notebook
+
+
+def code_in(note):
+    return "\n".join(re.findall(r"^`(.*)`$", note, re.MULTILINE))
+
+
+async def started(notebook, peers=3, **options):
+    shop = notebook.variables["shop"] = Cluster(peers, machine=Stock, **options)
+    await shop.when().leader_elected()
+    await shop.clock.advance(1)
+    return shop
+
+
+async def write(cluster, peer, command, seconds=15):
+    """Submits a command and lets time pass. Returns the request's error, or None if it has succeeded."""
+    request = cluster[peer].group.execute(command, timeout=seconds - 0.001)
+    await cluster.clock.advance(seconds)
+    return request.exception()
+
+
+async def stock_after_going_back(notebook, error):
+    exec(code_in(way_back(error)), notebook.variables)
+    shop = notebook.variables["shop"]
+    await shop.clock.advance(15)
+    assert not shop.clock.paused and all(peer["role"] != "down" for peer in shop.view()["peers"].values())
+    return (await shop["a"].group.query(None)).result
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("seed", seeds(30))
+@virtual
+async def test_code_in_the_note_keeps_every_earlier_write_and_works_repeatedly(notebook, seed):
+    rng = random.Random(seed)
+    names = "abcde"[: rng.choice([1, 3, 5])]
+    await started(notebook, len(names), seed=seed)
+    for left in (0, 1):
+        shop = notebook.variables["shop"]
+        for command in [-1, -1, -1] if left == 0 else [3, -2]:
+            assert await write(shop, rng.choice(names), command, seconds=1) is None
+        await write(shop, rng.choice(names), -1 - left)  # The same command has just succeeded.
+        if rng.random() < 0.5:
+            shop.recover()
+            await write(shop, rng.choice(names), 10)
+        assert await stock_after_going_back(notebook, notebook.bugs[-1]) == left
+
+
+@virtual
+async def test_request_is_found_if_its_peer_never_learned_the_index(notebook):
+    shop = await started(notebook, latency=0.01)
+    leader = shop.leader()
+    follower = next(name for name in "ab" if name != leader)
+    assert await write(shop, follower, -2) is None
+
+    requests = [shop[follower].group.execute(-2)]
+    await shop.clock.advance(0.015)
+    shop.kill(follower)
+    await shop.clock.advance(5)
+    assert requests[0].exception() is not None
+    assert await stock_after_going_back(notebook, notebook.bugs[0]) == 1
+
+
+@virtual
+async def test_note_stops_a_client_that_would_repeat_the_command(notebook):
+    shop = await started(notebook)
+    shop.client(commands=[-1], every=1)
+    with pytest.raises(ApplyFailed) as raised:
+        await shop.clock.advance(15)
+    assert await stock_after_going_back(notebook, raised.value) == 0
+
+
+@virtual
+async def test_later_failures_repeat_the_way_back_but_unrelated_errors_do_not(notebook):
+    shop = await started(notebook)
+    other = notebook.variables["other"] = Cluster(3, machine=Stock)
+    other.kill("a")
+    first = await write(shop, shop.leader(), -4)
+    assert way_back(first).startswith("To go back to just before that command was submitted, run this in a new cell:\n")
+
+    (survivor,) = (name for name, peer in shop.view()["peers"].items() if peer["role"] != "down")
+    with pytest.raises(QueryError) as unanswered:
+        await shop[survivor].group.query(None, timeout=1)
+    for later in (await write(shop, survivor, 1), unanswered.value):
+        assert way_back(later) == f"A restart cannot help: -4 stops each peer that applies it.\n{way_back(first)}"
+
+    unrelated = await write(other, "a", 1)
+    assert isinstance(unrelated, CommandError) and way_back(unrelated) == way_back(KeyError()) == ""
+
+
+@pytest.mark.parametrize(
+    ("pace", "autopause", "options"),
+    [(1, False, ""), (0.25, True, ", pace=0.25, autopause=True"), (float("inf"), False, ', pace=float("inf")')],
+)
+@virtual
+async def test_replay_keeps_the_settings_of_the_clock(notebook, pace, autopause, options):
+    shop = await started(notebook)
+    await shop.clock.advance(10 - shop.clock.now)
+    error = await write(shop, shop.leader(), -4)
+    shop.clock.pace, shop.clock.autopause = pace, autopause
+    assert f"\n`shop = replay(shop.timeline, until=9.999999{options})`\n" in way_back(error)
+
+
+@pytest.mark.parametrize("obstacle", ["drop rule", "no variable", "no earlier time", "no recording"])
+@virtual
+async def test_there_is_no_advice_if_its_code_would_not_run(notebook, obstacle):
+    if obstacle == "no earlier time":
+        shop = notebook.variables["shop"] = Cluster(3, machine=Stock)
+    else:
+        shop = await started(notebook, record=obstacle != "no recording")
+    if obstacle == "drop rule":
+        shop.drop(lambda message: False)
+        await shop.clock.advance(1)
+    if obstacle == "no variable":
+        notebook.variables.clear()
+    await write(shop, "a", -4)
+    assert way_back(notebook.bugs[0]) == ""
+
+
+@virtual
+async def test_form_points_to_the_note(notebook):
+    shop = await started(notebook)
+    assert await write(shop, "a", 1) is None  # The form offers the commands that have been used.
+    wire = Wire(Dashboard(shop))
+    (template,) = (await click(wire, "form", mode="write"))["templates"]
+    texts = {field["name"]: "-5" for field in template["fields"]}
+    await click(wire, "send", mode="write", peer="", template=template["key"], texts=texts)
+    await shop.clock.advance(1)
+    wire.ask(do="open")
+    await click(wire, "pause")
+    (outcome,) = last_full(wire)["outcomes"]
+    assert outcome["text"].startswith("Run the code in the notebook's grey note to go back. ApplyFailed: ")
+
+
+@pytest.mark.slow
+def test_kernel_shows_the_way_back_below_each_cell_that_notices_the_bug(tmp_path):
+    machine = "class Rovers(StateMachine):\n    def apply(self, command, ctx):\n        return {'dusty': 1}[command]"
+    with front_end(tmp_path) as notebook:
+        notebook.run(f"from groupkit import Cluster, StateMachine\n{machine}")
+        notebook.run("base = Cluster(3, machine=Rovers, seed=7, pace=50, autopause=True)")
+        notebook.run("group = base[await base.when().leader_elected()].group; await base.clock.advance(1)")
+        unseen = notebook.finish(notebook.start("typo = group.execute('Dusty'); await base.clock.advance(15)"))
+        later = notebook.finish(notebook.start("await group.execute('dusty')"))
+        code = code_in(notebook.text(unseen))
+        assert "base = replay(base.timeline, until=" in code and code_in(notebook.text(later)) == code
+
+        notebook.run(code)
+        assert notebook.run("(await base['a'].group.execute('dusty')).result") == "1"
