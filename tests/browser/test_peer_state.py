@@ -39,7 +39,7 @@ def test_open_peer_menu_follows_a_log_repair_and_omits_follower_indexes_in_the_p
     assert nb.locator(".gk-followers").is_visible()
     nb.page.keyboard.press("Escape")
     assert nb.locator(".gk-menu").count() == 0
-    nb.locator("[role=slider]").first.press("ArrowLeft")
+    nb.locator("[role=slider]").first.press("Shift+ArrowLeft")
     nb.locator(".gk-controls[data-shows=past]").wait_for()
     leader.click(button="right")
     nb.wait_text(".gk-variables", "^currentTerm4votedForacommitIndex0$")

@@ -16,6 +16,24 @@ JsonObject = dict[str, Any]
 TIME_DIGITS = 6  # Times that the browser compares with each other must be rounded in the same way.
 
 
+class StepMessage(TypedDict):
+    """The message that has arrived in a step."""
+
+    number: int
+    src: str
+
+
+class Step(TypedDict):
+    """What one click on *Step* did."""
+
+    number: int  # The position in its series. The item with number 0 is the state before the first click.
+    time: float
+    text: str  # The caption.
+    peer: str | None  # The peer to mark, which is the receiver if a message has arrived.
+    message: StepMessage | None
+    serial: int  # Messages with a higher number had not been sent yet.
+
+
 class Story(TypedDict):
     """The caption and annotations that slow motion adds to the dashboard."""
 

@@ -2,6 +2,7 @@
 // present, and that of a past time is requested. See widgets/groupkit_widgets/dashboard/states/.
 
 import { firstAfter } from "../base/drawing.js";
+import { stepsOf } from "./steps.js";
 
 /** @import {Store} from "./store.js" */
 /**
@@ -63,6 +64,8 @@ export class StateTables {
   shown(cluster) {
     const { viewTime: time, ended } = this.store;
     if (time === null || !this.present) return this.present;
+    const ofStep = stepsOf(this.store).earlier?.table;
+    if (ofStep) return ofStep;
     if (!this.isValid(time) && !ended) this.request(cluster, time);
     if (this.isValid(time)) return this.past;
     return ended ? { time, problem: "unknown" } : null;

@@ -1,0 +1,279 @@
+"""Tests the *Step* button: at which events it stops, what its captions say, and how the page goes back.
+
+The expected messages come from ``in_flight()``, and the expected states from the cluster itself. The page's side runs
+in Node.js, with ``tests/js/steps.js``.
+"""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from groupkit import Cluster, Counter, Node, Rules, textbook
+from groupkit_widgets import Dashboard
+from tests.helpers import virtual
+from tests.page import ask_node
+from tests.seeds import seeds
+from tests.widgets.dashboard.wire import Wire, click
+
+pytestmark = pytest.mark.further
+
+PAGE = Path(__file__).parents[2] / "js" / "steps.js"
+LATENCIES = [0.01, (0.01, 0.015)]  # A fixed latency makes many events simultaneous.
+
+
+def opened(cluster):
+    cluster.clock.pause()
+    wire = Wire(Dashboard(cluster))
+    wire.ask(do="open")
+    return wire
+
+
+def last(wire, *kinds):
+    return next(message for message in reversed(wire.sent) if message["k"] in kinds)
+
+
+async def press(wire):
+    assert (await click(wire, "step"))["k"] == "done"
+    step = last(wire, "step")["step"]
+    assert last(wire, "full", "delta")["caption"] == step["text"]
+    return step
+
+
+async def captions(wire, *, until):
+    """Presses *Step* until a caption contains ``until``. Returns the captions without their times."""
+    found = []
+    while not found or until not in found[-1]:
+        assert len(found) < 80, found
+        found.append((await press(wire))["text"].partition(" s: ")[2])
+    return found
+
+
+async def led(peers=3, **options):
+    cluster = Cluster(peers, **{"machine": Counter, "seed": 7, **options})
+    await cluster.when().leader_elected()
+    await cluster.clock.advance(0.1)
+    return cluster
+
+
+async def split_vote(**options):
+    cluster = await led(5, seed=2, rules=Rules(pre_vote=False), **options)
+    cluster.kill(cluster.leader())
+    cluster.align_timers()
+    return cluster
+
+
+@pytest.mark.parametrize("slow_motion", [False, True])
+@virtual
+async def test_captions_explain_a_split_vote(slow_motion):
+    wire = opened(await split_vote())
+    await click(wire, "slow_motion", on=slow_motion)
+    said = await captions(wire, until="cannot win term 2")
+    assert all("starts an election in term 2: heard nothing from c" in text for text in said[:4])
+    for voter, candidate in ("ab", "da", "eb"):
+        assert f"{voter} refused {candidate}: it voted for itself in term 2" in said
+    assert "learns that" in said[-1] and "refused to vote for it" in said[-1] and said[-1].count(";") == 1
+    if slow_motion:
+        assert last(wire, "delta")["story"]["parts"] == [last(wire, "step")["step"]["text"]]
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("seed", seeds(12))
+@virtual
+async def test_failover_skips_the_dead_peer_and_shows_one_round_of_heartbeats(seed):
+    cluster = await led(5, seed=seed)
+    dead = cluster.leader()
+    cluster.kill(dead)
+    said = await captions(opened(cluster), until="only heartbeats")
+
+    leader = cluster.leader()
+    assert any(f"voted for it; {leader} leads term" in text for text in said)
+    assert any(text.endswith("would vote for it") for text in said)
+    assert sum("receives a heartbeat" in text for text in said) == 3
+    assert not any(re.search(rf"to {dead}\b|does not receive", text) for text in said)
+
+
+@virtual
+async def test_captions_explain_a_log_repair():
+    cluster = await led()
+    await cluster["a"].group.execute(Counter.Increment(1))
+    cluster.isolate("a")
+    lost = cluster["a"].group.execute(Counter.Increment(5))
+    await cluster.clock.advance(6)
+    leader = cluster.leader()
+    await cluster[leader].group.execute(Counter.Increment(2))
+    cluster.heal()
+
+    said = await captions(opened(cluster), until="discarded")
+    assert f"a refuses 1 entry from {leader}: their logs do not match at index 2" in said
+    assert f"{leader} receives a refusal from a; {leader} sends 2 entries to a" in said
+    assert said[-1].startswith(f"a receives 2 entries from {leader}; a discarded 1 entry of term 1 at index 2, and ")
+    assert "a logged" not in said[-1] and lost.exception()
+
+
+@virtual
+async def test_captions_follow_a_write_and_a_read_at_a_follower():
+    cluster = await led()
+    wire = opened(cluster)
+    await captions(wire, until="only heartbeats")
+    await click(wire, "write", peer="b")
+    said = await captions(wire, until="+1 is committed")
+    assert any(text.startswith("a receives 1 forwarded command from b; a logged 1 entry") for text in said)
+    assert "a sends 1 entry to b and c" in said and "b receives an acknowledgement from a" in said
+    assert any("has everything up to index 1; a knows indexes up to 1 as committed" in text for text in said)
+    assert said[-1] == "b receives the commit index 1 from a; +1 is committed: index 1, term 1"
+
+    await click(wire, "read", peer="b", consistency="strong")
+    said = await captions(wire, until="answered")
+    assert any(text.startswith("a receives a request for a read index from b") for text in said)
+    assert said[-1] == "b receives the read index 1 from a; b answered 1"
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (["cut", "a", "b"], "b does not receive a heartbeat from a: the link is cut"),
+        (["freeze", "b"], "b is frozen, so it does not yet handle a heartbeat from a"),
+        (["timeout_now", "b"], "b refuses a heartbeat from a: term 1 is behind term 2"),
+    ],
+)
+@virtual
+async def test_caption_says_why_a_message_has_no_effect(fault, expected):
+    wire = opened(await led())
+    assert await captions(wire, until="sends") == ["a sends a heartbeat to b and c"]
+    await click(wire, "verb", verb=fault[0], args=fault[1:])
+    assert (await captions(wire, until=expected))[-1] == expected
+
+
+@virtual
+async def test_heartbeats_are_shown_again_after_the_clock_has_run():
+    cluster = await led()
+    wire = opened(cluster)
+    assert len(await captions(wire, until="only heartbeats")) == 6
+    assert len(await captions(wire, until="only heartbeats")) == 1
+    await cluster.clock.advance(1)
+    assert "a sends a heartbeat to b and c" in await captions(wire, until="only heartbeats")
+
+
+@pytest.mark.parametrize("options", [{"machine": Counter}, {"node": textbook.Raft}], ids=["built-in", "node"])
+@pytest.mark.parametrize("latency", LATENCIES)
+@virtual
+async def test_each_message_of_an_election_gets_its_own_step_and_is_marked(options, latency):
+    cluster = Cluster(3, latency=latency, **options)
+    wire, marked = opened(cluster), 0
+    while True:
+        before = {message.number: message for message in cluster.in_flight()}
+        step = await press(wire)
+        if "only heartbeats" in step["text"]:
+            break
+        gone = [before[number] for number in before.keys() - {message.number for message in cluster.in_flight()}]
+        assert [{"number": one.number, "src": one.src} for one in gone] == [*filter(None, [step["message"]])]
+        assert step["peer"] in ([one.dst for one in gone] or "abc") and step["time"] == round(cluster.clock.now, 6)
+        marked += len(gone)
+        assert step["number"] < 60
+    assert marked >= 8 and cluster.leader()
+
+
+class Pinger(Node):
+    shows = ("pings",)
+
+    def on_start(self):
+        self.pings = 0
+        if self.id == "a":
+            self.after(1, self.tick)
+
+    def tick(self):
+        self.broadcast("ping", size=7)
+
+    def on_ping(self, sender, size):
+        self.pings += 1
+
+
+class Silent(Node):
+    def on_start(self):
+        self.after(1, self.on_start)
+
+
+@virtual
+async def test_node_gets_the_cause_and_the_effect_of_each_event():
+    assert await captions(opened(Cluster(2, node=Pinger)), until="nothing") == [
+        "a's timer tick expires; a sends ping to b",
+        "b receives ping(size=7) from a; b: pings = 1",
+        "nothing more is scheduled",
+    ]
+
+
+@virtual
+async def test_click_ends_if_nothing_visible_ever_happens():
+    step = await press(opened(Cluster(1, node=Silent)))
+    assert (step["text"], step["peer"]) == ("200.0000 s: nothing visible happened in 200 events", None)
+
+
+@virtual
+async def test_caption_of_a_large_batch_is_short():
+    cluster = await led()
+    writes = [cluster["a"].group.execute(Counter.Increment(1)) for _ in range(50)]
+    said = await captions(opened(cluster), until="and more")
+    assert said[-1].count("is committed") == 3 and all(write.done() for write in writes)
+
+
+@virtual
+async def test_quick_clicks_equal_slow_ones_and_each_becomes_one_call_in_the_copied_cell():
+    slow, quick, copied = (Cluster(3, machine=Counter, seed=3) for _ in range(3))
+    wire = opened(slow)
+    expected = [await press(wire) for _ in range(20)]
+
+    wire = opened(quick)
+    for _ in range(20):
+        wire.ask(do="step")
+    cell = (await click(wire, "script"))["text"]
+    assert [message["step"] for message in wire.sent if message["k"] == "step"][1:] == expected
+    assert cell.count(".step(") == 20
+
+    scope = {"cluster": copied}
+    exec("\n    ".join(["async def cell():", *cell.splitlines()]), scope)
+    await scope["cell"]()
+    assert copied.clock.now == quick.clock.now and copied.timeline.digest() == quick.timeline.digest()
+
+
+@virtual
+async def test_step_works_in_a_fork_and_leaves_the_original_alone():
+    cluster = await split_vote()
+    await cluster.clock.advance(5)
+    wire, now = opened(cluster), cluster.clock.now
+    await click(wire, "fork", time=now - 4.9)
+    assert "starts an election" in (await press(wire))["text"] and cluster.clock.now == now
+    await click(wire, "original")
+    assert last(wire, "full")["steps"] == []
+
+
+@pytest.mark.parametrize("latency", LATENCIES)
+@virtual
+async def test_page_goes_back_and_forth_by_exactly_one_step_even_if_several_share_a_time(latency):
+    cluster = await split_vote(latency=latency)
+    wire, peers, messages = opened(cluster), [], []
+    for _ in range(24):
+        step = await press(wire)
+        peers.append([[peer["role"], peer["term"]] for peer in cluster.view()["peers"].values()])
+        messages.append({one.number for one in cluster.in_flight()} | {(step["message"] or {}).get("number")})
+
+    page = ask_node({"messages": wire.sent}, PAGE)
+    (before, *live), start = page["live"], page["back"][-1]
+    assert start["text"].endswith("before the first step") and start["peers"] == before["peers"]
+    assert [one["peers"] for one in live] == peers
+    assert all(set(one["messages"]) <= expected for one, expected in zip(live, messages))
+    assert page["back"] == [*reversed(live), start, start, start]
+    assert page["forth"] == [start, *live] and not page["ranEvents"]
+    assert page["afterDrag"] == start and not page["takesArrowsAfterDrag"]
+
+
+@virtual
+async def test_reloaded_page_gets_the_last_step_of_each_time():
+    wire = opened(await split_vote())
+    steps = [await press(wire) for _ in range(6)]  # The first four are simultaneous.
+    wire.sent.clear()
+    wire.ask(do="open", page="reloaded")
+    steps += [await press(wire) for _ in range(2)]
+    assert [one["text"] for one in ask_node({"messages": wire.sent}, PAGE)["back"]] == [
+        step["text"] for step in steps[:3:-1]
+    ]
