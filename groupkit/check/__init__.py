@@ -29,7 +29,9 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   report.py          the printed report
 #   explanation.py     the text of the attribute ``explanation``
 #   picture.py         the plot of a result, and ``plot_history``
-#   bar_label.py       the label of a bar in that plot
+#   svg.py             renders that plot as SVG
+#   label_layout.py    positions its rows and labels
+#   bar_label.py       a label that matplotlib draws only if its bar is wide enough
 #   history_warnings.py          warnings about histories that pass the check but prove little
 #   formats/           ``read_history``, which reads Jepsen histories and tables
 #   result_words.py    the words that report success or failure, such as "ok"

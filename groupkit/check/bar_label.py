@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from matplotlib.text import Text
 
+from groupkit.check.label_layout import FONT_SIZE, text_width
+
 if TYPE_CHECKING:
     from matplotlib.backend_bases import RendererBase
 
@@ -35,4 +37,14 @@ class BarLabel(Text):
             return False
 
         width_in_points = abs(bar.width) / self.figure.dpi * POINTS_PER_INCH
-        return width_in_points < MIN_BAR_WIDTH * self.get_fontproperties().get_size_in_points()
+        return width_in_points < self._min_bar_width() * self.get_fontproperties().get_size_in_points()
+
+    def _min_bar_width(self) -> float:
+        return MIN_BAR_WIDTH
+
+
+class WholeBarLabel(BarLabel):
+    """A label that is drawn only if all of it fits into its bar."""
+
+    def _min_bar_width(self) -> float:
+        return text_width(self.get_text()) / FONT_SIZE

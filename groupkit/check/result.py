@@ -11,8 +11,8 @@ from groupkit.check.conflict import conflicting_positions
 from groupkit.check.explanation import explanation, headline
 from groupkit.check.history_warnings import doubt, warn_user
 from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation, RegisterModel
-from groupkit.check.picture import CONFLICT_LEGEND, WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
+from groupkit.check.picture import Drawing, lay_out, plot
 from groupkit.check.report import (
     failed_number,
     notes,
@@ -22,6 +22,7 @@ from groupkit.check.report import (
     shown_numbers,
     table_title,
 )
+from groupkit.check.svg import WIDTH, svg
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.formulas import without_formulas
 
@@ -245,7 +246,9 @@ class LinearizabilityResult:
         """Draws each operation as a bar from its call to its return, with one row per client.
 
         A triangle marks a time at which the operation could have taken effect, according to ``order``. The failed
-        operation is drawn in red, and the operations that conflict with it have a red outline.
+        operation is drawn in red, and the operations that conflict with it have a red outline. These operations are
+        labelled in full, and the time axis begins with the first of them. To see earlier operations as well, use
+        ``plot_history(result.prefix)``.
 
         Parameters
         ----------
@@ -292,14 +295,8 @@ def _html(result: LinearizabilityResult) -> str:
 def _figure(drawn: Drawing) -> str:
     if not drawn.bars:
         return ""
-    legend = ["dashed: pending"]
-    if any(bar.effect is not None for bar in drawn.bars):
-        legend.append("▲ where a request takes effect in the order found")
-    if any(bar.conflicts for bar in drawn.bars):
-        legend.append(CONFLICT_LEGEND)
-    if drawn.left_out:
-        legend.append(f"{drawn.left_out:,} more requests are not drawn")
-    return f"{svg(drawn)}<p><small>{'; '.join(legend)}</small></p>"
+    legend = "; ".join([*drawn.legend(), *drawn.omissions()])
+    return f"{svg(drawn)}<p><small>{legend}</small></p>" if legend else svg(drawn)
 
 
 def _table(result: LinearizabilityResult) -> str:
@@ -320,7 +317,21 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     """Lays out the plot of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
-    whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))
-    shown = tuple(whole[number - 1] for number in shown_numbers(result, limit)) if result.prefix else whole[:limit]
-    conflicting = [whole[position] for position in result._conflict]
-    return lay_out(headline(result), shown, result.order, result.failed, len(whole) - len(shown), conflicting)
+    if result.failed is None:
+        shown = tuple(sorted(result.history, key=lambda operation: operation.call))[:limit]
+        return lay_out(headline(result), shown, result.order, None, len(result.history) - len(shown))
+
+    prefix = result.prefix
+    numbers = shown_numbers(result, limit)
+    candidates = [prefix[number - 1] for number in numbers]
+    conflicting = [prefix[position] for position in result._conflict if position + 1 in numbers]
+    if conflicting:
+        needed = [*conflicting, result.failed]
+    elif len(candidates) < len(prefix):
+        needed = [operation for operation in candidates if operation.ret is not None]  # Pending ones can be very old.
+    else:
+        needed = candidates
+
+    since = min(operation.call for operation in needed)
+    shown = tuple(one for one in candidates if (one.call if one.ret is None else one.ret) >= since)
+    return lay_out(headline(result), shown, result.order, result.failed, len(prefix) - len(shown), conflicting, since)

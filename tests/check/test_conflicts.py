@@ -76,8 +76,8 @@ def test_linearizability_plot_and_html_outline_the_conflicting_requests_in_red()
     result = linearizable(STALE_READ, RegisterModel)
     ax = result.plot(Figure().subplots(), limit=5)
     assert [bar.get_x() for bar in ax.patches if to_hex(bar.get_edgecolor()) == RED] == [0, 2, 4]
-    assert result._repr_html_().count(f'stroke="{RED}"') == 3
-    assert "conflicts with: write 111; write 222" in ax.get_title()
+    assert result._repr_html_().count(f'stroke="{RED}" stroke-width') == 3
+    assert {"write 111", "write 222"} <= {text.get_text().strip() for text in ax.texts if not text.get_alpha()}
     assert "red outline" in ax.get_xlabel() and "red outline" in result._repr_html_()
 
 
