@@ -1,4 +1,4 @@
-"""Tests that the Messages tab distinguishes omitted messages from silence, and that the health line does not wrap."""
+"""Tests which period the Messages tab shows, how it marks omitted messages, and that the health line does not wrap."""
 
 import pytest
 
@@ -23,6 +23,15 @@ class Chat(Node):
 cluster = Cluster(3, node=Chat, seed=1)
 cluster.clock.pause()
 await cluster.clock.advance(2.1)
+Dashboard(cluster, show="messages")
+"""
+WRITE = """
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard
+cluster = Cluster(3, machine=Counter, seed=7, autopause=True, pace=20)
+leader = await cluster.when().leader_elected()
+await cluster.clock.advance(3.2)
+await cluster[leader].group.execute(Counter.Increment(1))
 Dashboard(cluster, show="messages")
 """
 BROKEN = """
@@ -54,6 +63,16 @@ def test_messages_tab_shades_omitted_messages_and_shows_the_last_ones_after_an_i
     nb.run_cell(1)
     nb.wait_text(NOTE, r"none was sent after 2\.00 s")
     wait_for_messages(nb)
+
+
+def test_messages_tab_fits_the_last_write_while_the_clock_waits_until_the_user_zooms(notebook):
+    nb = notebook([WRITE], shared=True)
+    nb.run_cell(0)
+    nb.wait_text(NOTE, "the latest burst of messages")
+    nb.locator(".gk-spacetime[aria-label*=' 6 messages.']").wait_for()  # two appends, two replies and two commits
+    for _ in range(8):
+        nb.click_on("[aria-label='Show more time']")
+    nb.locator(f"{NOTE}:empty").wait_for(state="attached")  # the diagram reaches the present
 
 
 def test_cluster_health_summary_is_shortened_to_fit_on_one_line(notebook):

@@ -39,7 +39,8 @@ export class TimeAxis {
     const { store } = this;
     this.now = store.now();
     if (!this.chosen) this.followPace(span);
-    this.show(store.clock() < this.now - this.span ? store.clock() + this.span * 0.4 : end, store.oldest);
+    const isInView = store.clock() >= Math.min(end, this.now) - this.span && (store.viewTime === null || store.viewTime <= end);
+    this.show(isInView ? end : store.clock() + this.span * 0.4, store.oldest);
   }
 
   // Shows the span that ends at the time `end`, as far as the run from the time `first` on allows.

@@ -8,6 +8,7 @@ import {
 import { progressOf } from "../run/messages.js";
 import { Scale, timeText } from "../base/shapes.js";
 import { TimeAxis } from "../parts/time_axis.js";
+import { latestBurst } from "./burst.js";
 
 const FAULT_ROW = 16; // pixels for the bar of a faulty peer and its text
 const SPANS = [0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20]; // virtual seconds that are shown unless the user zooms
@@ -50,7 +51,9 @@ export class SpaceTimePanel extends CanvasPanel {
     const last = store.messages.at(-1);
     const isSilent = store.isLive && last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan());
     const end = isSilent && store.viewTime === null ? last.arrival + axis.span / 20 : Infinity;
-    axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end);
+    const burst = this.shownBurst();
+    if (burst) axis.fit(this.width, burst.end - burst.start, (burst.start + burst.end + axis.span) / 2);
+    else axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end);
     const names = [...store.cluster().peers.keys()];
     const tall = (this.height - 24) / names.length;
     this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
@@ -77,8 +80,18 @@ export class SpaceTimePanel extends CanvasPanel {
     if (store.viewTime !== null) strokeLines(context, theme.accent, 2, [0, this.height - 20].map((y) => [axis.x(store.viewTime), y]));
     context.restore();
     const crowded = messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see each one" : "";
-    setText(this.note, isSilent ? `none was sent after ${formatTime(last.sent)}` : leftOut.length ? "not shown in the shaded area" : crowded);
+    const isPast = burst ? axis.end < axis.now : isSilent;
+    const afterwards = isPast && (burst && last.sent > axis.end ? "the latest burst of messages" : `none was sent after ${formatTime(last.sent)}`);
+    setText(this.note, afterwards || (leftOut.length ? "not shown in the shaded area" : crowded));
     setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
+  }
+
+  // While the clock waits, the diagram shows the latest burst of messages, unless the user rewinds to another time.
+  shownBurst() {
+    const { store } = this;
+    if (!store.autopause?.waiting) return null;
+    const burst = latestBurst(store);
+    return burst && (store.viewTime === null || (burst.start <= store.viewTime && store.viewTime <= burst.end)) ? burst : null;
   }
 
   // Where the lines are closer than a name is high, the names stand in several columns.
