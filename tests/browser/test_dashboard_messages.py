@@ -30,7 +30,7 @@ from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard
 cluster = Cluster(3, machine=Counter, seed=7, autopause=True, pace=20)
 leader = await cluster.when().leader_elected()
-await cluster.clock.advance(3.2)
+await cluster.clock.advance(3.4)
 await cluster[leader].group.execute(Counter.Increment(1))
 Dashboard(cluster, show="messages")
 """

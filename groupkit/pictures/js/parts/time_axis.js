@@ -4,7 +4,7 @@
 import { clamp, prefersReducedMotion } from "../base/drawing.js";
 
 const LEFT = 38;
-const RIGHT = 78;
+const RIGHT = 78; // at most, for the names of the peers
 
 export class TimeAxis {
   constructor(store) {
@@ -28,9 +28,9 @@ export class TimeAxis {
   }
 
   // Fits the axis into a plot of this width. Unless the user chooses, it shows `span` seconds up to the time `end`.
-  fit(width, span, end) {
+  fit(width, span, end, namesWidth) {
     this.left = LEFT;
-    this.right = Math.max(LEFT + 40, width - RIGHT);
+    this.right = Math.max(LEFT + 40, width - Math.min(RIGHT, namesWidth));
     this.chooseTimes(span, end);
     this.scale = (this.right - this.left) / this.span;
   }

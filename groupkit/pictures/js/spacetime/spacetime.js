@@ -51,11 +51,13 @@ export class SpaceTimePanel extends CanvasPanel {
     const last = store.messages.at(-1);
     const isSilent = store.isLive && last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan());
     const end = isSilent && store.viewTime === null ? last.arrival + axis.span / 20 : Infinity;
-    const burst = this.shownBurst();
-    if (burst) axis.fit(this.width, burst.end - burst.start, (burst.start + burst.end + axis.span) / 2);
-    else axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end);
     const names = [...store.cluster().peers.keys()];
     const tall = (this.height - 24) / names.length;
+    context.font = `600 12px ${theme.font}`;
+    const namesWidth = tall < 12 ? Infinity : Math.max(...names.map((name) => context.measureText(name).width)) + 18;
+    const burst = this.shownBurst();
+    if (burst) axis.fit(this.width, burst.end - burst.start, (burst.start + burst.end + axis.span) / 2, namesWidth);
+    else axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end, namesWidth);
     this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
     this.texts = []; // where texts stand
     this.drawTimes(context, theme);
@@ -205,11 +207,14 @@ export class SpaceTimePanel extends CanvasPanel {
     context.globalAlpha = 1;
   }
 
-  // The kind of a message beside its arrow, unless the arrow is so steep that many of them stand close together.
+  // The kind of a message beside its arrow, unless the arrow is so steep that many of them stand close together,
+  // or the edge of the plot would cut the text.
   drawKind(context, theme, message) {
     const [x, y, endX, endY, lost] = this.wayOf(message);
-    if (endX - x < 8) return;
-    this.write(context, theme, message.kind, x + (endX - x) * 0.55 + 5, y + (endY - y) * 0.55, lost ? theme.harmInk : theme.faint);
+    const left = x + (endX - x) * 0.55 + 5;
+    context.font = `11px ${theme.font}`;
+    if (endX - x < 8 || left < this.axis.left || left + context.measureText(message.kind).width > this.axis.right + 5) return;
+    this.write(context, theme, message.kind, left, y + (endY - y) * 0.55, lost ? theme.harmInk : theme.faint);
   }
 
   // New values of attributes, above the line of their peer.
