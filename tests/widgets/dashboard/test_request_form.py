@@ -5,8 +5,9 @@ from __future__ import annotations
 import ast
 import random
 import re
+import sys
 from dataclasses import dataclass, field
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
@@ -15,6 +16,7 @@ from typing import Any, Literal, NamedTuple, NewType
 import pytest
 
 from groupkit import Cluster, KeyValue, Node, StateMachine, textbook
+from groupkit.pictures.page.json_data import whole_run
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.forms.field_text import parse, text_of
 from groupkit_widgets.dashboard.forms.offers import modes_of
@@ -133,7 +135,7 @@ def test_text_is_converted_according_to_its_hint():
         ("5", str, "5"),
         ("007", Any, "007"),
         ("{1, a}", Any, {1, "a"}),
-        ("print(1 + 1)", Any, "print(1 + 1)"),
+        ("print(1 + 1)", str, "print(1 + 1)"),
         ("5", str | int, 5),
         ("'5'", int | str, "5"),
         ("None", str | None, None),
@@ -167,6 +169,7 @@ def test_unsuitable_text_is_refused_with_what_to_type():
         ("x", int | None, "a whole number or None"),
         ("no", bool, "False or True"),
         ("quick", Speed, "SLOW or FAST"),
+        ("print(1 + 1)", Any, "unknown class print.* in quotes"),
         ("[1, 2", Any, "matching brackets"),
         ("[1] * 3", Any, "matching brackets"),
         ("[1][2]", Any, "matching brackets"),
@@ -209,7 +212,7 @@ async def test_declared_commands_have_a_form_before_the_first_write():
         ("set x 1", {"command": "42"}, "42"),
         (5, {"command": "42"}, 42),
         ({1: 2}, {"command": "3: 4"}, {3: 4}),
-        (Address("Oslo", 2.5), {"city": "Kiel", "floor": "2.5"}, Address("Kiel", 2.5)),
+        (Address("Oslo", 2.5), {"city": "Kiel", "floor": "float(2.5)"}, Address("Kiel", 2.5)),
     ],
 )
 @virtual
@@ -391,3 +394,40 @@ async def test_copied_cell_reproduces_typed_requests_and_the_client_that_repeats
     assert cell.count("import decimal") == 1 and "replace ..." not in cell
     await eval(compile(cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), {"cluster": other})
     assert other.timeline.digest() == viewer.cluster.timeline.digest()
+
+
+@virtual
+async def test_keep_writing_repeats_the_ten_latest_commands_in_their_order():
+    viewer = await Viewer().start(machine=Journal)
+    await viewer.cluster["a"].group.execute_many(list(range(15)))
+    await click(viewer.wire, "keep_writing", on=True)
+    await viewer.cluster.clock.advance(5)
+    await click(viewer.wire, "keep_writing", on=False)
+    assert viewer.seen[15:27] == [*range(5, 15), 5, 6]
+
+
+@pytest.mark.parametrize("forks", [False, True])
+@virtual
+async def test_copied_cell_rebinds_no_name_of_the_notebook(forks, monkeypatch):
+    notebook = {"datetime": datetime, "datetime2": 0, "decimal": 1, "client": 2, "fork": 3, "rows": 4}
+    for name, value in notebook.items():
+        monkeypatch.setattr(sys.modules["__main__"], name, value, raising=False)
+    viewer = await Viewer().start(machine=Journal)
+    await viewer.cluster["a"].group.execute(["é datetime.x", datetime(2030, 1, 2), Decimal(1)])
+    if forks:
+        viewer.cluster.kill("c")
+        await viewer.cluster.clock.advance(1)
+        bars = [row for row in whole_run(viewer.cluster.timeline)["found"] if row[1] == "bar" and row[5] == "down"]
+        [(_, _, subject, start, *_)] = bars
+        await click(viewer.wire, "fork", time=start, bar=subject)
+    await viewer.send({"[0]": "é datetime.x", "[1]": "2030-12-31 09:30", "[2]": "1.10"})
+    await click(viewer.wire, "keep_writing", on=True)
+    await click(viewer.wire, "keep_writing", on=False)
+
+    cell = (await click(viewer.wire, "script"))["text"]
+    variables = notebook | {"cluster": viewer.cluster if forks else Cluster(3, machine=Journal, seed=7)}
+    await eval(compile(cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), variables)
+    assert {name: variables[name] for name in notebook} == notebook
+    copy = variables["other" if forks else "cluster"]
+    await copy.clock.advance(5)
+    assert ["é datetime.x", datetime(2030, 12, 31, 9, 30), Decimal("1.10")] in copy["a"].node.machine.seen

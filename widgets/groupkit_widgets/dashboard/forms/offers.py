@@ -17,7 +17,7 @@ from groupkit.cluster.network import protocol_of
 from groupkit.cluster.protocols.nodes import NodeProtocol
 from groupkit.plain import checked, encode, opened
 from groupkit.raft.machine import check_command
-from groupkit_widgets.dashboard.forms.field_text import alternatives, parameters_of
+from groupkit_widgets.dashboard.forms.hints import alternatives, parameters_of
 from groupkit_widgets.dashboard.forms.templates import EMPTY, InvalidInput, Template, templates_of
 from groupkit_widgets.dashboard.machines import machines_of
 

@@ -7,7 +7,9 @@ takes its type from its annotation if it has one, and otherwise from the example
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 from inspect import Parameter
 from types import NoneType
 from typing import Any, Final
@@ -15,16 +17,19 @@ from typing import Any, Final
 from groupkit import GroupkitError
 from groupkit.plain import class_name, short_str
 from groupkit.plain.copies import is_immutable
+from groupkit.plain.equality import exact_text, same_value
 from groupkit.timeline.command_labels import command_label
-from groupkit_widgets.dashboard.forms.field_text import (
+from groupkit_widgets.dashboard.forms.field_text import choices_of, parse, text_of
+from groupkit_widgets.dashboard.forms.hints import (
     alternatives,
-    choices_of,
+    brackets_of,
+    classes_in,
     description_of,
     hint_of,
     is_record,
     parameters_of,
-    parse,
-    text_of,
+    union_of,
+    with_subclasses,
 )
 
 EMPTY: Final = Parameter.empty  # Marks a missing annotation or default.
@@ -32,6 +37,7 @@ MAX_ITEMS = 6  # A longer tuple, list or dict is typed into a single field.
 MAX_DEPTH = 2  # So is a record that is nested more deeply.
 MAX_SUGGESTIONS = 8
 MAX_TEXT_LENGTH = 10_000
+MAX_EXAMPLE_LENGTH = 5 * MAX_TEXT_LENGTH  # No time is spent on an example whose repr is longer than this.
 MAX_TITLE_LENGTH = 20
 
 
@@ -45,11 +51,15 @@ class InvalidInput(GroupkitError, ValueError):
 
 @dataclass(frozen=True)
 class Field:
-    """One input of the form. ``examples`` holds its value in each example of the template."""
+    """One input of the form.
+
+    ``examples`` holds its value in each example of the template, and ``classes`` the classes that its text may name.
+    """
 
     name: str
     hint: Any
-    examples: Sequence[Any] = ()
+    examples: Sequence[Any]
+    classes: Sequence[type]
     default: Any = EMPTY
 
     def fields(self) -> Iterator[Field]:
@@ -68,15 +78,12 @@ class Field:
         if len(text) > MAX_TEXT_LENGTH:
             raise InvalidInput(f"{self.name} is longer than {MAX_TEXT_LENGTH:,} characters: use a cell", self.name)
 
-        for example in self.examples:  # A suggestion is valid even if it does not match the annotation.
-            if text == text_of(example, self.hint):
-                return example
+        if text in self._suggestions:  # A suggestion is valid even if it does not match the annotation.
+            return self._suggestions[text]
         try:
-            return parse(text, self.hint)
+            return parse(text, self.hint, self.classes)
         except ValueError as error:
             raise InvalidInput(f"{self.name} {error}", self.name) from None
-        except RecursionError:
-            raise InvalidInput(f"{self.name} is nested too deeply: use a cell", self.name) from None
 
     def as_json(self, *, prefill: bool) -> dict[str, object]:
         """Describes the field for the browser. With ``prefill``, it starts with its most recent value.
@@ -84,10 +91,8 @@ class Field:
         Otherwise, a text field starts empty unless several examples all agree. A machine that deduplicates its commands
         would silently ignore a new one that had the request ID of the previous one.
         """
-        texts = dict.fromkeys(text_of(example, self.hint) for example in self.examples)
-        suggestions = [text for text in texts if len(text) <= MAX_TEXT_LENGTH][:MAX_SUGGESTIONS]
-        choices = list(choices_of(self.hint))
-        is_constant = len(self.examples) > 1 and len(texts) == 1
+        suggestions, choices = list(self._suggestions), choices_of(self.hint)
+        is_constant = len(self.examples) > 1 and all(same_value(one, self.examples[0]) for one in self.examples)
         value = suggestions[0] if suggestions and (prefill or is_constant) else ""
         if choices and value not in choices:
             value = self._default_text if self._default_text in choices else choices[0]
@@ -105,6 +110,31 @@ class Field:
             "suggestions": suggestions,
         }
 
+    @cached_property
+    def _suggestions(self) -> dict[str, Any]:
+        """The most recent examples that can be typed, by their text."""
+        suggestions: dict[str, Any] = {}
+        seen = set()
+        for example in self.examples:
+            content = exact_text(example)
+            if content not in seen and len(content) <= MAX_EXAMPLE_LENGTH and (text := self._text_of(example)):
+                suggestions.setdefault(text, example)
+            seen.add(content)
+            if len(suggestions) == MAX_SUGGESTIONS:
+                break
+        return suggestions
+
+    def _text_of(self, value: Any) -> str:
+        """Returns the text for ``value``, or "" if it is too long or if editing one part of it would change another."""
+        with suppress(ValueError):
+            text = text_of(value, self.hint, self.classes)
+            has_parts = brackets_of(type(value))
+            if len(text) <= MAX_TEXT_LENGTH and (
+                not has_parts or same_value(parse(text, self.hint, self.classes), value)
+            ):
+                return text
+        return ""
+
     @property
     def _allows_none(self) -> bool:
         return NoneType in alternatives(self.hint)
@@ -112,7 +142,7 @@ class Field:
     @property
     def _default_text(self) -> str:
         """The default as text, or "" if it is missing, is None or comes from a ``default_factory``."""
-        return text_of(self.default, self.hint) if self.default is not None and is_immutable(self.default) else ""
+        return self._text_of(self.default) if self.default is not None and is_immutable(self.default) else ""
 
 
 @dataclass(frozen=True)
@@ -160,26 +190,20 @@ def templates_of(declared: Sequence[Any], examples: Sequence[Any], name: str) ->
         shapes.setdefault(_shape_of(example), []).append(example)
     whole_values = shapes.pop("", [])
 
-    declared = [kind for base in declared for kind in _with_subclasses(base)]
+    declared = [kind for base in declared for kind in with_subclasses(base)]
     records = {class_name(kind): kind for kind in declared if is_record(kind)}  # A rerun cell's class wins.
-    templates = [Template(key, kind.__name__, _record(kind, shapes.pop(key, []))) for key, kind in records.items()]
-    templates += [_from_examples(shape, same_shape) for shape, same_shape in shapes.items()]
+    classes = [*records.values(), *classes_in(examples)]
+    templates = [
+        Template(key, kind.__name__, _record(kind, shapes.pop(key, []), classes)) for key, kind in records.items()
+    ]
+    templates += [_from_examples(shape, same_shape, classes) for shape, same_shape in shapes.items()]
 
-    hints = tuple(kind for kind in declared if not is_record(kind))
-    hints = hints or tuple(dict.fromkeys(type(example) for example in examples if not is_record(type(example))))
-    if hints:
-        templates.append(Template("", "Other", Field(name, hints, whole_values)))
+    declared_kinds = tuple(kind for kind in declared if not is_record(kind))
+    seen_kinds = [type(example) for example in examples if not is_record(type(example))]
+    if declared_kinds or seen_kinds:
+        hint = declared_kinds or union_of(seen_kinds)
+        templates.append(Template("", "Other", Field(name, hint, whole_values, classes)))
     return templates
-
-
-def _with_subclasses(base: Any) -> list[Any]:
-    """Returns ``base`` and the records that extend it, as for ``commands = Command``. A mere base class is omitted."""
-    if not isinstance(base, type) or base.__module__ in ("builtins", "typing"):
-        return [base]
-    children: list[type] = base.__subclasses__()
-    records = [kind for child in children for kind in _with_subclasses(child) if is_record(kind)]
-    has_fields = is_record(base) and parameters_of(base)
-    return [base, *records] if has_fields or not records else records
 
 
 def _shape_of(example: Any) -> str:
@@ -194,27 +218,34 @@ def _shape_of(example: Any) -> str:
     return f"{kind.__name__} of {len(example)}"
 
 
-def _from_examples(shape: str, examples: Sequence[Any]) -> Template:
+def _from_examples(shape: str, examples: Sequence[Any], classes: Sequence[type]) -> Template:
     kind, oldest = type(examples[0]), examples[-1]
     if is_record(kind):
-        return Template(shape, kind.__name__, _record(kind, examples))
+        return Template(shape, kind.__name__, _record(kind, examples, classes))
 
     parts = {}
     for key in oldest if kind is dict else range(len(oldest)):
         values = [example[key] for example in examples]
-        parts[key] = Field(str(key) if kind is dict else f"[{key}]", hint_of(values), values)
+        parts[key] = Field(str(key) if kind is dict else f"[{key}]", hint_of(values), values, classes)
     content = Composite(parts, lambda values: values if kind is dict else kind(values.values()))
     return Template(shape, f"like {command_label(oldest, MAX_TITLE_LENGTH)}", content)
 
 
-def _record(kind: Any, examples: Sequence[Any], path: tuple[str, ...] = ()) -> Composite:
+def _record(kind: Any, examples: Sequence[Any], classes: Sequence[type], path: tuple[str, ...] = ()) -> Composite:
     parts: dict[str, Field | Composite] = {}
     for parameter in parameters_of(kind):
         name = parameter.name
         values = [getattr(example, name) for example in examples if hasattr(example, name)]
         hint = hint_of(values) if parameter.annotation is EMPTY else parameter.annotation
-        if is_record(hint) and parameter.default is EMPTY and len(path) < MAX_DEPTH:
-            parts[name] = _record(hint, values, (*path, name))
+        if _has_fixed_fields(hint, values) and parameter.default is EMPTY and len(path) < MAX_DEPTH:
+            parts[name] = _record(hint, values, classes, (*path, name))
         else:
-            parts[name] = Field(".".join((*path, name)), hint, values, parameter.default)
+            parts[name] = Field(".".join((*path, name)), hint, values, classes, parameter.default)
     return Composite(parts, lambda values: kind(**values))
+
+
+def _has_fixed_fields(hint: Any, values: Sequence[Any]) -> bool:
+    """Whether a value is always the record ``hint`` itself, rather than one of its subclasses or something else."""
+    if not is_record(hint) or hint not in with_subclasses(hint):
+        return False
+    return all(class_name(type(value)) == class_name(hint) for value in values)
