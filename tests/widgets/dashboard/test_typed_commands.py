@@ -186,10 +186,11 @@ def test_suggestion_gives_the_same_command_and_an_edit_changes_only_one_value(se
     [
         ((1, [Deposit("a", 5), Withdraw("b", 6)]), "Withdraw", "Deposit", (1, [Deposit("a", 5), Deposit("b", 6)])),
         ((1, {"zip": "01234", "n": 5}), "5", "5.5", (1, {"zip": "01234", "n": 5.5})),
+        ((1, {"zip": "01234", "n": 5}), "012", "112", (1, {"zip": "11234", "n": 5})),
         ((1, [Decimal(5), "a"]), "5", "5.50", (1, [Decimal("5.50"), "a"])),
     ],
 )
-def test_edit_can_change_the_type_of_a_value(example, old, new, meant):
+def test_edited_value_has_the_type_that_its_text_shows(example, old, new, meant):
     suggestions, build = form_of(example)
     edited = {name: text.replace(old, new) for name, (text,) in suggestions.items()}
     assert fingerprint(build(edited)) == fingerprint(meant)

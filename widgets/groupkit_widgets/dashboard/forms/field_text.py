@@ -82,6 +82,8 @@ class _Writer:
             unnamed = [inside]
         else:
             unnamed = _scalar_spellings(value)
+            if own is str and re.fullmatch(r"[-+.]?\d[\d.]*", value) and not self._reader.is_text_only(hint):
+                unnamed = [repr(value)]  # Editing 01234 to 11234 must not turn it into a number.
             inside = scalar_text(value) if own is range else unnamed[0]
 
         if own in LITERAL_TYPES or kind is not Any:
