@@ -50,6 +50,7 @@ export function layoutState(store, cluster) {
   const notes = [
     table.more && `Only the first ${lines.length} rows are shown.`,
     table.partial && "At this time, only the attributes in shows are known.",
+    table.omitted?.length && `Not compared: ${new Intl.ListFormat("en-GB").format(table.omitted)}.`,
   ];
   const summary = wanted
     ? timeText(store, cluster, table) + findingsText(cluster, table, columns, lines)
@@ -130,7 +131,7 @@ function timeText(store, cluster, { indexes, time }) {
 }
 
 /** @type {(cluster: any, table: Table, columns: Column[], lines: Line[]) => string} */
-function findingsText(cluster, { variants, indexes, reference, more }, columns, lines) {
+function findingsText(cluster, { variants, indexes, reference, more, omitted, partial }, columns, lines) {
   const count = lines.filter(({ differs }) => differs).length;
   const unlike = columns.filter(({ variant, isLate }) => variant && !isLate).flatMap(({ names }) => names);
   const behind = unlike.filter((name) => (indexes[name] ?? 0) < (indexes[reference] ?? 0));
@@ -138,7 +139,7 @@ function findingsText(cluster, { variants, indexes, reference, more }, columns, 
   const unknown = Object.keys(indexes).filter((name) => !(name in variants));
   const known = Object.keys(variants).length;
 
-  let verdict = known > 1 ? `${known} peers agree` : "";
+  let verdict = known > 1 ? `${known} peers agree${omitted?.length || partial ? " on the compared values" : ""}` : "";
   if (count)
     verdict = `${more && count === lines.length ? "At least " : ""}${plural(count, "value")} ${count > 1 ? "differ" : "differs"}`;
   else if (columns.some(({ variant }) => variant)) verdict += ", apart from the latest writes";

@@ -2,6 +2,7 @@
 
 import math
 import random
+import threading
 from itertools import count
 from types import SimpleNamespace
 
@@ -225,3 +226,23 @@ def test_page_drops_the_same_fields_as_the_kernel():
     for (rivals, most), label in zip(cases, page.fitted, strict=True):
         expected = command_label(rivals[0], most, rivals)
         assert label == expected or ("…" in label and "…" in expected)
+
+
+@virtual
+async def test_agreement_is_qualified_if_some_attributes_were_not_compared():
+    class Guarded(Parcels):
+        def __init__(self):
+            super().__init__()
+            self._seen, self.lock, self._hook = set(), threading.Lock(), print
+
+    for machine, summary, note in [
+        (Parcels, "3 peers agree", ""),
+        (Guarded, "3 peers agree on the compared values", "Not compared: _seen and lock."),
+    ]:
+        cluster = Cluster(3, machine=machine)
+        earlier = await scan(cluster, "book", "Bonn")
+        present = Page(frame_with_table(cluster)).state
+        assert (present["summary"], present["note"]) == (summary, note)
+        await scan(cluster, "book", "Kiel")
+        past = rewound(cluster, earlier + 0.1)["state"]
+        assert past["summary"].endswith(summary) and past["note"] == note

@@ -1,8 +1,11 @@
 """The table of the *State* tab, for generated and unusual states. Python's own ``==`` provides the expected answers."""
 
+import math
+import queue
 import random
 import threading
-from collections import defaultdict, deque, namedtuple
+from collections import OrderedDict, UserDict, UserList, defaultdict, deque, namedtuple
+from collections.abc import Sequence, Set
 from copy import deepcopy
 from dataclasses import dataclass
 from datetime import date
@@ -11,6 +14,7 @@ from itertools import combinations
 from types import SimpleNamespace
 
 import numpy as np
+import pandas as pd
 import pytest
 
 from groupkit_widgets.dashboard.states.copies import Copier, TooLarge, state_of
@@ -72,6 +76,77 @@ def test_columns_read_the_same_exactly_if_the_states_are_equal(seed):
         assert differs == sorted(differs, reverse=True)
 
 
+class OrderedSet(Set, Sequence):
+    def __init__(self, items):
+        self.items = list(items)
+
+    def __getitem__(self, position):
+        return self.items[position]
+
+    def __len__(self):
+        return len(self.items)
+
+
+class Cache(UserDict):
+    def __init__(self, pairs):
+        self.data = OrderedDict(pairs)
+
+    def __getitem__(self, key):
+        raise AssertionError("reading an item would make it the most recently used one")
+
+
+def queue_of(pairs):
+    jobs = queue.Queue()
+    for pair in pairs:
+        jobs.put(pair)
+    return jobs
+
+
+def series_of(pairs):
+    return pd.Series([value for _, value in pairs], [label for label, _ in pairs], dtype=object)
+
+
+def by_position(pairs):
+    """Returns the pairs with unique keys: the second "a" becomes ("a", 1)."""
+    labels = [label for label, _ in pairs]
+    return [((label, labels[:position].count(label)), value) for position, (label, value) in enumerate(pairs)]
+
+
+# Each function keeps all of its (label, value) pairs, and their order.
+ORDERED_CONTAINERS = {
+    "series": series_of,
+    "rows": lambda pairs: series_of(pairs).to_frame("who"),
+    "columns": lambda pairs: series_of(pairs).to_frame("who").T,
+    "ordered dict": lambda pairs: OrderedDict(by_position(pairs)),
+    "own mapping": lambda pairs: Cache(by_position(pairs)),
+    "ordered set": lambda pairs: OrderedSet(by_position(pairs)),
+    "user list": lambda pairs: UserList(map(Account, pairs)),
+    "queue": queue_of,
+    "random generator": lambda pairs: random.Random(repr(pairs)),
+}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("name", ORDERED_CONTAINERS)
+@pytest.mark.parametrize("seed", seeds(1))
+def test_peers_agree_exactly_if_their_ordered_containers_have_the_same_items_in_the_same_order(name, seed):
+    draw = random.Random(seed)
+    for _ in range(8):
+        pairs = [(draw.choice(["a", "a", 0, math.nan]), draw.choice("xy")) for _ in range(3)]
+        contents = [pairs, pairs[::-1], [(pairs[0][0], "z"), *pairs[1:]], pairs[1:], list(pairs)]
+        draw.shuffle(contents)
+        table = table_of(*({"v": {"inner": ORDERED_CONTAINERS[name](content)}} for content in contents))
+        columns = [[row["texts"][row["cells"][one]] for row in table["rows"]] for one in table["variants"].values()]
+        for one, other in combinations(range(5), 2):
+            assert (columns[one] == columns[other]) == (repr(contents[one]) == repr(contents[other]))
+
+
+def test_order_has_a_row_only_if_it_differs():
+    recent = OrderedDict(ann=1, bob=2)
+    assert rows_of({"v": recent}, {"v": OrderedDict(bob=2, ann=1)})["v"] == ["{ann: 1, bob: 2}", "{bob: 2, ann: 1}"]
+    assert rows_of({"v": recent}, {"v": OrderedDict(bob=2)}) == {"ann": ["1", "–"], "bob": ["2"]}
+
+
 @pytest.mark.parametrize(
     "value, rows",
     [
@@ -84,8 +159,10 @@ def test_columns_read_the_same_exactly_if_the_states_are_equal(seed):
         ([Open((1, None)), {"a": 1e-30}], {"v": "[Open((1, None)), {a: 1e-30}] (2)"}),
         (SimpleNamespace(grid=np.array([1, 2]), mean=float("nan")), {"grid": "[1, 2] (2)", "mean": "nan"}),
         ({}, {"v": "{}"}),
+        (pd.DataFrame({"who": ["ann", "bob"]}, [0, 0]), {"who.0": "ann", "who.0 (no. 2)": "bob"}),
+        (pd.Series([1], [float("nan")]), {"nan": "1"}),
     ],
-    ids=range(9),
+    ids=range(11),
 )
 def test_equal_values_share_one_readable_text(value, rows):
     assert rows_of({"v": value}, {"v": deepcopy(value)}) == {name: [text] for name, text in rows.items()}

@@ -2,15 +2,17 @@
 
 A copy reuses each part of an earlier copy that is still equal. So copying a large state after a small change mostly
 runs Python's own ``==``, and a series of copies needs little memory. As with ``==``, the order of a dict or a set does
-not matter, and 1 equals 1.0.
+not matter, but that of an ``OrderedDict`` or a pandas object does, and 1 equals 1.0.
 """
 
 from __future__ import annotations
 
 import enum
+import queue
 import sys
-from collections import deque
-from collections.abc import Mapping, Set
+import zlib
+from collections import Counter, OrderedDict, UserList, deque
+from collections.abc import Mapping, MutableMapping, Sequence, Set
 from dataclasses import is_dataclass
 from numbers import Number
 from types import SimpleNamespace
@@ -18,7 +20,9 @@ from typing import Any, Final
 
 from groupkit import GroupkitError, StateMachine
 from groupkit.plain import Shown, attributes, short_repr
-from groupkit.plain.text import is_named_tuple
+from groupkit.plain.equality import exact_text
+from groupkit.plain.objects import Reduced, taken_apart
+from groupkit.plain.text import full_repr, is_named_tuple
 from groupkit.plain.user_code import OWN_PACKAGES, package_of
 
 State = dict[Any, Any]
@@ -49,10 +53,36 @@ class Record(dict[Any, Any]):
         return not self == other
 
 
+class Ordered(dict[Any, Any]):
+    """A copy of a mapping in which the order of the keys matters."""
+
+    __slots__ = ()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Ordered | OrderedDict) and super().__eq__(other) and list(self) == list(other)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+
+class Unreadable(Shown):
+    """Stands for a value whose content cannot be read, such as a database connection."""
+
+    __slots__ = ()
+
+    def __init__(self, description: str) -> None:
+        super().__init__(f"not compared: {description}")
+
+
 def state_of(machine: StateMachine) -> State:
     """Returns the public data attributes of a machine, or its private ones if it has no others."""
-    data = {name: value for name, value in attributes(machine).items() if not callable(value)}
+    data = data_of(machine)
     return {name: value for name, value in data.items() if not name.startswith("_")} or data
+
+
+def data_of(machine: StateMachine) -> State:
+    """Returns all data attributes of a machine."""
+    return {name: value for name, value in attributes(machine).items() if not callable(value)}
 
 
 class Copier:
@@ -65,7 +95,7 @@ class Copier:
 
     def copy(self, value: Any, earlier: Any = MISSING) -> Any:
         """Returns a copy of ``value``, which shares its equal parts with the copy ``earlier``."""
-        if type(value) in _SCALARS:
+        if type(value) in _SCALARS or isinstance(value, Shown):
             return value
         if earlier is not MISSING and _are_equal(earlier, value):
             return earlier
@@ -78,7 +108,7 @@ class Copier:
         except TooLarge:
             raise
         except Exception as error:  # The methods of a user's container can raise anything.
-            copy = Shown(f"<{type(value).__name__}, which raises {type(error).__name__}>")
+            copy = Unreadable(f"<{type(value).__name__}, which raises {type(error).__name__}>")
         self._enclosing.pop()
         return earlier if copy == earlier else copy
 
@@ -86,11 +116,18 @@ class Copier:
         kind = type(value)
         if isinstance(value, Record):
             return Record(value.name, self._copy_items(value, earlier))
-        if isinstance(value, Mapping):
+        if isinstance(value, Ordered | OrderedDict):
+            return Ordered(self._copy_items(value, earlier))
+        # A class such as a cache keeps its order in its attributes, and may change it when an item is read.
+        is_own_mapping = isinstance(value, MutableMapping) and not isinstance(value, dict) and _has_fields(value)
+        if isinstance(value, Mapping) and not is_own_mapping:
             return self._copy_items(value, earlier)
         if is_named_tuple(kind):
             return Record(kind.__name__, self._copy_items(value._asdict(), earlier))
-        if isinstance(value, list | tuple | deque):
+        if isinstance(value, queue.Queue):
+            return self.copy(value.queue, earlier)
+        is_ordered_set = isinstance(value, Set) and isinstance(value, Sequence)
+        if isinstance(value, list | tuple | deque | UserList) or is_ordered_set:
             self._count(len(value))
             olds = iter(earlier if isinstance(earlier, list | tuple) else ())
             items = [self.copy(item, next(olds, MISSING)) for item in value]
@@ -99,27 +136,53 @@ class Copier:
             self._count(len(value))
             return frozenset(value)
         if package_of(kind) in ("numpy", "pandas") and hasattr(value, "size"):
+            if hasattr(value, "items"):  # a DataFrame or a Series
+                return self._copy_labelled(value, earlier)
             self._count(value.size)
-            return self.copy(value.to_dict() if hasattr(value, "to_dict") else value.tolist(), earlier)
+            return self.copy(value.tolist(), earlier)
         if isinstance(value, str | Number | enum.Enum) or package_of(kind) in ("datetime", "uuid"):
             return value if value == value else Shown("nan")
-        if (
-            is_dataclass(kind)
-            or kind is SimpleNamespace
-            or (package_of(kind) not in _OPAQUE_PACKAGES and attributes(value))
-        ):
+        if is_dataclass(kind) or kind is SimpleNamespace or _has_fields(value):
             return Record(kind.__name__, self._copy_items(attributes(value), earlier))
-        return Shown(short_repr(value, sys.maxsize))
+        return _as_text(value)
 
     def _copy_items(self, items: Mapping[Any, Any], earlier: Any) -> State:
         self._count(len(items))
         olds = earlier if isinstance(earlier, dict) else {}
         return {key: self.copy(value, olds.get(key, MISSING)) for key, value in items.items()}
 
+    def _copy_labelled(self, table: Any, earlier: Any) -> Ordered:
+        """Copies the columns of a DataFrame or the items of a Series. The second label "a" becomes "'a' (no. 2)"."""
+        self._count(len(table.keys()))
+        olds = earlier if isinstance(earlier, dict) else {}
+        copy, occurrences = Ordered(), Counter[Any]()
+        for label, value in table.items():
+            key = Shown("nan") if isinstance(label, float) and label != label else label
+            occurrences[key] += 1
+            if occurrences[key] > 1:
+                key = Shown(f"{short_repr(key, sys.maxsize)} (no. {occurrences[key]})")
+            copy[key] = self.copy(value, olds.get(key, MISSING))
+        return copy
+
     def _count(self, items: int) -> None:
         self._items += items
         if self._items > self._max_items or len(self._enclosing) > MAX_DEPTH:
             raise TooLarge
+
+
+def _has_fields(value: Any) -> bool:
+    """Whether ``value`` has attributes, and its class is neither groupkit's nor from the standard library."""
+    return package_of(type(value)) not in _OPAQUE_PACKAGES and bool(attributes(value))
+
+
+def _as_text(value: Any) -> Shown:
+    """Returns a text for an opaque object. If its repr has only an address, a checksum stands for its content."""
+    text = short_repr(value, sys.maxsize)
+    if " at 0x" not in full_repr(value) or callable(value) or package_of(type(value)) in OWN_PACKAGES:
+        return Shown(text)
+    if not isinstance(taken_apart(value), Reduced):
+        return Unreadable(text)
+    return Shown(f"#{zlib.crc32(exact_text(value).encode()):08x} {text}")
 
 
 def _are_equal(copy: Any, value: Any) -> bool:

@@ -21,7 +21,7 @@ from groupkit.timeline.analysis.value_history import values_of
 from groupkit.timeline.shown_values import TOO_LARGE
 from groupkit_widgets.dashboard.machines import hosts_of
 from groupkit_widgets.dashboard.saved_moment import cpu_time
-from groupkit_widgets.dashboard.states.copies import Copier, State, TooLarge, state_of
+from groupkit_widgets.dashboard.states.copies import Copier, State, TooLarge, Unreadable, data_of, state_of
 from groupkit_widgets.dashboard.states.table import changed_paths, table_as_json
 from groupkit_widgets.dashboard.states.texts import Path
 from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, JsonObject, Replacements
@@ -50,6 +50,7 @@ class Sample(NamedTuple):
     states: Mapping[str, State]
     recent: tuple[Path, ...]
     texts: Mapping[str, tuple[tuple[str, str], ...]]  # the "machine" of each peer in ``Network.view``
+    omitted: list[str]  # the names of the attributes that were not compared
 
 
 _SAMPLES: WeakKeyDictionary[Recorder, deque[Sample]] = WeakKeyDictionary()
@@ -119,10 +120,21 @@ class StateObserver:
 
         recent = changed_paths(before, next(iter(copies.values())), latest.recent) if latest else ()
         texts = {peer: view["peers"][peer].get("machine", ()) for peer in indexes}
-        self._latest = Sample(view["now"], indexes, copies, recent, texts)
+        omitted = _omitted_attributes(network, copies)
+        self._latest = Sample(view["now"], indexes, copies, recent, texts, omitted)
         if _is_small(copies):
             samples.append(self._latest)
-        return {**table_as_json(copies, recent, with_rows=options.with_rows), "indexes": indexes}
+        return {**table_as_json(copies, recent, with_rows=options.with_rows), "indexes": indexes, "omitted": omitted}
+
+
+def _omitted_attributes(network: Network, copies: Mapping[str, State]) -> list[str]:
+    """Returns the names of the machines' attributes that are private, or whose content cannot be read."""
+    hosts, names = hosts_of(network), set()
+    for peer, copy in copies.items():
+        names |= {name for name, value in copy.items() if isinstance(value, Unreadable)}
+        if peer in hosts:
+            names |= data_of(hosts[peer].replica.machine).keys() - copy.keys()
+    return sorted(names)
 
 
 def _is_small(states: Mapping[str, State]) -> bool:

@@ -36,4 +36,6 @@ def table_at(recorder: Recorder, time: float, indexes: Mapping[str, int | None],
     samples = samples_of(recorder)
     position = bisect_right(samples, at, key=attrgetter("time"))
     recent = samples[position - 1].recent if position else ()
-    return {**table_as_json(copies, recent, with_rows=True), "time": time, "indexes": indexes, "partial": is_partial}
+    omitted = samples[position - 1].omitted if position and not is_partial else []
+    table = table_as_json(copies, recent, with_rows=True)
+    return {**table, "time": time, "indexes": indexes, "partial": is_partial, "omitted": omitted}

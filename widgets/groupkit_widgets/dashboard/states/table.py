@@ -7,10 +7,10 @@ then those that changed most recently. ``js/run/state_tables.js`` describes the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import chain, islice
+from itertools import chain, combinations, islice
 from typing import Any, Final, NamedTuple
 
-from groupkit_widgets.dashboard.states.copies import MISSING, Record, State
+from groupkit_widgets.dashboard.states.copies import MISSING, Ordered, Record, State
 from groupkit_widgets.dashboard.states.texts import Path, distinct, distinct_texts, path_text, text_of
 from groupkit_widgets.dashboard.update_schema import JsonObject
 
@@ -98,8 +98,21 @@ def _fields_show_everything(values: list[Any], *, is_missing_somewhere: bool) ->
     """Whether these values need no row besides those of their fields. An empty dict must not look like no dict."""
     if not all(isinstance(value, dict) for value in values):
         return False
-    classes = {value.name if isinstance(value, Record) else None for value in values}
-    return len(classes) == 1 and (all(values) if is_missing_somewhere else any(values))
+    classes = {value.name if isinstance(value, Record) else type(value) for value in values}
+    if len(classes) > 1 or (classes == {Ordered} and _differ_in_order(values)):
+        return False
+    return all(values) if is_missing_somewhere else any(values)
+
+
+def _differ_in_order(mappings: list[Ordered]) -> bool:
+    """Whether two of the mappings have their common keys in different orders."""
+    pairs = combinations(distinct(map(list, mappings)), 2)
+    return any(_common_keys(one, other) != _common_keys(other, one) for one, other in pairs)
+
+
+def _common_keys(keys: list[Any], others: list[Any]) -> list[Any]:
+    common = set(others)
+    return [key for key in keys if key in common]
 
 
 def _row_as_json(row: Row, *, has_one_attribute: bool) -> JsonObject:
