@@ -20,6 +20,7 @@ import { stepsOf } from "./steps.js";
  * @property {Row[]} [rows] In the present, these are sent only while the *State* tab is open.
  * @property {boolean} [more] Whether further rows were left out.
  * @property {boolean} [partial] Whether the table has only the `shows` of a state machine.
+ * @property {string[]} [omitted] The attributes that were not compared, because they are private or unreadable.
  */
 /** @typedef {{time: number, problem: "down" | "empty" | "large" | "unknown" | "unread"}} NoTable */
 
