@@ -92,7 +92,8 @@ class _Writer:
             yield f"{name}({inside})"
 
     def _fields(self, record: Any, depth: int) -> str:
-        parameters = self._reader.parameters_of(type(record))
+        kind: Any = type(record)
+        parameters = self._reader.parameters_of(kind)
         return ", ".join(self.write(getattr(record, one.name, None), one.annotation, depth) for one in parameters)
 
     def _items(self, container: Any, kind: Any, depth: int) -> str:

@@ -20,7 +20,7 @@ from groupkit.plain.user_code import package_of
 from groupkit_widgets.dashboard.forms.scalars import SCALARS, scalar_base, scalar_text
 from groupkit_widgets.dashboard.forms.syntax import BRACKETS
 
-CONCRETE_TYPES: Final = {
+CONCRETE_TYPES: Final[dict[Any, type]] = {
     abc.Sequence: tuple, abc.Iterable: tuple, abc.Collection: tuple, abc.MutableSequence: list,
     abc.Set: frozenset, abc.MutableSet: set, abc.Mapping: dict, abc.MutableMapping: dict, defaultdict: dict,
 }  # fmt: skip
@@ -185,7 +185,7 @@ def classes_in(values: abc.Iterable[Any]) -> list[type]:
         classes[type(value)] = None
         if isinstance(value, dict):
             unvisited += [*value, *value.values()]
-        elif isinstance(value, tuple(BRACKETS)):
+        elif isinstance(value, list | tuple | set | frozenset):
             unvisited += value
         elif is_dataclass(value):
             unvisited += [getattr(value, name, None) for name in value.__dataclass_fields__]

@@ -115,7 +115,8 @@ class Reader:
         return None
 
     def _as_union(self, text: Text, hint: Any) -> Any:
-        values, errors = [], []
+        values: list[Any] = []
+        errors = []
         for kinds in _in_order_of_trial(text, self.kinds_of(hint)):
             for kind in kinds:
                 try:
