@@ -91,6 +91,10 @@ def test_dataframe_is_freed_without_the_garbage_collector_and_its_display_outliv
     assert display() == expected and "groupkit-" in expected
 
 
+def test_sampled_dataframe_without_a_reset_has_no_footer(timeline):
+    assert "groupkit-note" not in timeline.committed(every=1)._repr_html_()
+
+
 def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(timeline):
     faults = timeline.faults(stalls=False)
     pd.testing.assert_frame_equal(faults, timeline.faults().query("verb != 'stall'"))

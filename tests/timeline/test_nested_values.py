@@ -98,6 +98,9 @@ async def test_name_of_two_values_is_refused():
     with pytest.raises(ValueError, match=r"'last\.a\.b' is ambiguous"):
         timeline.values("last.a.b")
 
+    twice = await run_of(machine_that_shows(("last", "other"), other={"a": {"b": 1}}), {"a": {"b": 2}})
+    assert note_of(twice, "a.b") == "For the key of this name, pass 'other.a.b' or 'last.a.b'."
+
 
 @virtual
 async def test_note_for_an_attribute_that_is_not_shown_leads_to_the_value():

@@ -172,8 +172,9 @@ async def test_fork_keeps_the_machine_as_it_was_passed_unless_the_past_needs_ano
     assert fork(old, at=0, machine=ShownTill).machine is ShownTill
     factory = partial(Till, 100)
     assert fork(old, machine=factory).machine is factory
-    with pytest.raises(ReplayDiverged):
-        fork(old, machine=lambda: type("Other", (Till,), {})())
+    for other in (lambda: type("Other", (Till,), {})(), machine_that_shows("last")):
+        with pytest.raises(ReplayDiverged):
+            fork(old, machine=other)
 
 
 @pytest.mark.parametrize("value", [Decimal("-0.10"), Fraction(-1, 3), {"ann": [Decimal(2)]}, 2**70 + 1, True, "42"])
