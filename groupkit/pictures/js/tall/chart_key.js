@@ -33,5 +33,5 @@ export function layOutKey(signs, { left, right, top }, measure) {
     );
     x += Math.round(width + AFTER_TEXT);
   }
-  return { shapes, bottom: y + LINE / 2 };
+  return { shapes, bottom: signs.length ? y + LINE / 2 : top };
 }
