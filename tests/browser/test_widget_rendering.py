@@ -102,7 +102,8 @@ def test_dashboard_and_replay_plots_draw_each_kind_of_lasting_fault(page):
             assert messages & {faulty, cut, down} == bars, verb
         assert not label or f"a: {label}" in messages, verb
         for plot, painted in drawn.items():
-            assert (f"area {LIGHT.amber}" in painted) == bool(bars), (verb, plot)  # the bar of the fault
+            has_cut_link = any(text.endswith("cut") for text in painted)  # Its bar is blue, like the handle.
+            assert (f"area {LIGHT.amber}" in painted or has_cut_link) == bool(bars), (verb, plot)
 
 
 def test_ring_labels_are_not_clipped_in_a_narrow_dashboard_of_25_peers(page):
