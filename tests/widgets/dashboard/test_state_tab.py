@@ -137,6 +137,7 @@ async def test_large_state_is_read_only_for_an_open_tab_and_within_its_share_of_
     cluster = Cluster(1, machine=KeyValue)
     await cluster["a"].group.execute(KeyValue.Put("x", tuple(range(600))))
     writer = FrameWriter(cluster, says=False, messages=False)
+    cluster.drift("a", 1.01)
     assert writer.full(cluster)["state"]["problem"] == "unread"
     writer.with_state_rows, wall.monotonic = True, lambda: 17
     assert "state" not in writer.delta(cluster)

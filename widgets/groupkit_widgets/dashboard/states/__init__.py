@@ -1,4 +1,4 @@
-"""Compares the peers' states, for the *State* tab and for the labels in the ring.
+"""Compares the peers' states, for the *State* tab.
 
 A peer's *state* consists of the attributes of its state machine, and the values that its class lists in ``shows``.
 

@@ -1,8 +1,7 @@
 """``StateObserver``: compares the peers' current states for a widget's updates.
 
 Small states are copied whenever an update finds them changed. The copies show which values changed last, and the newest
-ones are kept as *samples* for rewinding. Large states are read only while the *State* tab is open, or during a
-fault while no client is writing.
+ones are kept as *samples* for rewinding. Large states are read only while the *State* tab is open.
 """
 
 from __future__ import annotations
@@ -33,13 +32,6 @@ CPU_SHARE: Final = 0.05  # Comparisons are postponed if they take more than this
 BUDGET_PERIOD: Final = 2.0  # ...over this many seconds.
 UNREAD: Final = {"problem": "unread"}
 CHANGING_KINDS: Final = frozenset({"state", "committed", "applied", "values", "shown"})  # rows that affect the table
-
-
-class StateOptions(NamedTuple):
-    """Whether the table needs its rows, and whether it is needed even if the states are large."""
-
-    with_rows: bool
-    reads_large: bool
 
 
 class Sample(NamedTuple):
@@ -81,29 +73,29 @@ class StateObserver:
     def __init__(self) -> None:
         self._latest: Sample | None = None
         self._table: JsonObject | None = None
-        self._options: StateOptions | None = None  # those with which ``_table`` was built; None if it is outdated
+        self._has_rows: bool | None = None  # whether ``_table`` was built with its rows; None if it is outdated
         self._ready_at = -math.inf  # in wall time
 
     def invalidate(self) -> None:
         """Notes that the states may have changed. States that were too large to read are assumed to remain so."""
         if self._table != UNREAD:
-            self._options = None
+            self._has_rows = None
 
-    def take_table(self, network: Network, view: JsonObject, options: StateOptions) -> JsonObject:
+    def take_table(self, network: Network, view: JsonObject, *, with_rows: bool) -> JsonObject:
         """Returns the current table, regardless of the cost."""
         began = cpu_time()
-        self._table, self._options = self._compare(network, view, options), options
+        self._table, self._has_rows = self._compare(network, view, with_rows=with_rows), with_rows
         self._ready_at = max(self._ready_at, time.monotonic() - BUDGET_PERIOD) + (cpu_time() - began) / CPU_SHARE
         return {**self._table, "time": round(view["now"], TIME_DIGITS)}
 
-    def take_change(self, network: Network, view: JsonObject, options: StateOptions) -> Replacements:
+    def take_change(self, network: Network, view: JsonObject, *, with_rows: bool) -> Replacements:
         """Returns the table if it has changed, unless earlier comparisons have used up their share of the time."""
-        if self._options == options or (time.monotonic() < self._ready_at and not view["ended"]):
+        if self._has_rows == with_rows or (time.monotonic() < self._ready_at and not view["ended"]):
             return Replacements()
-        before, table = self._table, self.take_table(network, view, options)
+        before, table = self._table, self.take_table(network, view, with_rows=with_rows)
         return Replacements() if self._table == before else Replacements(state=table)
 
-    def _compare(self, network: Network, view: JsonObject, options: StateOptions) -> JsonObject:
+    def _compare(self, network: Network, view: JsonObject, *, with_rows: bool) -> JsonObject:
         indexes = _running_peers(view)
         states = _current_states(network, list(indexes))
         if not any(states.values()):
@@ -113,10 +105,10 @@ class StateObserver:
         latest = self._latest or (samples[-1] if samples else None)
         before = next(iter(latest.states.values())) if latest else {}
         try:
-            copies = copy_states(states, before, MAX_ITEMS if options.reads_large else MAX_SMALL_ITEMS)
+            copies = copy_states(states, before, MAX_ITEMS if with_rows else MAX_SMALL_ITEMS)
         except TooLarge:
             self._latest = None
-            return {"problem": "large"} if options.reads_large else UNREAD
+            return {"problem": "large"} if with_rows else UNREAD
 
         recent = changed_paths(before, next(iter(copies.values())), latest.recent) if latest else ()
         texts = {peer: view["peers"][peer].get("machine", ()) for peer in indexes}
@@ -124,7 +116,7 @@ class StateObserver:
         self._latest = Sample(view["now"], indexes, copies, recent, texts, omitted)
         if _is_small(copies):
             samples.append(self._latest)
-        return {**table_as_json(copies, recent, with_rows=options.with_rows), "indexes": indexes, "omitted": omitted}
+        return {**table_as_json(copies, recent, with_rows=with_rows), "indexes": indexes, "omitted": omitted}
 
 
 def _omitted_attributes(network: Network, copies: Mapping[str, State]) -> list[str]:
