@@ -64,6 +64,23 @@ def test_result_marks_the_choice_after_random_clicks_and_reruns(seed, multiple, 
     assert {button.disabled for copy in copies for button in buttons(copy).values()} == {bool(chosen)}
 
 
+@pytest.mark.parametrize("seed", seeds(12))
+def test_student_can_choose_none_and_a_question_without_a_tick_is_unanswered(seed, reveal):
+    rng, none = random.Random(seed), "none of the choices"
+    actual = rng.sample(PEERS, seed % 2)
+    guess, ticked = Predict("Who?", PEERS, WHY, explain={tuple(actual): "The main idea."}, multiple=True), set()
+    for click in rng.choices(["a", "b", none], k=seed // 2):
+        buttons(guess)[click].click()
+        ticked = {none} if click == none else (ticked - {none}) ^ {click}
+        assert selected(guess) == ticked
+    assert ("You have not chosen" in reveal(guess, actual, "html")) == (not ticked)
+    text = reveal(guess, actual)
+    assert text.startswith("The result" if not ticked else "✓" if ticked - {none} == set(actual) else "✗")
+    if ticked == {none}:
+        assert "You chose none of the choices" in text and re.findall("reply-(.)", text) == actual
+    assert none not in buttons(Predict("Who?", PEERS))
+
+
 def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):
     guess = Predict("Who?", PEERS, WHY)
     hint = guess.children[2]
@@ -237,7 +254,7 @@ def test_click_in_a_kernel_survives_rerunning_the_cell_that_creates_the_question
 
 
 @pytest.mark.slow
-def test_documentation_site_shows_the_question_and_folds_its_answer(tmp_path):
+def test_documentation_site_shows_the_question_and_marks_its_answer_for_folding(tmp_path):
     pytest.importorskip("comm", reason="the site cannot be built with the old kernel of .ci/versions colab")
     with front_end(tmp_path) as page:
         page.run(f"import sys; sys.path.append({str(ROOT / 'docs' / 'site')!r}); import replays")
@@ -245,4 +262,4 @@ def test_documentation_site_shows_the_question_and_folds_its_answer(tmp_path):
         cell = page.finish(page.start("display(guess); guess.reveal('b')", allow_stdin=False))
         question, answer = (output["data"]["text/html"] for output in page.answers(cell, "display_data"))
     assert "Who?" in question and "Because." not in question
-    assert re.fullmatch(r"<details><summary>Answer</summary>.*“b”.*Because\..*</details>", answer)
+    assert re.fullmatch(r'<div class="gk-answer">.*“b”.*Because\..*</div>', answer)

@@ -32,6 +32,7 @@ MARKUP: Final = re.compile(r"`(?P<code>.+?)`|\*\*(?P<bold>.+?)\*\*")
 START_AGAIN: Final = "To start again, undo any changes and rerun this section from its first cell."
 NOT_A_CHOICE: Final = f"This is not among the choices, so nothing is marked. {START_AGAIN}"
 NOT_EXPLAINED: Final = f"The explanation was written for a run with a different result. {START_AGAIN}"
+NO_CHOICES: Final = "none of the choices"
 FOLDED: Final = "You have not chosen an answer. Make your prediction, then click here to see the result."
 
 
@@ -39,7 +40,7 @@ FOLDED: Final = "You have not chosen an answer. Make your prediction, then click
 class _Guess:
     """A student's selection, and the widgets that show it."""
 
-    chosen: frozenset[str] = frozenset()
+    chosen: frozenset[str] | None = None  # None until the student answers. An empty set means that no choice applies.
     locked: bool = False
     revealed_in: int | None = None  # the execution count of the cell that last marked the choice
     widgets: list[Predict] = field(default_factory=list)
@@ -74,7 +75,8 @@ class Predict(VBox):
         prediction is still marked, but advice on starting again replaces your texts. With ``multiple=True``, each key
         is a tuple of choices.
     multiple : bool, default False
-        Whether several choices can be selected, as in "Who can win?". The result is then a collection of choices.
+        Whether several choices can be selected, as in "Who can win?". The result is then a collection of choices, and
+        a further button lets the student predict that it is empty.
 
     Notes
     -----
@@ -117,7 +119,8 @@ class Predict(VBox):
         self._guess.widgets.append(self)
 
         # Unlike a checkbox's value, a button's click is not lost in any kernel while a cell is awaiting.
-        self._buttons = {choice: Button() for choice in self._choices}
+        # The key None stands for the answer that no choice applies.
+        self._buttons = {choice: Button() for choice in ([*self._choices, None] if multiple else self._choices)}
         for choice, button in self._buttons.items():
             button.on_click(partial(self._on_click, choice))
         self._hint = HTML()
@@ -144,7 +147,7 @@ class Predict(VBox):
         actual, chosen = self._labels(result), self._guess.chosen
         is_choice = actual.issubset(self._choices)
         colour, heading = BLUE, f"<b>The result was {self._quote(actual)}.</b>"
-        if chosen and is_choice:
+        if chosen is not None and is_choice:
             colour, symbol = (GREEN, "✓") if chosen == actual else (ORANGE, "✗")
             heading = (
                 f'<b><span style="color: {colour}; font-size: 1.3em">{symbol}</span> '
@@ -157,7 +160,7 @@ class Predict(VBox):
             paragraphs.append(f"<b>In this run:</b> {_markup_lines(str(measured))}")
         paragraphs += self._feedback(actual) if is_choice else [NOT_A_CHOICE]
         output = _output(paragraphs, colour)
-        if is_choice and not chosen and not in_document_cell():
+        if is_choice and chosen is None and not in_document_cell():
             summary = f'<summary style="cursor: pointer">{FOLDED}</summary>'
             output["text/html"] = f"<details>{summary}{output['text/html']}</details>"
         self._display_answer(output)
@@ -165,12 +168,12 @@ class Predict(VBox):
     def _feedback(self, actual: frozenset[str]) -> list[str]:
         """Returns the replies to the student's mistakes and then the explanation, as paragraphs of HTML."""
         chosen = self._guess.chosen
-        mistakes = chosen - actual
+        mistakes = (chosen or frozenset()) - actual
         if not self._explanations:
             explanations = [reply for choice, reply in self._replies.items() if choice in actual]
         elif actual in self._explanations:
             explanations = [self._explanations[actual]]
-            if self._multiple and chosen:
+            if self._multiple and chosen is not None:
                 mistakes |= actual - chosen
         else:
             return [NOT_EXPLAINED]
@@ -187,27 +190,36 @@ class Predict(VBox):
 
         display(output, raw=True)  # type: ignore[no-untyped-call]
 
-    def _on_click(self, choice: str, _button: Button) -> None:
-        if not self._guess.locked:  # A click may have been on its way when the buttons were disabled.
-            self._guess.chosen = self._guess.chosen ^ {choice} if self._multiple else frozenset([choice])
-            self._draw_guess()
+    def _on_click(self, choice: str | None, _button: Button) -> None:
+        guess = self._guess
+        if guess.locked:  # A click may have been on its way when the buttons were disabled.
+            return
+        if choice is None:
+            guess.chosen = frozenset()
+        elif self._multiple:  # Unticking the last choice leaves the question unanswered.
+            guess.chosen = (guess.chosen or frozenset()) ^ {choice} or None
+        else:
+            guess.chosen = frozenset([choice])
+        self._draw_guess()
 
     def _draw_guess(self) -> None:
         """Updates the buttons and the hint of each widget that shares this guess."""
         guess = self._guess
         selected, unselected = "☑☐" if self._multiple else "●○"
         if guess.locked:
-            hint = f"You chose {self._quote(guess.chosen)}. Your choice is locked until you rerun this cell."
+            hint = f"You chose {self._quote(guess.chosen or ())}. Your choice is locked until you rerun this cell."
         else:
             hint = "Choose all that apply." if self._multiple else "Choose one."
-            if guess.chosen:
+            if guess.chosen is not None:
                 # In VS Code, Shift+Enter would also press the focused button, which can undo the choice.
                 hint += " Then click the next code cell, and run it."
+        ticked = () if guess.chosen is None else guess.chosen or [None]
         for widget in guess.widgets:
             widget._hint.value = _paragraph(hint)
             for choice, button in widget._buttons.items():
-                button.description = f"{selected if choice in guess.chosen else unselected} {choice}"
-                button.button_style = "primary" if choice in guess.chosen else ""
+                label = NO_CHOICES if choice is None else choice
+                button.description = f"{selected if choice in ticked else unselected} {label}"
+                button.button_style = "primary" if choice in ticked else ""
                 button.disabled = guess.locked
 
     def _labels(self, result: object) -> frozenset[str]:
@@ -228,7 +240,7 @@ class Predict(VBox):
         """Returns the labels as HTML, in quotation marks and in the order of the choices."""
         wanted = set(labels)
         ordered = [choice for choice in self._choices if choice in wanted] + sorted(wanted.difference(self._choices))
-        return ", ".join(f"“{html.escape(label)}”" for label in ordered) or "none of the choices"
+        return ", ".join(f"“{html.escape(label)}”" for label in ordered) or NO_CHOICES
 
     def _title(self) -> str:
         return f"<b>Predict:</b> {_markup_lines(self._question)}"
@@ -247,7 +259,7 @@ class Predict(VBox):
         """Adds the question as HTML, for saved notebooks. A batch run gets no buttons, as they would not work."""
         guess = self._guess
         if guess.locked and guess.revealed_in != _execution_count():  # The student is repeating the experiment.
-            guess.chosen, guess.locked = frozenset(), False
+            guess.chosen, guess.locked = None, False
             self._draw_guess()
         if in_document_cell():
             return self._static_output()
