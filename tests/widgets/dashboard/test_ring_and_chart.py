@@ -12,7 +12,7 @@ from string import ascii_lowercase
 
 import pytest
 
-from groupkit import Cluster, Counter, KeyValue, textbook
+from groupkit import Cluster, Counter, KeyValue, Node, textbook
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.static import client_signs
 from groupkit_widgets.dashboard import static_image, updates
@@ -113,6 +113,27 @@ async def test_ring_shows_each_peers_counter_or_commit_index_and_marks_a_lagging
         svg = static_image.picture(cluster, ("topology",), past)
         assert sorted(re.findall(r">(#?\d+)</text>", svg)) == sorted(texts.values())
         assert svg.count('<rect class="fill-amber"') == 1
+
+
+@pytest.mark.further
+@virtual
+async def test_nodes_that_show_different_attributes_each_have_their_own_number_in_the_ring():
+    class Client(Node):
+        shows = ("done", "sent")
+        done, sent = 3, 4
+
+    class Idle(Client):
+        done = None
+
+    class Server(Node):
+        shows = ("value",)
+        value = 7
+
+    cluster = Cluster({"ann": Client, "bob": Idle, "server": Server})
+    await cluster.clock.advance(1)
+    inside = Page(frame_of(cluster)).inside
+    assert texts_of(inside) == {"ann": "3", "bob": "–", "server": "7"}
+    assert inside["below"][-1] == "in each peer: done or value"
 
 
 @virtual
