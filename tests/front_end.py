@@ -104,6 +104,10 @@ class FrontEnd:
         """Waits until one of the cell's outputs is updated in place to contain ``text``."""
         self._listen(lambda: text in str(self.answers(request, "update_display_data")))
 
+    def wait_state(self, text):
+        """Waits until the kernel has sent a widget a state that contains ``text``."""
+        self._listen(lambda: any(one["msg_type"] == "comm_msg" and text in str(one["content"]) for one in self._heard))
+
     def text_of_tasks(self, request):
         """Returns the output of a cell. Unless ``KEEPS_CELLS`` is true, this includes the output of later requests."""
         requests = list(dict.fromkeys(one["parent_header"].get("msg_id") for one in self._heard))

@@ -12,4 +12,5 @@ The lessons share these modules:
 - ``base.py``: the base class of each ``Lesson``, and helpers that display results.
 - ``checks.py``: turns the errors in a student's answer into feedback.
 - ``number.py``: the service that lessons 6 to 10 replicate.
+- ``puzzle.py``: a slider that reruns an experiment.
 """

@@ -30,7 +30,7 @@ class BaseLesson:
 
     def revive(self, cluster: Cluster, but: Collection[str] = ()) -> None:
         """Restarts any peers that you have stopped, and says so. The peers in ``but`` stay down."""
-        if stopped := [peer.id for peer in cluster if not peer.alive and peer.id not in but]:
+        if stopped := stopped_peers(cluster, but):
             for name in stopped:
                 cluster.restart(name)
             print(f"Restarted {listed(stopped)} for this experiment.\n{RERUN}")
@@ -45,10 +45,14 @@ class BaseLesson:
 
     async def _replace(self, cluster: Cluster, **options: Any) -> None:
         """Shows a cluster in a dashboard with these options, and closes the one that this method showed before."""
-        previous, self._shown = self._shown, cluster
-        if previous is not None:
-            await previous.close()
+        await self._close_shown()
+        self._shown = cluster
         show_dashboard(cluster, **options)
+
+    async def _close_shown(self) -> None:
+        """Closes the cluster that ``_replace`` has shown, and with it the dashboard."""
+        if self._shown is not None:
+            await self._shown.close()
 
     async def _start_slowly(self, size: int, node: type[Node]) -> Cluster:
         """Replaces the cluster in the panel with new nodes, whose messages are slow enough to watch."""
@@ -58,9 +62,32 @@ class BaseLesson:
         return cluster
 
 
-def display(output: object) -> None:
-    """Shows an object below the running cell."""
-    IPython.display.display(output)  # type: ignore[no-untyped-call]
+def display(output: object, raw: bool = False) -> None:
+    """Shows an object below the running cell. With ``raw=True``, the object is a dict that is keyed by MIME type."""
+    IPython.display.display(output, raw=raw)  # type: ignore[no-untyped-call]
+
+
+def show_figures() -> None:
+    """Shows the cell's figures before its verdict, because JupyterLab scrolls to the end of a tall output."""
+    import matplotlib.pyplot as plt  # Lesson 1 must work in JupyterLite without matplotlib.
+
+    for number in plt.get_fignums():
+        display(plt.figure(number))
+        plt.close(number)
+
+
+def report_stopped(cluster: Cluster, but: Collection[str] = ()) -> bool:
+    """Says so if a click has stopped a peer that is not in ``but``, and returns whether that has happened.
+
+    The explanations are written for an undisturbed run, so a reveal must not mark a prediction in that case.
+    """
+    if stopped := stopped_peers(cluster, but):
+        print(f"Nothing is marked, because {listed(stopped)} {'is' if len(stopped) == 1 else 'are'} down.\n{RERUN}")
+    return bool(stopped)
+
+
+def stopped_peers(cluster: Cluster, but: Collection[str]) -> list[str]:
+    return [peer.id for peer in cluster if not peer.alive and peer.id not in but]
 
 
 def show_dashboard(cluster: Cluster, **options: Any) -> None:

@@ -13,7 +13,7 @@ from groupkit import (
     Counter,
     Rules,
 )
-from groupkit_lessons.base import BaseLesson, list_attempts, listed
+from groupkit_lessons.base import BaseLesson, list_attempts, listed, report_stopped
 from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
@@ -123,6 +123,8 @@ class Lesson(BaseLesson):
 
     def reveal_cut(self, cluster: Cluster) -> None:
         """Marks the prediction of the leader, and counts the pre-votes that were refused."""
+        if report_stopped(cluster):
+            return
         leader = cluster.leader() or "nobody"
         refused = len(cluster.timeline.votes().query("term > 1 and pre and not granted"))
         result = leader if leader in ("a", "e", "nobody") else "another peer"
@@ -130,6 +132,8 @@ class Lesson(BaseLesson):
 
     def reveal_reads(self, cluster: Cluster, weak: int, strong: int) -> None:
         """Marks the prediction of the reads. Only a cluster's first reads directly follow the thaw, so they count."""
+        if report_stopped(cluster):
+            return
         latest = max((peer.node for peer in cluster), key=lambda node: node.committed).machine.value
         weak, strong, latest = self._first_reads.setdefault(cluster, (weak, strong, latest))
         fresh = [kind for kind, value in (("weak", weak), ("strong", strong)) if value == latest]
@@ -138,6 +142,8 @@ class Lesson(BaseLesson):
 
     def reveal_winner(self, cluster: Cluster) -> None:
         """Marks the prediction about term 2, and shows each candidate's votes."""
+        if report_stopped(cluster, but=["e"]):
+            return
         granted = cluster.timeline.votes().query("term == 2 and granted and not pre")
         votes = granted.groupby("candidate", observed=True)["voter"].nunique()
         result = "no election" if votes.empty else "one of them" if votes.max() >= 3 else "nobody"
@@ -151,6 +157,8 @@ class Lesson(BaseLesson):
 
     def reveal_deposed(self, cluster: Cluster) -> None:
         """Marks the prediction of when the first leader loses its majority, and lists the leaders."""
+        if report_stopped(cluster):
+            return
         outages = cluster.timeline.outages()["start"]
         repaired = cluster.timeline.faults().query("verb in ['heal', 'recover']")["time"].min()
         if outages.empty:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import inf
 from typing import Any
 
 from ipywidgets import IntSlider
@@ -14,7 +15,9 @@ from groupkit import (
     Rules,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, show_dashboard
+from groupkit.pictures.static import still
+from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, report_stopped, show_dashboard
+from groupkit_lessons.puzzle import Attempt, Puzzle
 from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
@@ -25,13 +28,15 @@ class Lesson(BaseLesson):
 
     def __init__(self) -> None:
         super().__init__()
+        # Copies of the notebook from version 0.20 use ``settings``, ``start_over`` and ``stop_three_of``.
         self.settings: dict[str, Any] = {
             "config": ConsensusConfig(heartbeat_interval=0.4, election_timeout=1.0, election_timeout_jitter=1.0),
-            "rules": Rules(pre_vote=False),  # see lesson 2
+            "rules": Rules(pre_vote=False),
             "latency": (0.08, 0.12),
             "pace": 0.2,
         }
         self.slider = IntSlider(4, min=4, max=9, continuous_update=False, description="Servers")
+        self._puzzle = Puzzle(self.slider)
         self._survived: dict[int, bool] = {}  # by the size of the cluster
         self.guess_leader = Predict(
             "Look at the ring. Which peer will become the leader?",
@@ -89,6 +94,8 @@ class Lesson(BaseLesson):
 
     def reveal_leader(self, cluster: Cluster) -> None:
         """Marks the prediction of the first leader, and shows the timers with which the peers started."""
+        if report_stopped(cluster):
+            return
         timers = cluster.timeline.timers().drop_duplicates("peer").sort_values("due")
         waits = listed(f"`{timer.peer}` {timer.timeout:.2f} s" for timer in timers.itertuples())
         first = cluster.timeline.leadership().iloc[0]
@@ -109,11 +116,25 @@ class Lesson(BaseLesson):
 
     def reveal_return(self, cluster: Cluster, old: str) -> None:
         """Marks the prediction about the old leader, and shows the counters."""
+        if report_stopped(cluster):
+            return
         counters = {str(peer.id): peer.node.machine.value for peer in cluster}
         comparison = "the same" if counters[old] == max(counters.values()) else "a lower"
         result = "it leads again" if cluster.leader() == old else f"it follows, with {comparison} counter"
         values = listed(f"`{name}` {value}" for name, value in counters.items())
         self.guess_return.reveal(result, measured=f"the counters are {values}.")
+
+    async def choose_size(self) -> None:
+        """Shows a slider for the number of servers, and whether that many survive the failure of three."""
+        await self._puzzle.show(self._try_size)
+
+    async def _try_size(self, size: int) -> Attempt:
+        async with Cluster(size, machine=Counter, seed=98, pace=inf) as cluster:
+            await cluster.when().converged()
+            verdict = await self._stop_three(cluster, size)
+            await cluster.clock.advance(1)  # the followers learn of a commit
+            counters = {str(peer.id): str(peer.node.machine.value) for peer in cluster if peer.alive}
+            return Attempt(verdict, still(cluster.timeline, ring=True, plot=False, counters=counters))
 
     async def start_over(self) -> Cluster:
         """Shows five new servers that have elected a leader."""
@@ -128,13 +149,8 @@ class Lesson(BaseLesson):
             return
         cluster = await self._start(size)
         await self._replace(cluster, show="ring")
-        cluster.kill("a", "b", "c")
-        try:
-            await cluster["d"].group.execute(Counter.Increment(1), timeout=6)
-            self._survived[size] = True
-        except CommandError:
-            self._survived[size] = False
-        self._report(size)
+        print(await self._stop_three(cluster, size))
+        display(self.slider)
 
     async def _start(self, size: int) -> Cluster:
         cluster = Cluster(size, machine=Counter, seed=98, autopause=True, **self.settings)
@@ -142,20 +158,29 @@ class Lesson(BaseLesson):
         await cluster.clock.advance(5)
         return cluster
 
-    def _report(self, size: int) -> None:
+    async def _stop_three(self, cluster: Cluster, size: int) -> str:
+        """Stops three servers, tries a write, and returns the verdict with all attempts so far."""
+        cluster.kill("a", "b", "c")
+        try:
+            await cluster["d"].group.execute(Counter.Increment(1), timeout=6)
+            self._survived[size] = True
+        except CommandError:
+            self._survived[size] = False
+        return self._verdict(size)
+
+    def _verdict(self, size: int) -> str:
         survived = self._survived[size]
         enough = size if survived else size + 1
-        print("The cluster survived!" if survived else "The cluster has stopped.", end=" ")
+        outcome = "The cluster survived!" if survived else "The cluster has stopped."
         if (self._survived.get(enough - 1), self._survived.get(enough)) == (False, True):
-            print(f"\n✓ You found the smallest cluster: {enough} servers.")
+            advice = f"\n✓ You found the smallest cluster: {enough} servers."
         else:
-            print("Would fewer servers do?" if survived else "Try another size.")
+            advice = "Would fewer servers do?" if survived else "Try another size."
         rows = {
             servers: f"{servers} servers, {servers - 3} left: write {'is committed' if committed else 'fails'}"
             for servers, committed in sorted(self._survived.items())
         }
-        print(list_attempts(rows, size))
-        display(self.slider)
+        return f"{outcome} {advice}\n{list_attempts(rows, size)}"
 
 
 def acknowledgers(timeline: Timeline) -> list[str]:

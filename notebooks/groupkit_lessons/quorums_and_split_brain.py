@@ -11,7 +11,7 @@ from groupkit import (
     Node,
     OutcomeUnknown,
 )
-from groupkit_lessons.base import BaseLesson, listed
+from groupkit_lessons.base import BaseLesson, listed, show_figures
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
 from groupkit_lessons.number import READ
 from groupkit_widgets import Predict
@@ -87,6 +87,15 @@ class Lesson(BaseLesson):
                 "write. Otherwise, reads at `c` can stay stale.",
             },
         )
+        self.guess_tickets = Predict(
+            "Which tickets do the two clients get?",
+            ["1 and 1", "1 and 2"],
+            why={"1 and 2": "The two quorums overlap, but the server that they share has not stored anything yet."},
+            explain={
+                "1 and 1": "An addition is a read followed by a write. In the diagram, every “got” is sent before the "
+                "first copy changes, so **both requests read 0**. Larger quorums would not help.",
+            },
+        )
 
     async def start_over(self, node: type[Node]) -> Cluster:
         """Replaces the cluster in the panel with three new servers."""
@@ -113,6 +122,13 @@ class Lesson(BaseLesson):
         _, value = cluster["c"].node.copy
         self.guess_copy.reveal(value, measured=describe_copies(cluster))
 
+    def reveal_tickets(self, cluster: Cluster, first: int, second: int) -> None:
+        """Marks the prediction of the tickets, and shows the copies that a and b have read."""
+        read = {name: listed(cluster[name].node.got.values()) for name in "ab"}
+        measured = f"`a` read the copies {read['a']}, and `b` read {read['b']}."
+        show_figures()
+        self.guess_tickets.reveal(listed(sorted([first, second])), measured=measured)
+
 
 def finish_read(self: Any, copy: Copy) -> None:
     """The solution's method."""
@@ -138,7 +154,26 @@ def put_hint(cluster: Cluster, copy: Copy) -> str:
     return "on_stored needs replies from two servers, and only counts those whose key is self.key"
 
 
+async def fields_of_puts(node: Any) -> list[set[str]]:
+    """Returns the names of the fields in each "put" that a read sends, whether or not ``on_put`` accepts them."""
+    received: list[set[str]] = []
+
+    class Tolerant(node):  # type: ignore[misc]
+        def on_put(self, sender: str, **fields: Any) -> None:
+            received.append(set(fields))
+
+    Tolerant.__name__ = node.__name__  # so that errors name your class
+    async with Cluster(3, node=Tolerant, seed=1, pace=inf) as cluster:
+        cluster["b"].request(READ)
+        await cluster.clock.advance(1)
+    return received
+
+
 async def judge_read(node: Any) -> str:
+    for fields in await fields_of_puts(node):
+        if missing := sorted({"key", "copy"} - fields):
+            return f'Not yet: finish_read sends a "put" without {listed(missing)}.\nPass key= and copy=, as on_got does'
+
     class Writer(Node):
         def on_client_request(self, request: Any, copies: Mapping[str, Copy]) -> None:
             for server, copy in copies.items():

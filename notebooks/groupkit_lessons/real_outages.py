@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 from groupkit import (
     Cluster,
@@ -19,6 +19,8 @@ from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
+CARD_SUMMARY: Final = '<summary style="display: list-item; cursor: pointer">Explanation (it hints at the fix)</summary>'
+
 
 class Lesson(BaseLesson):
     """The questions of lesson 15, and the progress of one student."""
@@ -26,19 +28,23 @@ class Lesson(BaseLesson):
     def __init__(self) -> None:
         super().__init__()
         self.guess_failover = Predict(
-            "How long does it take to elect a new leader, on average?",
+            "With an election timeout of 5 s, how long does it take to elect a new leader, on average?",
             ["under 10 s", "10 to 30 s", "over 30 s"],
             why={
                 "under 10 s": "That covers only the election timeout.",
                 "10 to 30 s": "That is the time for a timeout and one or two slow elections.",
                 "over 30 s": "It takes that long only if several elections fail.",
             },
-            explain=dict.fromkeys(
-                ["under 10 s", "10 to 30 s", "over 30 s"],
-                "A follower first waits for its election timeout. An election then needs two disk writes in a row: "
-                "the candidate stores its vote, and then the voter does. With slow disks, the voter often times out "
-                "meanwhile, which causes a split vote. **The longer timeout is only a workaround.**",
-            ),
+            explain={
+                "under 10 s": "The election itself is quick. Most of the outage is the wait for the first timer, which "
+                "runs for 5 to 10 s. **A long timeout delays every failover,** so undo the workaround once you can.",
+                **dict.fromkeys(
+                    ["10 to 30 s", "over 30 s"],
+                    "A follower first waits for its election timeout. An election then needs two disk writes in a "
+                    "row: the candidate stores its vote, and then the voter does. With slow disks, the voter often "
+                    "times out meanwhile, which causes a split vote. **The longer timeout is only a workaround.**",
+                ),
+            },
         )
         self.guess_leader = Predict(
             "How many acknowledged writes are lost?",
@@ -120,7 +126,9 @@ class Lesson(BaseLesson):
         verdict = verdict_of(judge_cause, run, answers)
         print(verdict)
         if is_right(verdict):
-            display(run.explain())
+            card = run.explain()
+            folded = f"<details>{CARD_SUMMARY}{card._repr_html_()}</details>"
+            display({"text/plain": repr(card), "text/html": folded}, raw=True)
             run.plot()
 
     async def check_cure(self, case: str, cure: object) -> None:

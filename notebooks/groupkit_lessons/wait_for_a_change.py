@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping
+from functools import partial
 from math import inf
 from typing import Any
 
@@ -15,15 +16,18 @@ from groupkit import (
     ConsensusConfig,
     Group,
     KeyValue,
+    plot,
 )
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed
+from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, report_stopped
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
+from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
 from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
 
 Shop = Callable[[Group, Any], Awaitable[Any]]
+Order = Callable[[Cluster, float], Awaitable[str]]
 ReadAfter = Callable[[Group, int], Awaitable[Any]]
 
 
@@ -42,6 +46,7 @@ class Lesson(BaseLesson):
             style={"description_width": "initial"},
             layout={"width": "95%", "max_width": "460px"},
         )
+        self._puzzle = Puzzle(self.slider)
         self._attempts: dict[float, tuple[str, str]] = {}  # the shop's response and the tea's fate, by the delay
         self.guess_response = Predict(
             "What does your shop respond to the order of tea?",
@@ -104,9 +109,7 @@ class Lesson(BaseLesson):
     async def start_over(self) -> Cluster:
         """Replaces the previous cluster with one in which c leads and the logs are empty, and shows it."""
         cluster = Cluster(3, machine=KeyValue, seed=7, autopause=True)
-        await cluster.clock.advance(5)
-        await cluster["b"].group.transfer_leadership("c")
-        await cluster.when().converged()
+        await let_c_lead(cluster)
         await self._replace(cluster, show=("ring", "logs"))
         return cluster
 
@@ -125,6 +128,8 @@ class Lesson(BaseLesson):
 
     def reveal_response(self, cluster: Cluster, response: str) -> None:
         """Marks the prediction of the shop's response, and names the peers that have the order."""
+        if report_stopped(cluster):
+            return
         holders = listed(f"`{peer.id}`" for peer in cluster if peer.node.log)
         self.guess_response.reveal(response, measured=f"an order is stored by {holders}.")
 
@@ -146,25 +151,53 @@ class Lesson(BaseLesson):
         result = {1: "only the leader", 2: "a majority"}.get(len(peers), "all three")
         self.guess_milk.reveal(result, measured=f"the amounts were {answers}.")
 
+    async def choose_delay(self, order: Order) -> None:
+        """Shows a slider for the delay of the repair, and whether that delay saves the tea.
+
+        ``order(cluster, delay)`` gets a new cluster in which c leads, and returns the shop's response.
+        """
+        await self._close_shown()
+        await self._puzzle.show(partial(self._try_delay, order))
+
+    async def _try_delay(self, order: Order, delay: float) -> Attempt:
+        async with Cluster(3, machine=KeyValue, seed=7, pace=inf) as cluster:
+            await let_c_lead(cluster)
+            cut = cluster.clock.now
+            response = await order(cluster, delay)
+            await cluster.clock.advance(5)
+            orders = await cluster["c"].group.query(KeyValue.Items())
+        svg = draw_svg(lambda ax: plot.spacetime(cluster.timeline, ax=ax, start=cut, end=cut + 3.6), (7.5, 3))
+        return Attempt(self._judge_repair(delay, response, orders.result), svg)
+
     def report_repair(self, delay: float, response: str, orders: Collection[str]) -> None:
-        """Prints whether a repair after this delay has saved the tea, and lists the attempts so far."""
+        """Prints whether a repair after this delay has saved the tea, for copies of the notebook from version 0.20."""
+        print(self._judge_repair(delay, response, orders))
+        display(self.slider)
+
+    def _judge_repair(self, delay: float, response: str, orders: Collection[str]) -> str:
+        """Records an attempt, and returns its verdict with all attempts so far."""
         delay = round(delay, 2)  # The browser sends the slider's value with rounding errors.
         fate = "committed" if "tea" in orders else "lost"
         self._attempts[delay] = response, fate
         fates = {after: outcome for after, (_, outcome) in self._attempts.items()}
         earlier = delay if fate == "committed" else delay - self.slider.step
         later = earlier + self.slider.step
-        print("You saved the tea!" if fate == "committed" else "The tea is lost.", end=" ")
+        result = "You saved the tea!" if fate == "committed" else "The tea is lost."
         if (fates.get(earlier), fates.get(later)) == ("committed", "lost"):
-            print(f"\n✓ You found the limit: between {earlier:g} and {later:g} seconds.")
+            advice = f"\n✓ You found the limit: between {earlier:g} and {later:g} seconds."
         else:
-            print("Can the repair be later?" if fate == "committed" else "Try another time.")
+            advice = "Can the repair be later?" if fate == "committed" else "Try another time."
         rows = {
             after: f"{after:.2f} s: the shop says {said!r}, tea {outcome}"
             for after, (said, outcome) in sorted(self._attempts.items())
         }
-        print(list_attempts(rows, delay))
-        display(self.slider)
+        return f"{result} {advice}\n{list_attempts(rows, delay)}"
+
+
+async def let_c_lead(cluster: Cluster) -> None:
+    await cluster.clock.advance(5)
+    await cluster["b"].group.transfer_leadership("c")
+    await cluster.when().converged()
 
 
 async def solved_shop(group: Group, order: Any) -> str:

@@ -3,24 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
+from itertools import pairwise
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 import matplotlib.pyplot as plt
 import pandas as pd
 from ipywidgets import FloatSlider
+from matplotlib.axes import Axes
 
 from groupkit import (
     Cluster,
     Node,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed
+from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, show_figures
 from groupkit_lessons.checks import async_verdict_of
 from groupkit_lessons.number import ADD, READ
+from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
 from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
+
+ALARMS_FIGSIZE: Final = (7, 1.6)
 
 
 class Lesson(BaseLesson):
@@ -29,6 +35,7 @@ class Lesson(BaseLesson):
     def __init__(self) -> None:
         super().__init__()
         self.slider = FloatSlider(0.75, min=0.75, max=4.75, step=0.5, continuous_update=False, description="silence")
+        self._puzzle = Puzzle(self.slider)
         self._attempts: dict[int, dict[float, int]] = {}  # the false alarms, by seed and silence
         self.guess_value = Predict(
             "This time, the **response** is lost. What is the value after the retry?",
@@ -47,15 +54,16 @@ class Lesson(BaseLesson):
             ["kill b", "freeze b", "cut a b"],
             multiple=True,
             why={
-                "kill b": "A crashed server sends nothing. Only the length of the silence counts.",
-                "freeze b": "A frozen server is alive, but silent. Only the length of the silence counts.",
-                "cut a b": "`b` keeps sending, but nothing arrives. Only the length of the silence counts.",
+                "kill b": "`a` cannot see a crash. It only measures how long `b` has been silent.",
+                "freeze b": "`a` cannot see that `b` is alive. It only measures how long `b` has been silent.",
+                "cut a b": "`a` cannot see that `b` keeps sending. It only measures how long `b` has been silent.",
             },
-            explain=dict.fromkeys(
-                [(), ("kill b", "freeze b", "cut a b")],
-                "`a` receives the same messages in each run. **A timeout cannot distinguish a dead server from a slow "
-                "one, or from a broken link.**",
-            ),
+            explain={
+                ("kill b", "freeze b", "cut a b"): "`a` receives the same messages in each run. **A timeout cannot "
+                "distinguish a dead server from a slow one, or from a broken link.**",
+                (): "No timer has expired yet, not even after the crash. `a` receives the same messages in each run, "
+                "so **a longer timeout only delays the suspicion**, equally for all three faults.",
+            },
         )
 
     def reveal_value(self, cluster: Cluster) -> None:
@@ -64,37 +72,60 @@ class Lesson(BaseLesson):
         measured = (
             f"requests that reached the server: {arrived}. Additions confirmed to Ann: {cluster['ann'].node.done}."
         )
+        show_figures()
         self.guess_value.reveal(cluster["server"].node.value, measured=measured)
 
     def reveal_suspected(self, runs: Mapping[str, Cluster]) -> None:
         """Marks the prediction about the detector. ``runs`` has a cluster for each fault."""
         suspected = [fault for fault, cluster in runs.items() if cluster["a"].node.suspects]
-        times = listed(f"{heard_by_a(cluster.timeline).max():.2f} s ({fault})" for fault, cluster in runs.items())
-        self.guess_suspected.reveal(suspected, measured=f"`a` last heard from `b` at {times}.")
+        silences = listed(f"{silence_of_b(cluster):.2f} s ({fault})" for fault, cluster in runs.items())
+        timeout = next(iter(runs.values()))["a"].node.silence
+        comparison = {0: "less than", len(runs): "more than"}.get(len(suspected), "compared with")
+        measured = f"`b` has been silent for {silences}, {comparison} the timeout of {timeout:g} s."
+        self.guess_suspected.reveal(suspected, measured=measured)
 
     async def check_once(self, server: type[Node]) -> None:
         """Prints whether a server performs each request only once."""
         print(await async_verdict_of(judge_once, server))
 
-    async def try_detector(self, detector: type[Node], silence: float, seed: int) -> None:
-        """Runs a detector with this ``silence`` on a lossy link, and reports its false alarms."""
-        silence = round(silence, 2)  # The browser sends the slider's value with rounding errors.
+    async def choose_silence(self, detector: type[Node], seed: int) -> None:
+        """Shows a slider for ``silence``, and the false alarms that a detector with this value raises."""
+        await self._puzzle.show(partial(self._try_silence, detector, seed))
+
+    async def _try_silence(self, detector: type[Node], seed: int, silence: float) -> Attempt:
         alarms, timeline = await watch_detector(detector, silence, seed)
+        svg = draw_svg(partial(plot_alarms, alarms, timeline), ALARMS_FIGSIZE)
+        return Attempt(self._judge_silence(silence, seed, alarms), svg)
+
+    async def try_detector(self, detector: type[Node], silence: float, seed: int) -> None:
+        """Reports the false alarms with this ``silence``, for copies of the notebook from version 0.20."""
+        alarms, timeline = await watch_detector(detector, silence, seed)
+        print(self._judge_silence(silence, seed, alarms))
+        display(self.slider)
+        plot_alarms(alarms, timeline, plt.subplots(figsize=ALARMS_FIGSIZE)[1])
+
+    def _judge_silence(self, silence: float, seed: int, alarms: list[float]) -> str:
+        """Records an attempt, and returns its verdict with all attempts for this seed."""
+        silence = round(silence, 2)  # The browser sends the slider's value with rounding errors.
         tried = self._attempts.setdefault(seed, {})
         tried[silence] = sum(time < 60 for time in alarms)
-        enough = silence + self.slider.step if tried[silence] else silence
+        # A limit is a value without false alarms that is at most one step above a value with some.
+        limits = [
+            longer
+            for shorter, longer in pairwise(sorted(tried))
+            if silence in (shorter, longer) and tried[shorter] and not tried[longer]
+            if longer - shorter <= self.slider.step
+        ]
         if not alarms:
-            print("This detector does not notice the crash at all.")
-        elif tried.get(enough) == 0 and tried.get(enough - self.slider.step):
-            print(f"✓ You found the limit for this run: {enough:g} seconds.")
+            verdict = "This detector does not notice the crash at all."
+        elif limits:
+            verdict = f"✓ You found the limit for this run: {limits[0]:g} seconds."
         elif tried[silence]:
-            print("a suspects a healthy server. Try another value.")
+            verdict = "a suspects a healthy server. Try another value."
         else:
-            print(f"No false alarm, but the crash goes unnoticed for {alarms[-1] - 60:.1f} s. Try less.")
+            verdict = f"No false alarm, but the crash goes unnoticed for {alarms[-1] - 60:.1f} s. Try less."
         rows = {seconds: f"{seconds:.2f} s, false alarms: {count}" for seconds, count in sorted(tried.items())}
-        print(list_attempts(rows, silence))
-        display(self.slider)
-        plot_alarms(alarms, timeline)
+        return f"{verdict}\n{list_attempts(rows, silence)}"
 
 
 class Caller(Node):
@@ -109,6 +140,10 @@ class Caller(Node):
 
 
 async def judge_once(server: type[Node]) -> str:
+    names = [server.durable] if isinstance(server.durable, str) else server.durable
+    if joined := [name for name in names if "," in name]:
+        separate = tuple(joined[0].replace(",", " ").split())
+        return f"Not yet: in durable, {joined[0]!r} is a single name.\nPut each name in its own quotes: {separate}"
     story = [  # client, key, call, expected response (None: any), case, hint
         ("ann", 1, READ, 0, "a first request", "Perform the call, and send the result"),
         ("bob", 1, ADD, 1, "another client", "Two clients may use the same key"),
@@ -143,7 +178,7 @@ async def watch_detector(detector: Any, timeout: float, seed: int) -> tuple[list
     alarms: list[float] = []
 
     class Tuned(detector):  # type: ignore[misc]
-        silence = timeout
+        silence = round(timeout, 2)
 
         def suspect(self, peer: str) -> None:
             super().suspect(peer)
@@ -161,9 +196,13 @@ def heard_by_a(timeline: Timeline) -> pd.Series[float]:
     return timeline.messages().query("dst == 'a' and fate == 'delivered'")["arrived"]
 
 
-def plot_alarms(alarms: list[float], timeline: Timeline) -> None:
+def silence_of_b(cluster: Cluster) -> float:
+    """Returns the seconds since a message last reached a, or since the start if none has."""
+    return cluster.clock.now - max(heard_by_a(cluster.timeline), default=0.0)
+
+
+def plot_alarms(alarms: list[float], timeline: Timeline, ax: Axes) -> None:
     heard = heard_by_a(timeline)
-    _, ax = plt.subplots(figsize=(7, 1.6))
     ax.eventplot([alarms, heard.tolist()], colors=["tab:orange", "tab:blue"], linelengths=0.7)
     ax.axvline(60, color="grey", linestyle="--")
     ax.text(60, 1.02, "b crashes", ha="center", va="bottom", transform=ax.get_xaxis_transform())

@@ -4,14 +4,16 @@ import io
 from contextlib import contextmanager, redirect_stdout
 from unittest.mock import patch
 
+from groupkit_lessons.puzzle import Puzzle
 from groupkit_widgets import Predict
 
 
 @contextmanager
 def captured_output():
-    """Captures what a cell prints, including the text of each ``reveal``."""
+    """Captures what a cell prints, including the text of each ``reveal`` and the first verdict of each puzzle."""
     with (
         patch.object(Predict, "_display_answer", lambda _, output: print(output["text/plain"])),
+        patch.object(Puzzle, "_display", lambda _, attempt: print(attempt.verdict)),
         patch("IPython.display.display", lambda *outputs, **options: None),
         redirect_stdout(io.StringIO()) as printed,
     ):

@@ -1,5 +1,7 @@
 """Tests the real outages that lesson 15 reproduces. The expected values come from its reports and solutions."""
 
+import re
+
 import pytest
 
 from groupkit import Counter, Timeline
@@ -83,9 +85,9 @@ async def test_lesson_15_one_power_cut_loses_a_committed_command_if_disk_syncs_a
 async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct_diagnosis(
     case, wrong, right, monkeypatch
 ):
-    says(15, "Once your diagnosis is right, the check plots the run and shows the card", "of the longest outage")
+    says(15, "Once your diagnosis is right, the check plots the run and offers the card", "of the longest outage")
     lesson, cards, plotted = definitions(15), [], []
-    monkeypatch.setattr(real_outages, "display", cards.append)
+    monkeypatch.setattr(real_outages, "display", lambda output, raw: cards.append(output))
     monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
     run = await lesson["lesson"].record(case)
     lesson["lesson"].check_cause(run, **wrong)
@@ -93,4 +95,6 @@ async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct
 
     lesson["lesson"].check_cause(run, **right)
     (card,) = cards
-    assert card.end - card.start == pytest.approx(run.outages()["duration"].max()) and plotted == [run]
+    assert card["text/plain"].startswith(f"Outage of {run.outages()['duration'].max():.2f} s") and plotted == [run]
+    visible = re.sub("(?s)</summary>.*</details>", "", card["text/html"])
+    assert "Outage of" in card["text/html"] and "Outage of" not in visible, "the card gives the fix away"

@@ -1,10 +1,11 @@
 """Tests the helpers of ``groupkit_lessons``, and its reveals with results that the unchanged lessons do not produce."""
 
+import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter
-from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, what_if
+from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
 from groupkit_lessons.base import RERUN, BaseLesson, list_attempts, listed, subsets
 from groupkit_lessons.number import perform
 from tests.helpers import virtual
@@ -28,6 +29,37 @@ async def test_revive_restarts_only_the_peers_that_should_run_and_says_so_once(c
         BaseLesson().revive(cluster, but=["b"])
     assert [peer.id for peer in cluster if not peer.alive] == ["b"]
     assert capsys.readouterr().out == f"Restarted a and e for this experiment.\n{RERUN}\n"
+
+
+@pytest.mark.parametrize(
+    "module, name, arguments",
+    [
+        (first_group, "leader", ()),
+        (first_group, "return", ("e",)),
+        (break_it, "cut", ()),
+        (break_it, "reads", (0, 10)),
+        (break_it, "winner", ()),
+        (break_it, "deposed", ()),
+        (wait_for_a_change, "response", ("closed",)),
+    ],
+)
+@pytest.mark.parametrize("stopped, words", [("a", "a is"), ("ab", "a and b are")])
+@virtual
+async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, stopped, words):
+    cluster = Cluster(5, machine=Counter)
+    cluster.kill(*stopped)
+    with captured_output() as printed:
+        getattr(module.Lesson(), f"reveal_{name}")(cluster, *arguments)
+    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{RERUN}\n"
+
+
+@virtual
+async def test_lesson_06_shows_the_diagram_before_the_verdict(monkeypatch):
+    names, outputs = definitions(6), []
+    monkeypatch.setattr("IPython.display.display", lambda output, raw: outputs.append(type(output).__name__))
+    plt.close("all")
+    names["lesson"].reveal_value(await names["lose"]("server", "ann"))
+    assert outputs == ["Figure", "dict"] and not plt.get_fignums()
 
 
 @virtual

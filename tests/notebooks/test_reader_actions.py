@@ -99,7 +99,7 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
 
 def statements_in(printed):
     """Returns what a cell has printed, without the measurements, leaders and terms that no text quotes."""
-    return re.sub(r"(?m)^In this run: .*|^. has started; . leads\n|(?<=fenced: term )\d+", "", printed)
+    return re.sub(r"(?m)^(In this run|new leader): .*|^. has started; . leads\n|(?<=fenced: term )\d+", "", printed)
 
 
 async def read_undisturbed(reader):
@@ -135,6 +135,8 @@ def test_after_a_peer_is_killed_between_two_cells_a_lesson_prints_the_same_or_sa
                 try:
                     printed = await reader.run_cell(position)
                 except Exception as error:
+                    if f"{peer} is down" in str(error):
+                        break  # The error says what to restart.
                     problems.append(f"killing {peer} before cell {later}: cell {position} raises {error!r}")
                     break
                 advised = advised or bool(ADVICE.search(printed))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from groupkit import Cluster, Counter
 from groupkit.pictures.static import health_of
 from groupkit.timeline.content.health import HURT
 from tests.helpers import virtual
@@ -15,24 +16,24 @@ async def start_lesson():
     """Runs the cell that starts the lesson's cluster. Returns the reader and the cluster."""
     reader = SlowReader(1)
     await reader.run("# Set-up")
-    await reader.run("cluster = Cluster(")
+    await reader.run("# do not start yet")
     return reader, reader["cluster"]
 
 
 async def start_last_section():
     reader, _ = await start_lesson()
-    await reader.run("start_over")
+    await reader.run('"feed"')
     return reader, reader["cluster"]
 
 
 @virtual
 async def test_lesson_01_peer_e_is_elected_first_and_the_leader_applies_a_write_before_its_followers():
     reader, cluster = await start_lesson()
-    reader.reads("shortest arc asks for votes first", "so no follower starts another election", "rules off: pre_vote")
+    reader.reads("shortest arc asks for votes first", "so no follower starts another election", "a **pre-vote**")
     assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
-    assert "rules off: pre_vote" in repr(cluster.timeline)
+    assert "rules off" not in repr(cluster.timeline)
     await reader.run("reveal_leader")
-    assert cluster.timeline.elections()["term"].tolist() == [1]
+    assert cluster.timeline.elections()[["term", "pre"]].to_numpy().tolist() == [[1, True], [1, False]]
 
     reader.reads("the other counters have not changed", "The client is still waiting", "Each click adds 1")
     for index, value in [(1, 0), (3, 4), (5, 8)]:
@@ -56,6 +57,22 @@ async def test_lesson_01_outage_has_the_explained_length_whenever_the_leader_cra
         await cluster.clock.advance(tenths / 10)
         await reader.run("reveal_outage")
         assert "The heartbeats stop" in reader.printed
+        assert f"new leader: {cluster.leader()}\n" in reader.printed and cluster.leader() != reader["leader"]
+
+
+@pytest.mark.parametrize("seed", [98, 7, 1])
+@virtual
+async def test_lesson_01_replies_to_a_restart_have_arrived_before_the_write_is_committed(seed):
+    reader = SlowReader(1)
+    await reader.run("# Set-up")
+    cluster = reader.names["cluster"] = Cluster(5, machine=Counter, seed=seed)
+    for name in "abcde":
+        cluster.clock.resume()
+        cluster.kill(name)
+        await cluster.clock.advance(5)
+        await reader.run("reveal_replies")
+        assert reader.printed.startswith("The result was “2”")
+        assert len([message for message in cluster.in_flight() if message.dst == reader["leader"]]) <= 2
 
 
 @virtual
@@ -64,7 +81,7 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
     reader.reads("a new leader is elected in a higher term", "continue from their old")
     for _ in TWICE:
         await reader.run("cluster.client(")
-        term, value = cluster[reader["leader"]].group.term(), max(counters(cluster))
+        term, value = cluster[await cluster.when().leader_elected()].group.term(), max(counters(cluster))
         await reader.run("reveal_outage")
         crash = cluster.timeline.faults()["time"].max()
         assert cluster[cluster.leader()].group.term() > term
@@ -99,7 +116,7 @@ async def test_lesson_01_goal_is_reached_once_six_servers_have_failed_and_seven_
     reader.reads("Three of six are only half, so you need seven")
     for size in (4, 9, 5, 8, 7, 6):
         reader["lesson"].slider.value = size
-        await reader.run("stop_three_of")
+        await reader.run("choose_size")
         assert ("survived" in reader.printed) == (size - 3 > size / 2)
         assert ("✓ You found the smallest cluster: 7" in reader.printed) == (size == 6)
 
@@ -121,7 +138,7 @@ async def test_lesson_01_three_of_five_peers_commit_a_write_and_the_dashboard_wa
 @virtual
 async def test_lesson_01_two_of_five_peers_elect_no_leader_and_accept_no_write(stopped):
     reader, cluster = await start_last_section()
-    reader.reads("gives up after four seconds", "it never accepted it", "their terms go up, but neither wins")
+    reader.reads("gives up after six seconds", "it never accepted it", "neither collects enough to start an election")
     for name in stopped:
         cluster.kill(name)
     while leaders(cluster):
@@ -130,8 +147,9 @@ async def test_lesson_01_two_of_five_peers_elect_no_leader_and_accept_no_write(s
     for _ in TWICE:
         reader.press_write()
         await cluster.clock.advance(10)
-        assert reader.last_command()["waited"] == pytest.approx(4)
-    assert all(peer.group.term() > 5 for peer in cluster if peer.alive) and len(cluster.timeline.leadership()) == 1
+        assert reader.last_command()["waited"] == pytest.approx(6)
+    assert all(peer.group.term() == 1 for peer in cluster if peer.alive) and len(cluster.timeline.leadership()) == 1
+    assert len(cluster.timeline.elections().query("pre and term == 2")) > 5
     cluster.recover()
     await cluster.clock.advance(10)
     assert cluster.leader() and cluster.timeline.entries().empty

@@ -2,6 +2,7 @@
 
 import pytest
 
+from groupkit import plot
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -38,11 +39,15 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
         assert cluster["c"].group.is_online()
 
         reader.reads("Two logs **conflict** if they have different entries at the same index")
+        reader.reads("At `c`, `leader_changed()` would still be waiting")
+        change_at_c = cluster["c"].group.when().leader_changed()
         await reader.run("reveal_duration")
+        assert not change_at_c.done()
         assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
         reader.reads("which is now struck through in the log of `c`")
         await reader.run("guess_orders.reveal")
+        assert change_at_c.result() == cluster.leader()
         tea = cluster.timeline.entries().query("command.str.contains('tea')")
         assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
 
@@ -64,7 +69,7 @@ async def test_lesson_03_experiments_use_the_students_shop_only_if_it_passes():
     for name, passes in [("my_shop", False), ("safe_shop", True)]:
         reader.names["safe_shop"] = solved[name]
         await reader.run('cluster.at(delay, "heal")')
-        assert (reader["shop"] is solved[name]) == passes == ("does not pass" not in reader.printed)
+        assert (reader["second_shop"] is solved[name]) == passes == ("does not pass" not in reader.printed)
     reader.names["my_shop"] = solved["safe_shop"]
     await reader.run("your_shop(my_shop)")
     await reader.run("reveal_response")
@@ -72,16 +77,17 @@ async def test_lesson_03_experiments_use_the_students_shop_only_if_it_passes():
 
 
 @virtual
-async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leaders_last_heartbeat():
-    reader = await start_lesson()
+async def test_lesson_03_tea_is_saved_if_the_links_are_repaired_before_the_leaders_last_heartbeat(monkeypatch):
+    reader, plotted = await start_lesson(), []
+    monkeypatch.setattr(plot, "spacetime", lambda timeline, **options: plotted.append(timeline))
     reader.reads("The last one is sent between 1.5 and 1.75 seconds after the cut", 'Only "unknown" is true in both')
     for delay in [quarters / 4 for quarters in range(1, 13)]:
         reader["lesson"].slider.value = delay * (1 - 1e-15)  # A browser sends values with rounding errors.
         await reader.run('cluster.at(delay, "heal")')
         assert ("You saved the tea" in reader.printed) == (delay <= 1.5)
-        assert reader["response"] == ("confirmed" if delay < 1 else "unknown")
+        assert f"→ {delay:.2f} s: the shop says {'confirmed' if delay < 1 else 'unknown'!r}" in reader.printed
         assert ("You found the limit" in reader.printed) == (delay == 1.75)
-    timeline = reader["cluster"].timeline
+    timeline = plotted[-1]
     last_heartbeat = timeline.messages().query("src == 'c' and kind in ['append', 'heartbeat']")["sent"].max()
     assert 1.5 < last_heartbeat - timeline.faults()["time"].min() < 1.75
 
@@ -103,8 +109,8 @@ async def test_lesson_03_customer_sees_the_rice_only_if_read_after_waits():
     await reader.run("# wait here")
     await reader.run("def order_rice")
     await reader["order_rice"]()
-    assert reader["page"].value == "Your orders: {}"
+    assert reader["page"].value == "After order 1, b has {}"
     reader.names["read_after"] = definitions(3)["read_after"]
     start = reader["cluster"].clock.now
     await reader["order_rice"]()
-    assert reader["page"].value == "Your orders: {'rice': 2}" and reader["cluster"].clock.now > start + 1
+    assert reader["page"].value == "After order 2, b has {'rice': 2}" and reader["cluster"].clock.now > start + 1

@@ -1,6 +1,5 @@
 """Tests what lesson 6 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Node, explore
@@ -43,11 +42,10 @@ async def test_lesson_06_goal_is_a_silence_above_the_longest_gap_and_fails_with_
     gaps = timeline.messages().query("dst == 'a' and fate == 'delivered'")["arrived"].diff()
     for silence in (4.75, 1.75, 2.25):
         student["lesson"].slider.value = silence + 1e-12
-        printed = await student.run("slider.value, seed=1")
+        printed = await student.run("Detector, seed=1)")
         assert f"→ {silence} s, false alarms: {(gaps > silence).sum()}\n" in printed
         assert ("✓" in printed) == (silence == 2.25)
-    assert "suspects a healthy server" in await student.run("slider.value, seed=1", "slider.value, seed=2")
-    plt.close("all")
+    assert "suspects a healthy server" in await student.run("Detector, seed=1)", "Detector, seed=2)")
 
 
 @pytest.mark.further

@@ -25,7 +25,8 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
 @pytest.mark.in_ci
 @virtual
 async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
-    says(9, "nobody sends the write again", "watch your `finish_read` at work")
+    says(9, "nobody sends the write again", "watch your finish_read at work")
+    says(9, "every “got” is sent before the first copy changes")
     student = Student(9)
     assert student["lesson"].your_quorum(student["MyQuorum"]).__name__ == "WriteBack"
     await student["lesson"].check_read(student["MyQuorum"])
@@ -39,7 +40,9 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
         assert [peer.node.copy for peer in student.shown] == [(1, 7), (1, 7), (0, 0)]
         assert await student.run("read at c:") == "read at c: 7\n"
         assert student.shown["c"].node.copy == (1, 7)
-        assert await student.run('print("tickets:"') == "tickets: 1 and 1\n"
+        assert "The result was “1 and 1”" in await student.run("reveal_tickets")
+        messages = student.shown.timeline.messages()
+        assert messages.query("kind == 'got'")["sent"].max() < messages.query("kind == 'put'")["sent"].min()
         assert [peer.node.copy for peer in student.shown] == [(1, 1)] * 3
 
 

@@ -1,0 +1,182 @@
+"""Tests the puzzles of lessons 1, 3 and 6, whose sliders rerun an experiment, and the calls that older copies use.
+
+The expected limits are the ones that the lessons' folded answers state.
+"""
+
+import asyncio
+import html
+import random
+
+import matplotlib.pyplot as plt
+import pytest
+from ipywidgets import IntSlider
+
+from groupkit import Cluster
+from groupkit_lessons import first_group, puzzle, wait_for_a_change, what_can_fail
+from groupkit_lessons.puzzle import RUNNING, Attempt, Puzzle
+from tests.front_end import front_end, other_ipykernel
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.reading import captured_output
+from tests.notebooks.slow_reader import no_wall_time_and_no_pictures  # noqa: F401
+from tests.notebooks.student import cells
+from tests.seeds import seeds
+
+pytestmark = pytest.mark.further
+
+VIEW = "application/vnd.jupyter.widget-view+json"
+
+
+@pytest.fixture
+def displayed(monkeypatch):
+    outputs = []
+    monkeypatch.setattr("IPython.display.display", lambda output, raw: outputs.append(output))
+    return outputs
+
+
+def shown_by(game):
+    """Returns the HTML of a puzzle's picture and verdict."""
+    picture, _, verdict = game._box.children
+    return picture.value, verdict.value
+
+
+async def turns(count):
+    for _ in range(count):
+        await asyncio.sleep(0)
+
+
+async def until_idle(game):
+    await turns(2)
+    await asyncio.wait([game._rerun])
+
+
+@pytest.mark.parametrize("ignores_cancellation", [False, True])
+@pytest.mark.parametrize("seed", seeds(6))
+@virtual
+async def test_quick_moves_leave_no_stale_verdict_and_no_running_cluster(seed, ignores_cancellation, displayed):
+    rng, slider, clusters, finished = random.Random(seed), IntSlider(0), [], []
+
+    async def experiment(value):
+        async with Cluster(1) as cluster:
+            clusters.append(cluster)
+            try:
+                await turns(60 - 5 * value)  # An earlier run takes longer, so it would finish last.
+            except asyncio.CancelledError:
+                if not ignores_cancellation:
+                    raise
+                await turns(100)
+        finished.append(value)
+        return Attempt(f"value {value}", f"<svg>{value}</svg>")
+
+    game = Puzzle(slider)
+    await game.show(experiment)
+    for value in range(1, 9):
+        slider.value = value
+        await turns(rng.randrange(1, 8))
+        assert RUNNING in shown_by(game)[1]
+    await turns(300)
+    assert shown_by(game) == (puzzle.as_image("<svg>8</svg>"), puzzle.as_text("value 8"))
+    assert all("closed" in repr(cluster) for cluster in clusters) and len(displayed) == 1
+    assert ignores_cancellation or finished == [0, 8]
+
+
+@virtual
+async def test_rerunning_the_cell_replaces_the_experiment_and_cancels_its_run(displayed):
+    slider, finished = IntSlider(0), []
+
+    def experiment(name):
+        async def run(value):
+            await turns(10)
+            finished.append((name, value))
+            return Attempt(name, "")
+
+        return run
+
+    game = Puzzle(slider)
+    await game.show(experiment("old"))
+    slider.value = 1
+    await turns(3)
+    await game.show(experiment("new"))
+    slider.value = 2
+    await until_idle(game)
+    assert finished == [("old", 0), ("new", 1), ("new", 2)]
+
+
+@virtual
+async def test_error_replaces_the_result_as_text_and_the_next_move_still_works(displayed):
+    async def experiment(value):
+        if value == 1:
+            raise ValueError("<b>")
+        return Attempt("fine", "<svg/>")
+
+    game = Puzzle(slider := IntSlider(0))
+    await game.show(experiment)
+    for value, has_picture, text in [(1, False, "Not yet: ValueError: <b>"), (2, True, "fine")]:
+        slider.value = value
+        await until_idle(game)
+        picture, verdict = shown_by(game)
+        assert bool(picture) == has_picture and html.escape(text) in verdict
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+@virtual
+async def test_saved_and_exported_puzzles_have_the_picture_and_the_verdict(is_batch, displayed, monkeypatch, capsys):
+    monkeypatch.setattr(puzzle.exports, "in_document_cell", lambda: is_batch)
+    lesson = first_group.Lesson()
+    await lesson.choose_size()
+    output = displayed[0]
+    assert "<img" in output["text/html"] and (VIEW in output) != is_batch
+    if is_batch:
+        assert "image/png" in output and displayed[1:] == [lesson.slider] and "→ 4 servers" in capsys.readouterr().out
+    else:
+        assert "→ 4 servers" in output["text/plain"] and "→ 4 servers" in output["text/html"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", [None, pytest.param("6.29.5", marks=pytest.mark.registry)])
+def test_slider_updates_the_verdict_in_a_kernel_without_running_a_cell(version, tmp_path):
+    with front_end(tmp_path, **other_ipykernel(version, tmp_path / "kernel") if version else {}) as page:
+        page.run(cells(1)[1].source)
+        assert "→ 4 servers" in page.run("await lesson.choose_size()")
+        slider = page.id_of("lesson.slider")
+        for size in (9, 5, 7):
+            page.move(slider, size)
+        page.wait_state("→ 7 servers, 4 left: write is committed")
+
+
+@pytest.mark.parametrize(
+    "values, limit",
+    [((1.75, 2.25), 2.25), ((2.25, 1.75), 2.25), ((2, 2.25), 2.25), ((1.25, 2.25), None), ((1.75, 2.25, 4.75), None)],
+)
+@virtual
+async def test_lesson_06_finds_the_limit_once_a_value_within_one_step_has_failed(values, limit, displayed, capsys):
+    lesson, detector = what_can_fail.Lesson(), definitions(6)["Detector"]
+    for silence in values:
+        capsys.readouterr()
+        await lesson.try_detector(detector, silence, seed=1)
+    verdict = capsys.readouterr().out.splitlines()[0]
+    assert (
+        verdict == f"✓ You found the limit for this run: {limit} seconds." if limit else verdict.endswith("Try less.")
+    )
+    assert displayed == [lesson.slider] * len(values) and len(plt.get_fignums()) == len(values)
+
+
+@virtual
+async def test_copy_of_lesson_01_from_version_0_20_keeps_its_settings_and_a_slider_that_runs_nothing():
+    lesson = first_group.Lesson()
+    assert "rules off: pre_vote" in repr(Cluster(5, **lesson.settings).timeline)
+    with captured_output() as printed:
+        for size in (5, 6):
+            lesson.slider.value = size
+            await turns(5)
+        await lesson.stop_three_of(lesson.slider.value)
+        assert (await lesson.start_over()).leader() == "e"
+    assert printed.getvalue() == "The cluster has stopped. Try another size.\n→ 6 servers, 3 left: write fails\n"
+
+
+def test_copy_of_lesson_03_from_version_0_20_gets_a_printed_verdict_and_the_slider(displayed, capsys):
+    lesson = wait_for_a_change.Lesson()
+    lesson.report_repair(1.5, "unknown", {"tea": 1})
+    lesson.report_repair(1.75, "unknown", {})
+    assert "The tea is lost. \n✓ You found the limit: between 1.5 and 1.75 seconds.\n" in capsys.readouterr().out
+    assert displayed == [lesson.slider] * 2
