@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from copy import copy
 
 from groupkit.sim.places import Latencies
@@ -10,10 +10,11 @@ from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.analysis.branches import Branches
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
-from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
+from groupkit.timeline.analysis.state import INDEX_KINDS, PeerLog, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, PEER, TIME
+from groupkit.timeline.schema import KIND, PEER, TIME, is_builtin_raft
+from groupkit.timeline.short_texts import is_write
 
 
 class Present:
@@ -34,34 +35,54 @@ class Present:
         self._left: set[str] = set()
         self._is_bonded = run.meta.get("quorum") == "bonded"
         self._elected: list[tuple[float, int, str]] = []  # time, term and peer of each new leader
+        self._is_raft = is_builtin_raft(run.meta)
+        self._other_commits: list[float] = []  # when each no-op or change of the voters was committed
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         self.state.take(row)
-        if row[KIND] == "leave":
+        kind = row[KIND]
+        if kind == "leave":
             self._left.add(row[PEER])
-        elif row[KIND] == "join":
+        elif kind == "join":
             self._left.discard(row[PEER])
-        elif row[KIND] == "state":
+        elif kind == "state":
             time, _, peer, role, term, leader = row
             if peer in self.committed and shown_role(peer, role, leader) == "leader":
                 self._elected.append((time, term or 0, peer))
-        if row[KIND] in ("state", "committed", "log", "reached") and (own := self.state.peers.get(row[PEER])):
+        if kind in ("state", "committed", "log", "reached") and (own := self.state.peers.get(row[PEER])):
             self.kept[row[PEER]].put(row[TIME], int(own.reached) if own.reached > own.committed else 0)
-        if row[KIND] in INDEX_KINDS:
-            time, peer = row[TIME], row[PEER]
-            if peer in self.committed:
-                self.committed[peer].put(time, int(self.state.peers[peer].committed))
-            self.group.put(time, int(self.state.group.index))
-            if row[KIND] == "diverged":
-                _, _, _, divergence = row
-                self.branches.diverge(time, peer, divergence)
-            elif row[KIND] == "committed" and peer in self.state.group.diverged:
-                self.branches.commit(time, peer, int(self.state.peers[peer].committed))
-            elif row[KIND] == "loss":
-                _, _, _, loss = row
-                if loss.first:
-                    self._take_loss(time, loss.first - 1)
+        if kind in INDEX_KINDS:
+            self._take_index(row)
+
+    def writes_between(self, start: float, end: float) -> int:
+        """Returns how many writes the built-in Raft committed after ``start`` and up to ``end``."""
+        others = bisect_right(self._other_commits, end) - bisect_right(self._other_commits, start)
+        return max(0, self.group.at(end) - self.group.at(start) - others)
+
+    def _take_index(self, row: Row) -> None:
+        time, kind, peer, index = row[TIME], row[KIND], row[PEER], int(self.state.group.index)
+        if peer in self.committed:
+            self.committed[peer].put(time, int(self.state.peers[peer].committed))
+        if index != self.group.values[-1]:
+            if self._is_raft and peer in self.committed:
+                self._note_other_commits(time, self.state.peers[peer].log, index)
+            self.group.put(time, index)
+
+        if kind == "diverged":
+            _, _, _, divergence = row
+            self.branches.diverge(time, peer, divergence)
+        elif kind == "committed" and peer in self.state.group.diverged:
+            self.branches.commit(time, peer, int(self.state.peers[peer].committed))
+        elif kind == "loss":
+            _, _, _, loss = row
+            if loss.first:
+                self._take_loss(time, loss.first - 1)
+
+    def _note_other_commits(self, time: float, log: PeerLog, index: int) -> None:
+        for _, command, _ in log.between(self.group.values[-1] + 1, index):
+            if not is_write(command):
+                self._other_commits.append(time)
 
     def _take_loss(self, time: float, shared: int) -> None:
         """Gives each side of a split brain its own line, now that the entries after the index ``shared`` are lost."""

@@ -52,12 +52,12 @@ class ExperimentReader(Reader):
                 assert self.crashed(f"peer {stop[1]}"), text
                 continue
             text = text[0].lower() + text[1:].removesuffix(".")
-            if text.startswith(("later: ", "earlier: ")):
+            if text.startswith(("later: ", "earlier: ", "also: ")):
                 self.read_actions(text.partition(": ")[2])
                 continue
             opening, _, result = text.rpartition(": ")
             if not any(why.startswith(opening) for why in self.part.outages().why):
-                self.read_actions(re.sub("^(later|earlier), ", "", opening))
+                self.read_actions(re.sub("^(later|earlier|also), ", "", opening))
             self.read_result(result)
         said = f"{headline.texts[0]} {headline.cause}"
         assert bool(re.search(r"(?<![Nn]o )(?<!further )[Oo]utage", said)) == bool(self.outages), said
@@ -65,7 +65,9 @@ class ExperimentReader(Reader):
     # -- actions
 
     def read_actions(self, text):
-        rest = text
+        # Beside another action, "end of X" is written as "X repaired" or "X ended".
+        rest = re.sub(rf"({PEER_FAULT} on {WHO}|rule that drops messages) repaired", r"end of \1", text)
+        rest = re.sub(rf"({SETTING}) ended", r"end of \1", rest)
         for pattern, check in (
             (r"leader killed (twice|three times)", self.leaders_were_killed),
             (rf"{WHO} (?:restarted with (?:an empty disk|empty disks)|wiped)", lambda who: self.was_done("wipe", who)),
@@ -73,7 +75,6 @@ class ExperimentReader(Reader):
             (rf"(end of )?rule that drops messages{FOR}", self.had_drop_rule),
             (r"message from (peer \w) (dropped|delayed|duplicated)", lambda who, how: self.was_done(how, who)),
             (r"(\w) (joins|leaves)", lambda who, how: self.was_done(how, who)),
-            (rf"{WHO} crashed", self.crashed),
             (rf"{WHO} killed and restarted", self.was_bounced),
             (r"(election forced) at (peer \w)", self.was_done),
             (r"client started", lambda: any(self.start <= time < self.end for _, time in self.ledger.clients)),
@@ -140,7 +141,7 @@ class ExperimentReader(Reader):
         """Only a failing disk makes a peer stop by itself in these runs."""
         failing = {peer for _, what, peer in self.ledger.done if what == "failing disk"}
         has_stopped = any(names_in(who) <= new.down - old.down for old, new in self.changes())
-        return names_in(who) <= failing and has_stopped and self.had_fault(who, "down", None)
+        return names_in(who) <= failing and has_stopped and self.had_fault(f"peer {who.split()[-1]}", "down", None)
 
     def was_bounced(self, who):
         """No ``Look`` shows a peer as down if it is restarted at once."""
@@ -212,11 +213,13 @@ class ExperimentReader(Reader):
     def read_result(self, text):
         text = re.sub(r"^(peers? |there (was|were) |the )", "", text)
         for pattern, check in (
+            (r"an election failed(?: because (.*))?", lambda why: self.election_failed(REASONS[why])),
             (r"in term (\d+), peer (\w) was elected", lambda term, name: self.was_elected(name, term)),
             (r"(\w) elected(?: in term (\d+))?", self.was_elected),
+            (rf"{NAMES} crashed(?:; (.*))?", lambda who, rest: self.crashed(who) and self.read_rest(rest)),
+            (r"(.*?)(?:, since|,? (?:the longest )?when| because(?! of)) (.*)", self.had_cause),
             (r"(\w) (?:was )?elected after (.*)", self.ended_outage),
             (r"(?:a )?split vote(?:(?:,| and) (.*))?", self.had_split_vote),
-            (r"an election failed(?: because (.*))?", lambda why: self.election_failed(REASONS[why])),
             (r"before it, there (?:was|were) (.*)", self.came_before),
             (rf"(?:(?:an )?outage of )?(at least )?{TIME}", lambda *length: self.total("1", *length)),
             (rf"outage ended after {TIME}", lambda text: self.total("1", None, text) and self.over[0][1] <= self.end),
@@ -226,6 +229,7 @@ class ExperimentReader(Reader):
             (r"(\d+) (write|read|request)s? (?:was |were )?(?:committed|answered)(?: and (.*))?", self.succeeded),
             (r"(write|read|request)s being (?:committed|answered)(?: and (.*))?", self.are_succeeding),
             (rf"{NAMES} discarded (\d+) (?:uncommitted )?entr(?:y|ies)", self.discarded),
+            (rf"{NAMES} discarded (?:the uncommitted write )?“\+1”", lambda who: self.discarded(who, 1)),
             (rf"{NAMES} caught up(?: on (up to )?(\d+) entr(?:y|ies))?", self.caught_up),
             (rf"{NAMES} fell behind(?: by (up to )?(\d+) entr(?:y|ies))?", self.fell_behind),
             (rf"mean wait rose(?: from {TIME})? to {TIME}|slower requests", self.slowed_down),
@@ -239,6 +243,13 @@ class ExperimentReader(Reader):
                 return True
         self.read(text)
         return True
+
+    def read_rest(self, rest):
+        return not rest or self.read_result(rest)
+
+    def had_cause(self, effect, cause):
+        whys = [why.removeprefix("the ") for of_clients in (False, True) for why in self.part.outages(of_clients).why]
+        return any(why.startswith(cause.removeprefix("the ")) for why in whys) and self.read_result(effect)
 
     def was_elected(self, name, term=None):
         elected = [(peer, new.terms[peer]) for old, new in self.changes() for peer in new.leaders - old.leaders]
@@ -262,10 +273,11 @@ class ExperimentReader(Reader):
     def succeeded(self, count, noun, rest):
         if noun == "read":  # An excerpt omits the reads that began before it.
             is_counted = int(count) == sum(self.timeline.queries().answered.between(self.start, self.end))
+        elif noun == "write":
+            entries = self.ledger.timeline.entries().query("not command.str.match('BLANK|Voters')")
+            is_counted = int(count) == sum(entries.committed.between(self.start, self.end))
         else:
-            is_counted = int(count) == sum(
-                self.part.commands().outcome == ("committed" if noun == "write" else "answered")
-            )
+            is_counted = int(count) == sum(self.part.commands().outcome == "answered")
         return is_counted and (not rest or self.read_result(rest))
 
     def are_succeeding(self, noun, rest):

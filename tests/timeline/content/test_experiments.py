@@ -17,6 +17,7 @@ pytestmark = pytest.mark.further
 ADD = Counter.Increment(1)
 STEPS = SimpleNamespace(
     write=lambda cluster: ignore(cluster[cluster.leader()].group.execute(ADD)),
+    batch=lambda cluster: ignore(cluster["d"].group.execute_many([ADD] * 3)),
     feed=lambda cluster: ignore(cluster["d"].group.feed(ADD)),
     read=lambda cluster: ignore(cluster["a"].group.query(Counter.Value())),
     client=lambda cluster: cluster.client(every=0.5),
@@ -49,6 +50,7 @@ def assert_reads(headline, expected):
     assert re.fullmatch(pattern, text), text
 
 
+ROLLING_RESTART = "; ".join(f"kill {peer}; 1; restart {peer}; 2" for peer in "abced")
 WHOLE_RUNS = {
     "1": "d elected in term 1",
     "write; 1; write; 1": "2 writes committed / In term 1, peer d was elected.",
@@ -66,7 +68,7 @@ WHOLE_RUNS = {
     "kill d; wipe d; 5": "Leader d restarted with an empty disk: ? elected after *",
     "kill d; 5; wipe d; 3": "Leader d down for 5 s: ? elected after *",
     "kill a b; write; 1; recover; 3; kill d; 5": "Leader d killed: * / Earlier, peers a and b restarted: *",
-    "split de; feed; 9; heal; 3": "* / Peers d and e discarded 1 uncommitted entry. *",
+    "split de; feed; 9; heal; 3": "* / Peers d and e discarded the uncommitted write “+1”. *",
     "add_peer f; 2; split abc def; 5": "Network split into 2 parts: *",
     "kill a; write; 1; set_latency 0.09; 3": "Peer a killed, then 90 ms latency: 1 write committed and no outage",
     "set_latency 0.05 a; 3": "50 ms latency at a: no outage",
@@ -76,7 +78,7 @@ WHOLE_RUNS = {
     "cut d e; write; 5": "Link d–e cut: e fell behind by 1 entry / 1 write was committed.",
     "split de; 5": "Leader d and peer e split off: ? elected after an outage of # s",
     "split ab cd e; 5": "Network split into 3 parts: outage for 5 s so far",
-    "isolate d; feed; 9; heal; 3": "Leader d isolated * / Peer d discarded 1 uncommitted entry. 1 request failed.",
+    "isolate d; feed; 9; heal; 3": "Leader d isolated * / Peer d discarded * write “+1”. 1 request failed.",
     "isolate d; write; 9": "Leader d isolated: a client has been stuck for 9 s so far / Peer ? was elected after *",
     "isolate d; write; 5; heal; 2": "Leader d isolated for 5 s: ? elected after * A client was stuck for # s.",
     "client; 5; set_loss 0.3; 48": "30 % packet loss: mean wait rose from # ms to # ms / *",
@@ -88,7 +90,12 @@ WHOLE_RUNS = {
     "write; 1; add_peer f; 3; administer add_voter f; 2": "f joins: f caught up * / Later: f added to the *",
     "client; 5; kill d; 6; recover; 9; set_latency 0.05; 9": "Leader d down * / Later, 50 ms latency: mean wait rose *",
     "kill e; write; 3; recover; 5; kill d; 5": "Leader d killed: * / Earlier, peer e restarted: e caught up *",
-    "fail_disk d; write; 5": "*leader d crashed: * / Peer d stopped by itself: *",
+    "fail_disk d; write; 5": "Failing disk on leader d: d crashed; ? elected after * / Peer d stopped by itself: *",
+    "kill d; 1; drift a 1.1; 5": "Leader d killed: ? elected after * / Later: drifting clock on peer a.",
+    "kill e; write; 1; restart e; set_latency 0.02; 3": "Peer e down for 1 s: e caught up on 1 entry / *",
+    "kill a; read; 1": "Peer a killed: 1 request failed",
+    "batch; 1": "3 writes committed / *",
+    ROLLING_RESTART: "All 5 peers restarted in turn: an outage of # s when leader d was killed",
 }
 # The window begins at 20 s.
 WINDOWS = {
@@ -100,7 +107,7 @@ WINDOWS = {
     "kill a b c; 12; recover; 6": "Peers a, b and c restarted: * / The outage began when a, b and c were killed.",
     "12; client; 3": "Client started: # writes committed",
     "kill a; 12; administer remove_voter a; 3": "a removed from the voters: no outage",
-    "kill a b c; 12; freeze e; 3": "*: outage for 15 s so far / The outage began when a, b and c were killed*",
+    "kill a b c; 12; freeze e; 3": "Peer e frozen *: outage for 15 s so far, since a, b and c were killed",
     "kill a; freeze b; 12; recover; 3": "Faults repaired: no outage",
     "set_loss 0.01 a; set_loss 0.02 b; 12; recover; 3": "Faults repaired: no outage",
     "kill a; 12; restart a; kill b; 3": "Peer a restarted and peer b killed: no outage",

@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Counter, KeyValue, Node, Rules, textbook
+from groupkit import Cluster, Counter, KeyValue, Node, Rules, StateMachine, textbook
 from groupkit.pictures.page.outage_data import outages_as_json
 from tests.helpers import virtual
+from tests.timeline.content.heading_scenarios import Highest, patiently
 from tests.timeline.headline_ledger import ignore
 
 pytestmark = pytest.mark.further
@@ -19,6 +20,7 @@ STEPS = SimpleNamespace(
     put=lambda cluster, key: ignore(cluster["d"].group.execute(KeyValue.Put(key, 1))),
     get=lambda cluster, peer, key: ignore(cluster[peer].group.query(KeyValue.Get(key), consistency="weak")),
     ask=lambda cluster, peer: ignore(cluster[peer].request("ping")),
+    bid=lambda cluster, peer, bid: ignore(cluster[peer].request(bid)),
     client=lambda cluster, peer=None: cluster.client(every=0.4, peer=peer),
     split=lambda cluster, side: cluster.partition(set(side)),
     hand_over=lambda cluster, peer: ignore(cluster["d"].group.transfer_leadership(peer)),
@@ -29,6 +31,11 @@ STEPS = SimpleNamespace(
 class Echo(Node):
     def on_client_request(self, request, value):
         self.answer(request, "pong")
+
+
+class Faulty(StateMachine):
+    def apply(self, command, ctx):
+        raise KeyError("typo")
 
 
 async def last_headline(script, **options):
@@ -42,7 +49,7 @@ async def last_headline(script, **options):
             else:
                 arguments = [float(word) if word[0].isdigit() else word for word in words]
                 (getattr(STEPS, verb, None) or getattr(Cluster, verb))(cluster, *arguments)
-        await cluster.clock.settle()
+        await patiently(cluster.clock.settle)
     return outages_as_json(cluster.timeline, 100)["incidents"][-1]["headline"]
 
 
@@ -64,17 +71,17 @@ HEADLINES = {
     "client": "Client started: no request failed; d still leads",
     "kill a b c": "Followers a, b and c killed: no majority, outage for about # s so far",
     "kill a b c | restart a": "Peer a restarted: * / The outage began when a, b and c were killed.",
-    "kill a; freeze b; isolate c; drift e 1.1": "Follower a killed and * frozen and * isolated and drifting *: *",
+    "kill a; freeze b; isolate c; drift e 1.1": "Peer a down, peer b frozen, follower c isolated: * / Also: *",
     "kill a; freeze b | recover": "Peer a restarted and peer b thawed: no outage; d still leads",
     "kill a; drift b 1.1; cut b c | write d": "* / The write took # ms. Still in effect: 3 earlier faults.",
-    ROLLING_RESTART: "All 5 peers restarted in turn: * / The outage began when the leader d was killed.",
-    "kill a; 1; restart a; kill b; 1; restart b; kill c": "Follower a down for 1 s, *, then follower c killed: *",
+    ROLLING_RESTART: "All 5 peers restarted in turn: an outage of # s when leader d was killed",
+    "kill a; 1; restart a; kill b; 1; restart b; kill c": "Follower c killed: no outage* / Also: follower a down *",
     "client | slow_disk e 0.3": "Slow disk on follower e: mean wait stayed near # ms",
     "client | slow_disk d 0.3": "Slow disk on leader d: mean wait rose from # ms to 3# ms",
     "client | slow_disk d 0.3 | recover": "End of slow disk on peer d: mean wait fell from 3# ms to # ms*",
     "client d | cut d e": "Link d–e cut: e fell behind; d still leads",
     "client d | cut d e | kill a": "Follower a killed: no request failed; d still leads / *Peer e fell behind.",
-    "client | fail_disk d": "Failing disk stopped leader d: ? elected after an outage of # s / *",
+    "client | fail_disk d": "Failing disk on leader d: d crashed; ? elected after * / Peer d stopped by itself: *",
     "hand_over e": "Leadership handed from d to e: no outage",
     "kill e | hand_over e": "Handover to e has not taken effect / Still in effect: peer e down.",
     "isolate e; 0.1; hand_over e": "Follower e isolated: handover to e failed / Reason: e did not *",
@@ -89,16 +96,16 @@ HEADLINES = {
     "read a; read b; write c": "Write “+1” at c returned 1 / *",
     "isolate e | write a | read e; read d": "Stale read “Value” at e returned 0; read “Value” at d returned 1 / *",
     "write a; 1; kill b": "Follower b killed: no * / Earlier write “+1” at a returned 1.",
-    "kill a b c | freeze e": "Peer e frozen: still no majority, * / The outage began when *",
+    "kill a b c | freeze e": "Peer e frozen: still no majority with peers a, b and c down, outage for # s so far",
     "write a 0.001 | read a | write b": "Write “+1” was retried and committed twice / *",
     "slow_disk a 0.1 | recover": "End of slow disk on peer a: no outage; d still leads",
-    ROLLING_RESTART.replace("kill", "freeze").replace("restart", "thaw"): "4 actions, then leader d frozen for 1 s: *",
-    "kill a b c | read d; read d; read e": "3 reads answered / The last: *. The outage has lasted *",
+    ROLLING_RESTART.replace("kill", "freeze").replace("restart", "thaw"): "All 5 peers frozen in turn: *",
+    "kill a b c | read d; read d; read e": "3 reads answered; outage for # s so far / The last: *",
     "isolate d | hand_over a": "Handover to a has not taken effect / *",
-    "fail_disk a | write d": "Follower a crashed: write “+1” at d returned 1 / Peer a stopped by itself: *",
+    "fail_disk a | write d": "Write “+1” at d returned 1 / Peer a stopped by itself: *",
     "client d | set_latency 0.02": "20 ms latency: mean wait went from # ms to 40 ms",
     "kill a; 9; kill b": "Follower b killed: *",
-    "client d | fail_disk a; 2; recover": "Failing disk on follower a for 2 s, then follower a down for *",
+    "client d | fail_disk a; 2; recover": "Failing disk on follower a for 2 s, then peer a restarted: *",
     "batch a": "Write of 3 commands at a committed / *",
     "kill a; write b": "Follower a killed: write “+1” at b returned 1 / The write took # ms.",
     "kill d; 3; write b": "Leader d killed: ? elected after * / Write “+1” at b returned 1.",
@@ -109,12 +116,28 @@ HEADLINES = {
     "isolate e | batch a | read e": "Stale read * “+1”, among other writes.",
     "write a 0.001 | write b": "Write “+1” was retried and committed twice / The attempt at a * retry at b returned 2.",
     "write a | isolate d; write d 0.1 | write b": "Write “+1” at b returned 2 / *",
+    "hand_over c; 1; kill c": "Planned transfer to c, then leader c killed: ? elected after an outage of # s",
+    "kill d; 0.5; kill a": "Leader d killed, then peer a killed: an outage of # s when leader d was killed",
+    "kill b | split ae": "Peer b down, followers a and e split off: no majority, outage for about # s so far",
+    "kill a b | kill c; 3; restart c": "Peers a and b down, follower c down for 3 s: * outage of # s",
+    "kill a b c e | restart a": "Peer a restarted: still no majority with peers b, c and e down, *",
+    "kill a; 1; kill b; 1; kill c": "Peers a and b down, follower c killed: no majority, outage for about # s so far",
+    "drift a 1.1; kill d; 3; drift b 1.1": "Leader d killed: ? elected after * / Also: drifting clock on follower a, *",
+    "drift c 1.1; cut a b | recover": "Link a–b healed and drifting clock on peer c repaired: no outage; d still leads",
+    "set_loss 0.01; kill a | recover": "Peer a restarted and 1 % packet loss ended: no outage; d still leads",
+    "client d | kill a; read a": "Follower a killed: read “Value” at a failed / Reason: a is down.",
+    "client d | kill a | freeze b; read a": "Follower b frozen: b fell behind* / Read “Value” at a failed. *",
+    "kill a | freeze b; write a": "Follower b frozen: write “+1” at a failed because a was down / *",
+    "kill e | write d | restart e; 1; freeze a": "Peer e restarted, then follower a frozen: no * / Peer e caught*",
 }
 WITHOUT_SAFEGUARDS = {
     "split de": "Leader d and peer e split off: * / Peer d still believes that it leads.",
-    "split de | write d | write a": "Write “+1” at a returned 1 / Earlier write “+1” at d still waiting. *",
+    "split de | write d | write a": "Write “+1” at a returned 1 / Peer d still believes that it leads.",
     "split de | heal": "Network healed: d stepped down*",
-    "split de | write d | write a | heal": "Network healed: d and e discarded 1 * / Earlier write “+1” at d failed. *",
+    "split de | write d | write a | heal": (
+        "Network healed: d and e discarded the uncommitted write “+1” / Write “+1” at a was committed instead. *"
+    ),
+    "split de | write d; write d | write a | heal": "* discarded 2 * / Earlier write “+1” at d failed.*",
     "set_loss 0.4 | 70": "With 40 % packet loss: # outages, # s in all / * In term #, ? was elected.",
     "isolate b | heal": "Peer b reconnected: a higher term deposed d; ? elected after *",
 }
@@ -147,23 +170,52 @@ async def test_headline_of_a_users_protocol_claims_only_what_that_protocol_recor
 
 
 @virtual
-async def test_lost_write_comes_before_the_action_that_caused_it():
+async def test_lost_write_is_quoted_after_what_the_user_did():
     headline = await last_headline("split de | write d | batch a | heal", machine=Counter, quorum="bonded")
     assert headline["red"] == "1 acknowledged write was lost"
+    assert_reads(headline, "Network healed. 1 acknowledged write was lost at # s (“+1”) / Cause: *")
+    assert headline["texts"][-1] == headline["red"]
+
+
+@pytest.mark.parametrize(
+    ("script", "opening"),
+    [("write a", "Write “+1” at a: "), ("write a | recover", "Peers * restarted: ")],
+)
+@virtual
+async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outage(script, opening):
+    headline = await last_headline(script, machine=Faulty)
+    reason = "The same log entry stops each new leader: its machine raised KeyError('typo')."
+    assert_reads(headline, f"{opening}* crashed; no majority, outage for * so far / {reason}")
+    assert headline["red"].startswith("outage for") and all(headline["red"] in text for text in headline["texts"])
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        ("split ab | bid a 1; bid e 2 | heal", "Network healed: the running peers agree again after # *s"),
+        ("bid a 1", "Request “1.0” at a returned 1.0 / The running peers agree again after # *s."),
+        ("split ab | bid a 1", "Request “1.0” at a returned 1.0 / Still in effect: *"),
+        ("split ab | heal", "Network healed"),
+        ("isolate a | bid a 1 | kill a", "Peer a killed / Still in effect: *"),
+    ],
+)
+@virtual
+async def test_leaderless_headline_says_when_the_values_have_come_to_agree(script, expected):
+    assert_reads(await last_headline(script, node=Highest), expected)
 
 
 @pytest.mark.parametrize(
     ("script", "last"),
     [
-        ("kill a; 1; freeze b; 1; isolate c", "c isolated"),
+        ("kill a; 1; freeze b; 1; isolate c", "b frozen"),
         ("kill d; align_timers", "timers aligned"),
         ("client d | kill a; 1; drift b 1.1; cut b c; 1; restart a", "a down for 2 s"),
     ],
 )
 @virtual
-async def test_every_wording_names_the_last_action_and_is_shorter_than_the_previous_one(script, last):
+async def test_every_wording_names_the_action_and_is_shorter_than_the_previous_one(script, last):
     texts = (await last_headline(script))["texts"]
-    assert len(texts) > 2 and texts == sorted(texts, key=len, reverse=True)
+    assert len(texts) > 1 and texts == sorted(texts, key=len, reverse=True)
     assert all(last in text for text in texts), texts
 
 

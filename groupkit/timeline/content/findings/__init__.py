@@ -15,6 +15,7 @@ reported with their full duration.
   lower commit rate or slower requests.
 - ``tally.py``: scans the waits, faults and leaders, and caches the results for the past to keep live updates fast.
 - ``actions.py``: what was done in the window. ``results.py``: the elections, discards and catch-ups that followed.
+- ``attribution.py``: which actions may be named as the cause of a result.
 - ``requests.py``: the user's own writes and reads. ``mechanisms.py``: further facts for the headline of an incident.
 - ``ending.py``: the state of the cluster at the end of the window.
 
@@ -29,6 +30,7 @@ from typing import NamedTuple
 
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.outages import attempts_of
+from groupkit.timeline.content.bars.bar import DOWN
 from groupkit.timeline.content.findings import safety, service
 from groupkit.timeline.content.findings.ending import Ending, ending_of
 from groupkit.timeline.content.findings.rivals import Rivalry
@@ -37,6 +39,7 @@ from groupkit.timeline.content.findings.service import Calm, LastingOutage, Past
 from groupkit.timeline.content.findings.slowdowns import Rate, Slowdown
 from groupkit.timeline.content.findings.tally import tally_of
 from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.content.user_calls import refused_reads
 
 # Pickled figures look for ``Rate`` in this module.
 __all__ = ["Finding", "Findings", "Rate", "SafetyFinding", "ServiceFinding", "Window", "findings_of"]
@@ -84,6 +87,9 @@ def findings_of(window: Window) -> Findings:
         damage_so_far = safety.damage(Window.of(run, end=window.end))
 
     unknown_calls = attempts_of(run).unknown(window.start, window.inner_end)
+    failed_calls = attempts_of(run).failed(window.start, window.inner_end) - unknown_calls
+    if any(fault.style == DOWN for fault in tally.faults):
+        failed_calls += len(refused_reads(run, window.start, window.inner_end))
     return Findings(
         damage=damage,
         diverged_leaders=safety.diverged_leaders(window),
@@ -97,7 +103,7 @@ def findings_of(window: Window) -> Findings:
         damage_so_far=damage_so_far,
         also_violated=safety.also_violated(window),
         self_stop=tally.self_stop,
-        failed_calls=attempts_of(run).failed(window.start, window.inner_end) - unknown_calls,
+        failed_calls=failed_calls,
         unknown_calls=unknown_calls,
         harmless_transfers=service.outage_totals(window).harmless,
         is_safe=safety.is_safe(run),

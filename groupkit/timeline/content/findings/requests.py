@@ -191,5 +191,11 @@ def committed_first_attempt(run: Recording, retry: Request) -> Request | None:
     return first if command in map(_text_of, between) else None
 
 
+def committed_instead(run: Recording, index: int, time: float) -> Request | None:
+    """Returns the user's first write that had been committed at or after a log ``index`` by ``time``."""
+    writes = [one for one in own_requests_of(run.recorder).newest if one.index >= index and len(one.values) == 1]
+    return min((write for write in writes if write.end <= time), key=attrgetter("index"), default=None)
+
+
 def _text_of(command: Any) -> str:
     return stable_repr(opened(command))

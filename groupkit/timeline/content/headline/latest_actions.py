@@ -1,42 +1,100 @@
-"""Words what was done in one incident. Unlike a figure's wordings, even the shortest names the last action."""
+"""Finds and words what was done in one incident. Unlike a figure's wordings, even the shortest names the actions."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from itertools import groupby, pairwise
+from itertools import groupby, product
 from operator import attrgetter
 from typing import Final
 
 from groupkit.timeline.analysis.outage_causes import named_peers
-from groupkit.timeline.content.bars.bar import DOWN
-from groupkit.timeline.content.findings.actions import Action, ActionKind, affected_by
-from groupkit.timeline.content.findings.mechanisms import were_followers
-from groupkit.timeline.content.headline.actions import sequence_text, trigger_text, who_text
+from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.findings import Window, mechanisms
+from groupkit.timeline.content.findings.actions import (
+    Action,
+    ActionKind,
+    affected_by,
+    as_states,
+    experiment_in,
+    last_client_action,
+)
+from groupkit.timeline.content.findings.attribution import SIMULTANEOUS, last_change
+from groupkit.timeline.content.findings.requests import requests_in
+from groupkit.timeline.content.headline.actions import procedure_text, sequence_text, state_texts, trigger_text
+from groupkit.timeline.content.headline.experiment import ever_shorter, nearest_action
+from groupkit.timeline.content.headline.requests import request_name
+from groupkit.timeline.content.headline.text import Headline
+from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.verbs import word_of
 
-MAX_LISTED_ACTIONS: Final = 4
+MAX_INCIDENT_ACTIONS: Final = 12  # An incident with more gets a summary, unless they are a procedure.
+MAX_NAMED_ACTIONS: Final = 2  # Of more actions, the first line names a procedure, or the action that mattered most.
 MAX_LISTED_REPAIRS: Final = 2  # Simultaneous repairs of more kinds are called "faults repaired".
 
 
-def openings(run: Recording, actions: Sequence[Action]) -> list[str]:
-    """Returns alternative wordings of one or more actions, the longest first."""
-    if special := _rolling_restart(run, actions) or _disk_failure(run, actions) or _replacement(actions):
+def incident_actions(window: Window, actions: Sequence[Action]) -> list[Action]:
+    """Returns the actions of a window as its user sees them: with roles, clients and each kind of repair."""
+    # If messages are lost, one request for a handover can start several elections. Only the first is an action.
+    operation = mechanisms.last_operation(window)
+    attempts = [action for action in actions if operation and action.is_transfer and action.start >= operation.time]
+    found = [_with_role(window.run, action) for action in actions if action not in attempts[1:]]
+    if len(found) == 1:
+        found = list(_by_kind(found[0]))
+    if len(found) < MAX_NAMED_ACTIONS and (client := last_client_action(*window)):
+        found.append(client)
+    return sorted(found, key=attrgetter("start"))
+
+
+def are_all_named(run: Recording, actions: Sequence[Action]) -> bool:
+    """Whether the first line can say everything that was done."""
+    return len(actions) <= MAX_NAMED_ACTIONS or bool(procedure_text(run, actions))
+
+
+def openings(run: Recording, actions: Sequence[Action], whole_cause: Sequence[Bar] = ()) -> list[str]:
+    """Returns alternative wordings of one or more actions, the longest first.
+
+    Each wording begins with those faults in ``whole_cause`` that the actions did not begin.
+    """
+    others = as_states([fault for fault in whole_cause if not any(fault in action.bars for action in actions)])
+    texts = [", ".join([*state_texts(run, others), text]) for text in _wordings(run, actions)]
+    if others:
+        bare = [*state_texts(run, _without_roles(others)), _wordings(run, _without_roles(actions))[-1]]
+        texts.append(", ".join(bare))
+    return texts
+
+
+def after_what_was_done(summary: Headline, window: Window) -> Headline:
+    """Adds wordings to the summary of a safety problem that begin with what the user had last done.
+
+    That is a sentence of its own, rather than the opening before a colon, because no analysis blames an action.
+    """
+    run = window.run
+    time = summary.moment if summary.moment is not None and summary.moment >= window.start else window.end
+    start = max(window.start, last_rest(run.recorder, time) - SIMULTANEOUS)
+    latest = Window(run, start, window.end)
+    experiment = experiment_in(latest, MAX_INCIDENT_ACTIONS)
+    if experiment is None:
+        return summary
+
+    actions: Sequence[Action] = [_with_role(run, one) for one in experiment.actions if one.start <= time]
+    if not are_all_named(run, actions):
+        actions = nearest_action(actions, time)
+    acted_at = max((last_change(action, time) for action in actions), default=-math.inf)
+    later = [request for request in requests_in(latest) if max(start, acted_at) < request.start <= time]
+    done = [request_name(later[-1])] if later else openings(run, actions) if actions else []
+    texts = [f"{opening}. {text}" for text, opening in product(summary.texts, done)]
+    return summary._replace(texts=ever_shorter(run, [*texts, *summary.texts])) if done else summary
+
+
+def _wordings(run: Recording, actions: Sequence[Action]) -> list[str]:
+    if special := (procedure_text(run, actions) if len(actions) > MAX_NAMED_ACTIONS else _replacement(actions)):
         return [special]
+    return [sequence_text(run, actions), ", ".join(_short_text(run, action) for action in actions)]
 
-    actions = [_with_role(run, action) for action in actions]
-    texts = []
-    if len(actions) <= MAX_LISTED_ACTIONS:
-        texts += [sequence_text(run, [part for action in actions for part in _by_kind(action)])]
-        texts += [sequence_text(run, actions)]
 
-    if len(actions) > 2:
-        last = max(reversed(actions), key=_last_change)
-        texts.append(f"{len(actions) - 1} actions, then {_short_text(run, last)}")
-    else:
-        texts.append(", ".join(_short_text(run, action) for action in actions))
-    return list(dict.fromkeys(texts))
+def _without_roles(actions: Sequence[Action]) -> list[Action]:
+    return [action._replace(role="") for action in actions]
 
 
 def _short_text(run: Recording, action: Action) -> str:
@@ -44,12 +102,8 @@ def _short_text(run: Recording, action: Action) -> str:
     return sequence_text(run, [action]) if is_undone else trigger_text(run, action)
 
 
-def _last_change(action: Action) -> float:
-    return action.end if action.end < math.inf else action.start
-
-
 def _with_role(run: Recording, action: Action) -> Action:
-    if action.kind is ActionKind.FAULT and were_followers(run, action.peers, action.start):
+    if action.kind is ActionKind.FAULT and mechanisms.were_followers(run, action.peers, action.start):
         return action._replace(role="follower")
     return action
 
@@ -63,31 +117,6 @@ def _by_kind(action: Action) -> Iterator[Action]:
         return
     for faults in kinds:
         yield action._replace(bars=faults, peers=frozenset().union(*map(affected_by, faults)))
-
-
-def _is_fault(action: Action, subject: str) -> bool:
-    return action.kind is ActionKind.FAULT and action.bars[0].subject == subject
-
-
-def _rolling_restart(run: Recording, actions: Sequence[Action]) -> str:
-    peers = frozenset[str]().union(*(action.peers for action in actions))
-    are_restarts = all(_is_fault(action, DOWN) and len(action.peers) == 1 for action in actions)
-    take_turns = all(one.end <= other.start for one, other in pairwise(actions)) and actions[-1].end < math.inf
-    if are_restarts and take_turns and len(peers) == len(actions) > 2:
-        return f"{who_text(run, actions[0]._replace(peers=peers, leader=''))} restarted in turn"
-    return ""
-
-
-def is_disk_failure(actions: Sequence[Action]) -> bool:
-    """Whether the actions are only a failing disk, and the crash that it caused."""
-    match actions:
-        case [disk, crash] if _is_fault(disk, word_of("fail_disk")):
-            return crash.is_self_stop and crash.peers == disk.peers and crash.end == math.inf
-    return False
-
-
-def _disk_failure(run: Recording, actions: Sequence[Action]) -> str:
-    return f"failing disk stopped {who_text(run, _with_role(run, actions[-1]))}" if is_disk_failure(actions) else ""
 
 
 def _replacement(actions: Sequence[Action]) -> str:
