@@ -75,6 +75,7 @@ class Reader:
             (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
             (rf"(?:The cluster has been out of|No) service for (at least )?{ELAPSED} so far", self.is_still_out),
             (rf"(An|\d+) earlier outages? lasted (at least )?{TIME}(?: in all)?", self.total),
+            (r", and another in progress", lambda: self.outages[-1][1] == math.inf),
             (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),

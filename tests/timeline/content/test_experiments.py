@@ -5,7 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Counter
+from groupkit import Cluster, Counter, Timeline
+from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content import incident_views
 from groupkit.timeline.content.bands import bands_of
 from groupkit.timeline.content.headline import SAFE, headline_of, summary_of
@@ -251,6 +252,7 @@ async def test_ended_outage_is_not_called_the_longest_once_the_current_one_is_lo
         "isolate d; 5; heal; 3; kill_leader; 5; recover; 3; kill_leader; 5; recover; 3; kill a b c; 1"
     )
     assert headline_of(cluster.timeline).cause.startswith("The longest outage began when")
+    assert_reads(headline_of(cluster.timeline), "Three outages, # s in all, and another in progress / *")
     await cluster.clock.advance(3)
     assert cluster.timeline.outages().duration.idxmax() == 3
     assert headline_of(cluster.timeline).cause.startswith("The longest of these began when")
@@ -266,6 +268,29 @@ async def test_clients_stuck_by_a_split_do_not_include_one_that_had_recovered_be
         getattr(cluster, call[0])(*call[1:])
     await cluster.clock.advance(5)
     assert_reads(headline_of(cluster.timeline), "Peers a and e split off for 10 s: 2 of 5 clients were *")
+
+
+@virtual
+async def test_window_names_a_write_that_was_committed_twice_and_counts_both_entries():
+    cluster = await played("0")
+    ignore(cluster["a"].group.execute(ADD, timeout=0.001))
+    await cluster.clock.advance(1)
+    await cluster["b"].group.execute(ADD)
+    await cluster.clock.advance(1)
+    assert_reads(headline_of(cluster.timeline, 9), "*rite “+1” was retried and committed twice / The attempt at a *")
+    assert present_of(cluster.recorder).writes_between(9, 12) == len(cluster.timeline.entries()) == 2
+
+
+@pytest.mark.parametrize("is_loaded", [False, True])
+@virtual
+async def test_count_of_writes_leaves_out_the_entries_of_raft_itself(is_loaded, tmp_path):
+    cluster = await played("write; 1; administer remove_voter a; 1; write; 1; kill d; restart d; 5; write; 1")
+    timeline = cluster.timeline
+    if is_loaded:
+        timeline.save(tmp_path / "run.json")
+        timeline = Timeline.load(tmp_path / "run.json")
+    assert {"BLANK", "Voters"} < {command.partition("(")[0] for command in timeline.entries().command}
+    assert present_of(timeline.recorder).writes_between(9, 19) == 3
 
 
 @virtual
