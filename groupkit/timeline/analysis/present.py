@@ -51,7 +51,9 @@ class Present:
             if peer in self.committed and shown_role(peer, role, leader) == "leader":
                 self._elected.append((time, term or 0, peer))
         if kind in ("state", "committed", "log", "reached") and (own := self.state.peers.get(row[PEER])):
-            self.kept[row[PEER]].put(row[TIME], int(own.reached) if own.reached > own.committed else 0)
+            kept, index = self.kept[row[PEER]], int(own.reached) if own.reached > own.committed else 0
+            if index != kept.values[-1]:
+                kept.put(row[TIME], index)
         if kind in INDEX_KINDS:
             self._take_index(row)
 

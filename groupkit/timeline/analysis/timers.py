@@ -42,8 +42,10 @@ def election_time(meta: Mapping[str, Any]) -> float:
     If the run's configuration has none, as with user-defined protocols, the result is a guess: 20 times the highest
     initial latency, but at least 1 s.
     """
+    if timeouts := election_timeouts(meta):
+        return min(timeouts)
     _, highest_latency = Latencies.from_meta(meta).extremes()
-    return min(election_timeouts(meta), default=max(1.0, 20 * highest_latency))
+    return max(1.0, 20 * highest_latency)
 
 
 class TimerSetting(NamedTuple):
