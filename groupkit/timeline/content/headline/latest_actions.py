@@ -82,8 +82,11 @@ def after_what_was_done(summary: Headline, window: Window) -> Headline:
         actions = nearest_action(actions, time)
     acted_at = max((last_change(action, time) for action in actions), default=-math.inf)
     later = [request for request in requests_in(latest) if max(start, acted_at) < request.start <= time]
-    done = [request_name(later[-1])] if later else openings(run, actions) if actions else []
-    texts = [f"{opening}. {text}" for text, opening in product(summary.texts, done)]
+    done = [request_name(later[-1])] if later else []
+    if actions and not later:
+        done = [*openings(run, actions), *openings(run, nearest_action(actions, time))]
+    # The first two wordings of a lost write quote it, which matters more than what was done.
+    texts = [f"{opening}. {text}" for text, opening in product(summary.texts[:2], done)]
     return summary._replace(texts=ever_shorter(run, [*texts, *summary.texts])) if done else summary
 
 
