@@ -120,6 +120,7 @@ HEADLINES = {
     "kill d; 0.5; kill a": "Leader d killed, then peer a killed: an outage of # s when leader d was killed",
     "kill b | split ae": "Peer b down, followers a and e split off: no majority, outage for about # s so far",
     "kill a b | kill c; 3; restart c": "Peers a and b down, follower c down for 3 s: * outage of # s",
+    "kill a b c; 1; drift e 1.1": "* killed, then drifting clock on peer e: no majority with peers a, b and c down, *",
     "kill a b c e | restart a": "Peer a restarted: still no majority with peers b, c and e down, *",
     "kill a; 1; kill b; 1; kill c": "Peers a and b down, follower c killed: no majority, outage for about # s so far",
     "drift a 1.1; kill d; 3; drift b 1.1": "Leader d killed: ? elected after * / Also: drifting clock on follower a, *",

@@ -140,11 +140,13 @@ class IncidentResults(Results):
 
         faults = mechanisms.faults_against_majority(self._window, self._experiment.faults)
         stopped = self._experiment.stopped if self._began_with_self_stops([outage]) else frozenset()
-        named = self._actions if are_all_named(self._run, self._actions) else ()
+        is_older = outage.start < self._window.start
+        # Of an older outage, the reader needs to know the faults that the opening does not name.
+        named = self._actions if is_older and are_all_named(self._run, self._actions) else ()
         stated = [bar for bar in faults if stopped.issuperset(bar.members) or any(bar in one.bars for one in named)]
         others = as_states([bar for bar in faults if bar not in stated])
 
-        lack = f"{'still ' * (outage.start < self._window.start)}no majority"
+        lack = f"{'still ' * is_older}no majority"
         lead = f"{self._stopped_text}; {lack}" if stopped else lack
         if others:
             causes = [state_texts(self._run, [one._replace(role=role) for one in others]) for role in ("peer", "")]
