@@ -21,6 +21,7 @@ STEPS = SimpleNamespace(
     get=lambda cluster, peer, key: ignore(cluster[peer].group.query(KeyValue.Get(key), consistency="weak")),
     ask=lambda cluster, peer: ignore(cluster[peer].request("ping")),
     bid=lambda cluster, peer, bid: ignore(cluster[peer].request(bid)),
+    wipe=lambda cluster, peer: cluster.restart(peer, wipe=True),
     client=lambda cluster, peer=None: cluster.client(every=0.4, peer=peer),
     split=lambda cluster, side: cluster.partition(set(side)),
     hand_over=lambda cluster, peer: ignore(cluster["d"].group.transfer_leadership(peer)),
@@ -121,6 +122,7 @@ HEADLINES = {
     "kill b | split ae": "Peer b down, followers a and e split off: no majority, outage for about # s so far",
     "kill a b | kill c; 3; restart c": "Peers a and b down, follower c down for 3 s: * outage of # s",
     "kill a b c; 1; drift e 1.1": "* killed, then drifting clock on peer e: no majority with peers a, b and c down, *",
+    "kill d; wipe d": "Leader d restarted with an empty disk: ? elected after an outage of # s",
     "kill a b c e | restart a": "Peer a restarted: still no majority with peers b, c and e down, *",
     "kill a; 1; kill b; 1; kill c": "Peers a and b down, follower c killed: no majority, outage for about # s so far",
     "drift a 1.1; kill d; 3; drift b 1.1": "Leader d killed: ? elected after * / Also: drifting clock on follower a, *",
@@ -178,6 +180,7 @@ async def test_lost_write_is_quoted_after_what_the_user_did():
     assert headline["texts"][-1] == headline["red"]
 
 
+@pytest.mark.filterwarnings("ignore:.*has stopped")
 @pytest.mark.parametrize(
     ("script", "opening"),
     [("write a", "Write “+1” at a: "), ("write a | recover", "Peers * restarted: ")],

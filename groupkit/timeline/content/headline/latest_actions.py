@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import Final
 
 from groupkit.timeline.analysis.outage_causes import named_peers
-from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.bars.bar import DOWN, Bar
 from groupkit.timeline.content.findings import Window, mechanisms
 from groupkit.timeline.content.findings.actions import (
     Action,
@@ -56,7 +56,7 @@ def openings(run: Recording, actions: Sequence[Action], whole_cause: Sequence[Ba
 
     Each wording begins with those faults in ``whole_cause`` that the actions did not begin.
     """
-    others = as_states([fault for fault in whole_cause if not any(fault in action.bars for action in actions)])
+    others = as_states([fault for fault in whole_cause if not any(_includes(action, fault) for action in actions)])
     texts = [", ".join([*state_texts(run, others), text]) for text in _wordings(run, actions)]
     if others:
         bare = [*state_texts(run, _without_roles(others)), _wordings(run, _without_roles(actions))[-1]]
@@ -94,6 +94,12 @@ def _wordings(run: Recording, actions: Sequence[Action]) -> list[str]:
     if special := (procedure_text(run, actions) if len(actions) > MAX_NAMED_ACTIONS else _replacement(actions)):
         return [special]
     return [sequence_text(run, actions), ", ".join(_short_text(run, action) for action in actions)]
+
+
+def _includes(action: Action, fault: Bar) -> bool:
+    if action.kind is ActionKind.WIPE:
+        return fault.subject == DOWN and action.peers.issuperset(fault.members)
+    return fault in action.bars
 
 
 def _without_roles(actions: Sequence[Action]) -> list[Action]:

@@ -176,7 +176,8 @@ class IncidentResults(Results):
         return result._replace(whole_cause=blamed_faults(self._run, outage, self._experiment.faults))
 
     def _election(self) -> Iterator[Result]:
-        if self._elects_leaders and not self.handover_texts():
+        is_reported = self.handover_texts() or (self._outages and not are_all_named(self._run, self._actions))
+        if self._elects_leaders and not is_reported:
             yield from super()._election()
 
     def _minority_leaders(self) -> Iterator[Result]:
