@@ -5,7 +5,7 @@ The expected values come from the run's DataFrames, or from the times in a scrip
 
 import pytest
 
-from groupkit import Cluster, Counter, Rules, run
+from groupkit import Cluster, Counter, Node, Rules, run
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.content.times import duration_text
 from tests.page import Page
@@ -124,6 +124,17 @@ def test_low_chart_omits_its_least_important_lanes_to_keep_80_pixels_for_the_cur
 
     page = chart_of(run(main, seed=1), height=height)
     assert list(lanes_of(page)) == names and page.curve_height >= 80
+
+
+def test_chart_of_a_protocol_without_commits_has_only_its_lanes():
+    async def main():
+        async with Cluster(2, node=Node) as cluster:
+            cluster.kill("a")
+            await cluster.clock.advance(5)
+            return cluster.timeline
+
+    texts = texts_of(chart_of(run(main)).shapes)
+    assert [text for text in texts if not text.endswith(" s")] == ["Faults", "peer a down"]
 
 
 @pytest.mark.parametrize("shown_time", [6, 12, 25])

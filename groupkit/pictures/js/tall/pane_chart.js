@@ -35,7 +35,7 @@ export function paneChart(setting, height, shownTime) {
   const row = Math.floor(clamp(room / (lanes.length || 1), THINNEST_LANE, SPACING.lane));
   const places = { ceiling: 0, top: LABELS, bottom: axis - SPACE - row * lanes.length, lanes, row, axis };
 
-  const { tints = [], shapes: ofBody } = body.draw(places);
+  const { tints = [], shapes: ofBody } = hasCurve ? body.draw(places) : { shapes: [] };
   const shapes = [...frameShapes(view, places, tints), ...ofBody];
   return new TallChart({ view, places, shapes, height, seen: setting.seen });
 }
