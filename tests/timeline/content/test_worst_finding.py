@@ -144,6 +144,7 @@ async def test_headline_names_all_faults_during_a_slowdown_but_does_not_date_it_
         headline = summary_of(cluster.timeline)
     assert headline.texts[0].endswith("per second during a crash and 100 ms latency")
     assert headline.rates[1].start == pytest.approx(4)
+    assert "rates" not in headline.as_json() and headline.as_json()["kind"] == headline.kind
 
 
 @virtual
