@@ -225,6 +225,11 @@ def test_value_that_cannot_be_typed_exactly_is_not_suggested():
     assert suggestions == {"[0]": ["{}"], "[1]": [repr(deep[0])], "[2]": ["x" * 10_000]}
 
 
+def test_only_the_latest_of_many_large_values_are_suggested():
+    suggestions, _ = form_of(*[("set", letter * 9000) for letter in "abcde"])
+    assert suggestions["[1]"] == ["a" * 9000, "b" * 9000]
+
+
 def test_only_the_eight_latest_values_are_suggested():
     assert form_of(*[("set", n // 2) for n in range(30)])[0]["[1]"] == list("01234567")
 

@@ -11,7 +11,8 @@ from typing import Any, Final
 
 from groupkit.plain import short_repr
 
-QUOTED: Final = r"""(?<!\w)b?(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""  # The apostrophe in O'Hara starts no string.
+# The apostrophe in O'Hara starts no string, and neither does one after a backslash.
+QUOTED: Final = r"""(?<![\w\\])b?(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""
 BRACKETS: Final[dict[Any, str]] = {list: "[]", tuple: "()", set: "{}", frozenset: "{}", dict: "{}"}
 DEPTH_CHANGES: Final = {"(": 1, "[": 1, "{": 1, ")": -1, "]": -1, "}": -1}
 

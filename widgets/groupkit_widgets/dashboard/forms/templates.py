@@ -37,7 +37,7 @@ MAX_ITEMS = 6  # A longer tuple, list or dict is typed into a single field.
 MAX_DEPTH = 2  # So is a record that is nested more deeply.
 MAX_SUGGESTIONS = 8
 MAX_TEXT_LENGTH = 10_000
-MAX_EXAMPLE_LENGTH = 5 * MAX_TEXT_LENGTH  # No time is spent on an example whose repr is longer than this.
+MAX_EXAMPLES_LENGTH = 25_000  # Finding suggestions is slow, so it stops after this many characters of examples.
 MAX_TITLE_LENGTH = 20
 
 
@@ -114,14 +114,15 @@ class Field:
     def _suggestions(self) -> dict[str, Any]:
         """The most recent examples that can be typed, by their text."""
         suggestions: dict[str, Any] = {}
-        seen = set()
+        seen: set[str] = set()
         for example in self.examples:
-            content = exact_text(example)
-            if content not in seen and len(content) <= MAX_EXAMPLE_LENGTH and (text := self._text_of(example)):
-                suggestions.setdefault(text, example)
+            if (content := exact_text(example)) in seen:
+                continue
             seen.add(content)
-            if len(suggestions) == MAX_SUGGESTIONS:
+            if len(suggestions) == MAX_SUGGESTIONS or sum(map(len, seen)) > MAX_EXAMPLES_LENGTH:
                 break
+            if text := self._text_of(example):
+                suggestions.setdefault(text, example)
         return suggestions
 
     def _text_of(self, value: Any) -> str:
