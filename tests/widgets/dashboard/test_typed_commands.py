@@ -217,6 +217,11 @@ def test_members_of_two_enums_with_the_same_name_are_separate_choices():
     assert choices_of(Speed | Pace) == ["Speed(SLOW)", "Speed(FAST)", "Pace(FAST)"]
 
 
+def test_value_after_the_name_of_its_type_has_quotes_only_if_it_needs_them():
+    values = [range(1, 5), PeerId("a"), PeerId("a)"), bytearray(b"\xff")]
+    assert text_of(values, Any, [PeerId]) == r"[range(1, 5), PeerId(a), PeerId('a)'), bytearray(b'\xff')]"
+
+
 def test_value_that_cannot_be_typed_exactly_is_not_suggested():
     deep = 1
     for _ in range(MAX_NESTING + 1):

@@ -8,7 +8,6 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum, Flag
 from fractions import Fraction
-from functools import lru_cache
 from numbers import Integral, Real
 from typing import Any, Final, NamedTuple
 from uuid import UUID
@@ -42,7 +41,6 @@ SCALARS: Final[dict[Any, Scalar]] = {
 NUMBER_TYPES: Final = {Integral: int, Real: float}  # NumPy's numbers extend only these.
 
 
-@lru_cache(256)
 def scalar_base(kind: Any) -> Any:
     """Returns the type in ``SCALARS`` as which ``kind`` is typed, or None."""
     if not isinstance(kind, type) or kind is bool or issubclass(kind, Enum):
