@@ -208,6 +208,24 @@ def test_legend_of_a_result_names_only_the_symbols_that_are_drawn(history, symbo
         assert set(re.findall(r"▲|red outline|dashed|\d+ more requests? \w+ not", legend)) == symbols
 
 
+@pytest.mark.further
+@pytest.mark.parametrize("show", [in_html, in_new_figure])
+def test_counterexample_puts_a_label_inside_its_bar_if_it_fits(show):
+    shown = show(linearizable([OLD, NEW, replace(STALE, ret=16)], RegisterModel))
+    assert len(shown.labels) == 3 and shown.font_size > 9
+    assert all(contains(bar, label) for (bar, _), (label, _) in zip(shown.bars, shown.labels))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(2))
+def test_counterexample_fades_all_requests_but_the_failed_one_and_those_that_conflict_with_it(seed):
+    result = stale_read(seed)
+    culprits = sorted(one.summary() for one in [*conflicting(result), result.failed])
+    ax = result.plot(Figure().subplots())
+    assert sorted(text.get_text().strip(" ✗") for text in ax.texts if text.get_alpha() is None) == culprits
+    assert result._repr_html_().count("<g>") == len(culprits)
+
+
 def test_plot_history_has_no_legend_if_all_requests_have_returned():
     assert plot_history([OLD], Figure().subplots()).get_xlabel() == "time"
 
