@@ -163,14 +163,15 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
     place_names = set(place_of.values())
     if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
         try:
-            named = _checked_pairs(pairs_of_frame(latency, peers, place_names), place_names, peers)
+            named = _checked_pairs(pairs_of_frame(latency, peers, place_names).items(), place_names, peers)
         except (TypeError, ValueError) as error:
             if advice := layout_advice(latency, peers, place_names):
                 error.__notes__ = [advice]  # It replaces the advice to check the spelling.
             raise
         return Latencies(DEFAULT_LATENCY, named, place_of)
     if isinstance(latency, Mapping):
-        return Latencies(DEFAULT_LATENCY, _checked_pairs(latency, place_names, peers), place_of)
+        items = [(_with_place_names(key, place_names), value) for key, value in latency.items()]
+        return Latencies(DEFAULT_LATENCY, _checked_pairs(items, place_names, peers), place_of)
     return Latencies(latency_range(latency), {}, place_of)
 
 
@@ -179,10 +180,18 @@ def place_name(place: Any) -> Any:
     return str(place) if isinstance(place, Integral) and not isinstance(place, bool) else place
 
 
-def _checked_pairs(latency: Mapping[Any, Any], places: set[str], peers: Sequence[str]) -> dict[tuple[str, str], Range]:
+def _with_place_names(key: Any, places: set[str]) -> Any:
+    """Returns a key such as (0, 1) as ("0", "1") if these are places, and any other key unchanged."""
+    names = tuple(map(place_name, key)) if isinstance(key, tuple) else ()
+    return names if names and places.issuperset(names) else key
+
+
+def _checked_pairs(
+    items: Iterable[tuple[Any, Any]], places: set[str], peers: Sequence[str]
+) -> dict[tuple[str, str], Range]:
     """Checks the latencies between pairs of places or peers, and returns them by sorted pair."""
     named: dict[tuple[str, str], Range] = {}
-    for key, value in latency.items():
+    for key, value in items:
         a, b = pair = _checked_pair(key, places, peers)
         try:
             bounds = latency_range(value)
@@ -231,8 +240,6 @@ def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
 
 def _checked_pair(key: Any, places: set[str], peers: Sequence[str]) -> tuple[str, str]:
     """Checks a key of the argument ``latency``. Returns its two names, sorted."""
-    if isinstance(key, tuple) and all(isinstance(name, str) and name in places for name in map(place_name, key)):
-        key = tuple(map(place_name, key))
     if not isinstance(key, tuple) or len(key) != 2 or not all(isinstance(name, str) for name in key):
         raise TypeError(
             'each key of latency must be a pair of places or a pair of peers, such as ("east", "west"), not '

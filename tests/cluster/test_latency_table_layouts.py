@@ -101,6 +101,11 @@ def test_numbers_that_match_no_places_get_a_note_about_both_meanings(sites):
     assert_follows(table, dict(zip(PEERS, sites)), eval(advised_code(frame, None)), None)
 
 
+def test_numbered_table_that_lacks_a_place_is_refused():
+    places = {"0": ["a"], "1": ["b"], "2": ["c"]}
+    assert "name the places after them" in notes_for(random_table(Random(1), [0, 1]), places)[0]
+
+
 def test_error_about_the_values_of_a_numbered_table_has_no_note_about_its_labels():
     frame = random_table(Random(1), SITES[0])
     frame.loc[0, 1] = 0.5
