@@ -12,9 +12,10 @@ from time import monotonic
 from typing import TextIO
 
 from groupkit.check import CounterModel, KeyValueModel, Model, Operation, RegisterModel, linearizable
+from groupkit.check.failed_calls import split_failed
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
-from groupkit.check.formats.reading import ParsedHistory, model_for
+from groupkit.check.formats.reading import ParsedHistory, intended_model
 from groupkit.check.formats.text import MAX_BYTES
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
@@ -114,7 +115,7 @@ def _check(options: argparse.Namespace) -> int:
     history, model = _history_and_model(options)
     summary = "\n".join(_summary(history, model))
     result = linearizable(
-        history.operations,
+        history.as_list(),
         model,
         budget=options.budget,
         seconds=options.seconds,
@@ -122,7 +123,7 @@ def _check(options: argparse.Namespace) -> int:
         max_memory=options.max_memory,
     )
     verdict = report(result, budget_option="--budget or --seconds", initial_option=_initial_option)
-    if all(operation.ret is None for operation in history.operations):
+    if all(operation.ret is None for operation in result.history):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."
     elif result.unknown:
         status = NOT_KNOWN
@@ -171,9 +172,9 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     Failed calls are taken into account only if the user did not pass ``--model``.
     """
     calls = history.operations if options.model else history.operations + history.failed
-    name = options.model or _model_of_call(calls[0].input)
+    name = options.model or intended_model(calls[0].input)
     for operation in calls:
-        fitting = _model_of_call(operation.input)
+        fitting = intended_model(operation.input)
         if fitting is None:
             raise _UnsupportedCall(
                 operation,
@@ -199,21 +200,14 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     return str(name)
 
 
-def _model_of_call(call: tuple[object, ...]) -> str | None:
-    """Returns the name of the built-in model for this call. A "read" or a "write" with a key is a "get" or a "put"."""
-    match call:
-        case ("read", _) | ("write", _, _):
-            return "key-value"
-    return model_for(call)
-
-
 def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
     """Yields sentences that describe what was read, and what the verdict does not cover."""
-    returned = [operation for operation in history.operations if operation.ret is not None]
-    calls, unknown = len(history.operations) + len(history.failed), len(history.operations) - len(returned)
+    checked, _ = split_failed(history.operations, model)
+    returned = [operation for operation in checked if operation.ret is not None]
+    calls, unknown = len(history.operations) + len(history.failed), len(checked) - len(returned)
     yield (
         f"Read as {history.format}, for {model!r}: {counted(calls, 'call', ',')}, {len(returned):,} ok, "
-        f"{len(history.failed):,} failed, {unknown:,} unknown."
+        f"{calls - len(checked):,} failed, {unknown:,} unknown."
     )
     yield from filter(None, [*history.notes, coarse_times(returned)])
     # Maps (client, time) to the first call of that client that ends at that time. A call of zero duration may find

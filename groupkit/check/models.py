@@ -11,6 +11,7 @@ from types import EllipsisType
 from typing import Any, Final, Protocol
 
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
+from groupkit.history.operation import FailedKeyedOperation
 from groupkit.history.operation import FailedOperation as FailedOperation  # pickles from 0.6.0 look for it here
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
@@ -193,9 +194,9 @@ class KeyValueModel:
       or the output is ``"ok"``. Any other output is ignored.
     - ``("cas", k, old, new)`` is a compare-and-set as in ``RegisterModel``, except that a list never equals a tuple.
     - ``("delete", k)`` removes the key. Its output is ignored.
-    - ``("read", k)`` and ``("write", k, v)`` are the same as ``get`` and ``put``, except that a result that may report
-      a failure, such as ``"fail"``, is rejected. In a table with failed calls, use ``get`` and ``put``. A subclass
-      that overrides ``step`` does not inherit these two inputs.
+    - ``("read", k)`` and ``("write", k, v)`` are the same as ``get`` and ``put``. They are left out if a table says
+      that they failed. Any other output that may report a failure, such as ``"error"``, is rejected. A subclass that
+      overrides ``step`` does not inherit these two inputs.
 
     Both None and ``""`` mean that a key is missing. Keys that compare equal, such as ``1`` and ``1.0``, are the same
     key.
@@ -274,7 +275,7 @@ class KeyValueModel:
     def check(self, operation: Operation) -> None:
         self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
-        if not self._has_own_step():
+        if not self._has_own_step() and type(operation) is not FailedKeyedOperation:
             _check_read_or_write(operation)
 
     def _has_own_step(self) -> bool:
@@ -283,11 +284,7 @@ class KeyValueModel:
 
 
 def _check_read_or_write(operation: Operation) -> None:
-    """Rejects a "read" or a "write" with a key if it may have failed, because it would be checked as a success.
-
-    ``read_history`` leaves out a failed "get" or "put". In a table, it does not interpret the results of these other
-    names, because users' own models rely on receiving them.
-    """
+    """Rejects a "read" or a "write" with a key if it may have failed, because it would be checked as a success."""
     output = native(operation.output)
     word = plain_word(output) if isinstance(output, str) else ""
     match operation.input:

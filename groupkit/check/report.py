@@ -86,6 +86,8 @@ def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> 
         sentences.append(f"Without the marked response, a valid order is: {_order_text(result)}.")
     if result.undecided:
         sentences.append(f"Not everything was searched up to that time{undecided_keys(result)}.")
+    if result._findings.failed_write:
+        sentences.append(result._findings.failed_write)
     return [*sentences, *initial_value_hints(result, initial_option)]
 
 

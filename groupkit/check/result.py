@@ -77,6 +77,7 @@ class Findings:
     expected: Expected = Expected()
     model: Model | None = None  # None once ``conflict`` is known
     conflict: tuple[int, ...] = ()  # the positions in the prefix of the requests that contradict the failed one
+    failed_write: str = ""  # a hint, if the failed request has read the value of a write that is logged as failed
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -140,6 +141,8 @@ class LinearizabilityResult:
         # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
         findings = self._findings
         state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
+        if findings.failed_write:
+            state["_failed_write"] = findings.failed_write
         is_built_in = type(findings.model) in (RegisterModel, KeyValueModel, CounterModel)
         if is_built_in and not any(map(callable, vars(findings.model).values())):
             state["_model"] = findings.model
@@ -162,7 +165,7 @@ class LinearizabilityResult:
         fields = dict(state)
         # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
         expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
-        self._set_findings(Findings(expected, fields.pop("_model", None), conflict))
+        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, fields.pop("_failed_write", "")))
         vars(self).update(fields)
 
     @property

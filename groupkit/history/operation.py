@@ -95,12 +95,8 @@ class RegisterSwap(tuple[str, Any, Any]):
     __slots__ = ()
 
 
-class SwapOperation(Operation):
-    """A compare-and-set on a `groupkit.Register`, whose comparison treats `True` and `1` as equal.
-
-    It compares equal to a plain `Operation` with the same fields. The marker is the operation's class rather than the
-    input's, so that `input` remains a plain tuple, which YAML and other formats can store.
-    """
+class _MarkedOperation(Operation):
+    """An operation whose class tells a built-in model more about it. It equals an `Operation` with the same fields."""
 
     __slots__ = ()
     __hash__ = Operation.__hash__
@@ -113,6 +109,25 @@ class SwapOperation(Operation):
 
     def _plain(self) -> Operation:
         return Operation(self.client, self.call, self.ret, self.input, self.output)
+
+
+class FailedKeyedOperation(_MarkedOperation):
+    """A "read" or a "write" with a key, whose result in a table says that it failed.
+
+    `KeyValueModel` leaves it out. Any other model receives it, because a refusal may be a response that it checks.
+    """
+
+    __slots__ = ()
+
+
+class SwapOperation(_MarkedOperation):
+    """A compare-and-set on a `groupkit.Register`, whose comparison treats `True` and `1` as equal.
+
+    The marker is the operation's class rather than the input's, so that `input` remains a plain tuple, which YAML and
+    other formats can store.
+    """
+
+    __slots__ = ()
 
     def cut_off(self) -> Operation:
         """Returns this operation as it was before it returned."""

@@ -46,10 +46,12 @@ def test_check_command_uses_the_key_value_model_for_reads_and_writes_with_a_key(
 
 
 @pytest.mark.parametrize("row", ["a,write x 1,0,1,fail", "a,write x 1,0,1,false", "a,read x,0,1,Failed"])
-def test_keyed_read_or_write_whose_result_may_report_a_failure_is_rejected(tmp_path, row):
-    history = read_history(write_table(tmp_path / "table.csv", row))
+def test_history_whose_only_keyed_call_failed_does_not_pass(tmp_path, row):
+    path = write_table(tmp_path / "table.csv", row)
+    with pytest.raises(ValueError, match="no operations to check: every call failed"):
+        linearizable(read_history(path), KeyValueModel)
     with pytest.raises(ValueError, match="with a key may report a failure: name the calls get and put"):
-        linearizable(history, KeyValueModel)
+        linearizable(read_history(path, raw_results=True), KeyValueModel)
 
 
 def test_key_value_model_subclass_can_define_a_read_that_changes_the_state():

@@ -6,7 +6,8 @@ return) or as one row of a table.
 - Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
   returns.
 - Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
-  such as ``put(x, 3)``, and ``thousands.py`` rejects ambiguous numbers such as 1,200.
+  such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``quotes.py`` rejects words
+  that differ only by typographic quotes.
 - Shared: ``text.py`` reads the file, ``times.py`` parses times, and ``reading.py`` defines ``ParsedHistory`` and lists
   the calls of the built-in models.
 """
@@ -103,10 +104,19 @@ def read_history(
     passed to your model as an ordinary result, because a refusal can be incorrect too, for example if a ``lock`` call
     fails although the lock is free.
 
+    A ``read x`` or a ``write x 3`` that failed stays in the list, because your own model may check its result.
+    ``KeyValueModel`` leaves it out.
+
     **Values in tables.** The words of a call are separated by spaces. To keep a word exactly as written, put it in
     quotes, as in ``put 'x,' '1.10'``. Spaces around a cell are stripped, even in a DataFrame, so quote a result that
     starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
     means the empty string. In that case, write ``nil`` to say that there was no value.
+
+    A slip in a key could hide a violation, so a table is rejected if two keys differ only by the characters ``,:;=()``
+    around them, as in ``write x, 3`` and ``read x``. It is also rejected if two keys, or two values of one key, differ
+    only by typographic quotes around them, as in ``“v”`` and ``v``. If your own model interprets these characters, pass
+    ``brackets=False``. Only the punctuation of keys in ``get``, ``put``, ``append``, ``delete`` and ``cas`` is then
+    checked.
 
     Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
@@ -136,7 +146,7 @@ def read_history(
     history = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory, brackets=brackets)
     if text := coarse_times(history.operations):
         warnings.warn(text, HistoryWarning, stacklevel=3)
-    return history.operations
+    return history.as_list()
 
 
 def read(
@@ -168,7 +178,13 @@ def read(
         else:
             history = _from_text(text, notation, monitor)
     except ValueError as error:
-        raise ValueError(f"{name}, {error}") from None
+        refusal = ValueError(f"{name}, {error}")
+        if text is None and {"ret", "input", "output"} <= set(source.columns):
+            refusal.add_note(
+                "Pass the history itself, as in check.linearizable(cluster.history(), model). A DataFrame that is made "
+                "from it loses information: for example, None may become NaN."
+            )
+        raise refusal from None
     if not history.operations:
         raise ValueError(f"{name} has no operations{' to check: every call failed' if history.failed else ''}")
     return history

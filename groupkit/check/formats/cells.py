@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, Final
 
-from groupkit.check.formats.reading import call_name, model_for
+from groupkit.check.formats.reading import call_name, intended_model, model_for
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
@@ -132,13 +132,16 @@ def _punctuation(problem: str) -> ValueError:
 class Cells:
     """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``.
 
-    ``split`` divides the text of a call into its name and its arguments.
+    ``split`` divides the text of a call into its name and its arguments. ``for_own_model`` means that the user's model
+    may interpret the punctuation in a "read" or a "write" itself.
     """
 
-    def __init__(self, split: Callable[[str], list[str]]) -> None:
+    def __init__(self, split: Callable[[str], list[str]], *, for_own_model: bool) -> None:
         self._split = split
+        self._for_own_model = for_own_model
         self._keys = WrittenValues()
-        self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
+        # A key without punctuation around it -> its first spelling, and the ``model_for`` of that call.
+        self._key_words: dict[str, tuple[str, str | None]] = {}
         self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
 
     def call(self, text: str) -> Call:
@@ -165,11 +168,12 @@ class Cells:
             if old[-1] in ",:;" and new[-1] != old[-1]:  # ``cas 1, 2``: the comma would be part of the old value
                 raise _punctuation(f"{short_repr(old)} ends with {old[-1]!r}")
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
+        has_key = (model if self._for_own_model else intended_model(tuple(parts))) == "key-value"
+        # In ("get", (1,)), the key's punctuation is intentional.
+        if has_key and (not is_literal or isinstance(parts[1], str)):
+            self._check_key(words[1], model)
         if model == "key-value":
-            key, key_word = arguments.pop(0)
-            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the key's punctuation is intentional
-                self._check_key(key_word)
-            self._keys.add(key, key_word)
+            self._keys.add(*arguments.pop(0))
             if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
         if model != "counter":  # the 3 of ``inc 3`` is an amount, not a value that is stored
@@ -177,14 +181,18 @@ class Cells:
                 written.add(value, word)
         return tuple(parts)
 
-    def _check_key(self, word: str) -> None:
+    def _check_key(self, word: str, model: str | None) -> None:
         """Rejects keys that differ only in the punctuation around them, as in ``put x, 1`` and ``get x``.
 
         They would be checked as two separate keys, which could hide a violation.
         """
         bare = word.strip(PUNCTUATION).strip("\"'")
-        other = self._key_words.setdefault(bare, word)
-        if bare and other != word and any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
+        other, other_model = self._key_words.setdefault(bare, (word, model))
+        if not bare or other == word:
+            return
+        if None in (model, other_model) and same(value_of(other), value_of(word)):  # as in write x 5 and read ('x')
+            return
+        if any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
             raise _punctuation(
                 f"{short_repr(other)} and {short_repr(word)} could be the same key or two different keys"
             )
@@ -225,6 +233,16 @@ class Cells:
                     call, text, "the value (empty if there was none, or in quotes if it really is this string)"
                 )
         return written.read(text)
+
+    def is_keyed_failure(self, call: Call, text: str) -> bool:
+        """Whether a result cell says that a "read" or a "write" with a key failed, and cannot be its value instead."""
+        is_failure_word = plain_word(text) in FAILURE_WORDS
+        match call:
+            case ("read", _):
+                return is_failure_word and text not in self._written(call).texts
+            case ("write", _, value):
+                return (is_failure_word or text.lower() == "false") and not same(value_of(text), value)
+        return False
 
 
 def _result_of_change(call: Call, text: str) -> Any:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from groupkit.check.models import Operation
+from groupkit.check.failed_calls import LoggedHistory
+from groupkit.history.operation import FailedKeyedOperation, Operation
 
 CALLS: Final = {  # (name, number of arguments) -> the built-in model that supports the call
     ("read", 0): "register", ("write", 1): "register", ("cas", 2): "register",
@@ -35,6 +36,14 @@ class ParsedHistory:
         """Returns where a call was read."""
         return self._locations[id(operation)]
 
+    def as_list(self) -> LoggedHistory:
+        """Returns the operations in the form that ``linearizable`` expects."""
+        history = LoggedHistory(self.operations)
+        history.failed = self.failed
+        keyed = [operation for operation in self.operations if type(operation) is FailedKeyedOperation]
+        history.locations = {id(operation): self.location(operation) for operation in (*self.failed, *keyed)}
+        return history
+
 
 def call_name(name: str) -> str:
     """Returns the name in lower case if it is a call of a built-in model, and unchanged otherwise."""
@@ -45,3 +54,14 @@ def model_for(call: tuple[Any, ...]) -> str | None:
     """Returns the name of the built-in model that supports this call, or None."""
     name = call[0]
     return CALLS.get((name, len(call) - 1)) if isinstance(name, str) else None
+
+
+def intended_model(call: tuple[Any, ...]) -> str | None:
+    """Like ``model_for``, but takes a "read" or a "write" with a key for a "get" or a "put".
+
+    ``model_for`` does not, because users' own models also have these calls, and rely on receiving their results.
+    """
+    match call:
+        case ("read", _) | ("write", _, _):
+            return "key-value"
+    return model_for(call)
