@@ -291,7 +291,8 @@ class Causes(Checks):
             for deed in self.directly_before_colon(deeds) if match and deeds else ():
                 faults = [self.tables.faults[number] for number in deed.new - {PLANNED}]
                 of_network = any(fault.verb in ("partition", "cut", "link", "set_latency") for fault in faults)
-                if not (of_network or {fault.peer for fault in faults} & peers_in(match[1])):
+                peers = {fault.peer for fault in faults if fault.verb != "drift"}
+                if not (of_network or peers & peers_in(match[1])):
                     yield f"bystander “{deed.text}” before “{match[0]}”"
 
     def check_whole_cause_of_lost_majority(self):

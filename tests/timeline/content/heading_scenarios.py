@@ -84,10 +84,11 @@ class Scenario:
 
     @property
     def leader(self):
+        """The leader, or a random peer if there is none."""
         return self.cluster.leader() or self.dice.choice(self.names)
 
-    def followers(self, count=1):
-        leader = self.leader
+    def followers(self, count=1, leader=None):
+        leader = leader or self.leader
         return self.dice.sample([name for name in self.names if name != leader], count)
 
     def _send(self, word, call):
@@ -131,7 +132,8 @@ class Scenario:
         elif verb == "slow_disk":
             cluster.slow_disk(peer, 0.2)
         elif verb == "cut":
-            cluster.cut(self.leader, *self.followers())
+            leader = self.leader
+            cluster.cut(leader, *self.followers(leader=leader))
         elif verb == "latency":
             cluster.set_latency(0.06)
         elif verb == "loss":

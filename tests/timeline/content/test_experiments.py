@@ -95,6 +95,7 @@ WHOLE_RUNS = {
     "kill d; 1; drift a 1.1; 5": "Leader d killed: ? elected after * / Later: drifting clock on peer a.",
     "kill e; write; 1; restart e; set_latency 0.02; 3": "Peer e down for 1 s: e caught up on 1 entry / *",
     "kill a; read; 1": "Peer a killed: 1 request failed",
+    "isolate e; write; 3; kill a b; 3": "Peer e isolated, then peers a and b killed: outage * / 1 write was committed.",
     "batch; 1": "3 writes committed / *",
     ROLLING_RESTART: "All 5 peers restarted in turn: an outage of # s when leader d was killed",
 }

@@ -10,8 +10,14 @@ from tests.timeline.content.heading_oracle import complaints
 from tests.timeline.content.heading_scenarios import observe
 
 MAIN_SEEDS, FURTHER_SEEDS = 3, 40
-# A repair of two kinds of fault, a read at a peer that is down, and a leader that returns in a rolling restart.
-RARE_CASES = (185, 256, 265)
+RARE_CASES = {
+    185: "a repair of two kinds of fault, of which one caused the outage",
+    256: "a read at a peer that is down",
+    265: "a leader that is elected again during a rolling restart",
+    5028: "a peer that catches up as the drift of its clock ends",
+    5113: "a retry of a write that had not been committed",
+    5260: "an older outage that ends during a rolling restart",
+}
 
 
 def marks_of(seed):
@@ -20,7 +26,10 @@ def marks_of(seed):
     return pytest.mark.further if seed < FURTHER_SEEDS or seed in RARE_CASES else pytest.mark.long
 
 
-@pytest.mark.parametrize("seed", [pytest.param(seed, marks=marks_of(seed)) for seed in seeds(300)])
+SEEDS = [pytest.param(seed, marks=marks_of(seed)) for seed in sorted({*seeds(300), *RARE_CASES})]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
 def test_every_wording_of_a_heading_agrees_with_the_data_frames(seed):
     heading, scenario, tables = observe(seed)
     assert heading.headline.texts

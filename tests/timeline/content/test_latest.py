@@ -123,6 +123,7 @@ HEADLINES = {
     "kill a b | kill c; 3; restart c": "Peers a and b down, follower c down for 3 s: * outage of # s",
     "kill a b c; 1; drift e 1.1": "* killed, then drifting clock on peer e: no majority with peers a, b and c down, *",
     "kill d; wipe d": "Leader d restarted with an empty disk: ? elected after an outage of # s",
+    "kill a; 1; restart a; kill b; 1; restart b; kill c; 1; restart c": "Peers a, b and c restarted in turn: no *",
     "kill a b c e | restart a": "Peer a restarted: still no majority with peers b, c and e down, *",
     "kill a; 1; kill b; 1; kill c": "Peers a and b down, follower c killed: no majority, outage for about # s so far",
     "drift a 1.1; kill d; 3; drift b 1.1": "Leader d killed: ? elected after * / Also: drifting clock on follower a, *",
@@ -180,7 +181,12 @@ async def test_lost_write_is_quoted_after_what_the_user_did():
     assert headline["texts"][-1] == headline["red"]
 
 
-@pytest.mark.filterwarnings("ignore:.*has stopped")
+@virtual
+async def test_several_lost_writes_are_counted_instead_of_quoted():
+    headline = await last_headline("split de | batch d | batch a | heal", machine=Counter, quorum="bonded")
+    assert "3 acknowledged writes" in headline["texts"][0] and "“" not in " ".join(headline["texts"])
+
+
 @pytest.mark.parametrize(
     ("script", "opening"),
     [("write a", "Write “+1” at a: "), ("write a | recover", "Peers * restarted: ")],

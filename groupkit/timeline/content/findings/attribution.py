@@ -88,7 +88,7 @@ def keeps_away(fault: Bar, peers: Collection[str]) -> bool:
     """Whether a fault can keep entries from one of the ``peers``."""
     ends = {peer for name in affected_by(fault) for peer in re.split("[–→]", name)}  # A name may be that of a link.
     concerns_them = fault.subject == SPLIT or not ends or not ends.isdisjoint(peers)
-    return fault.subject in HINDERING_SUBJECTS and concerns_them
+    return fault.subject in HINDERING_SUBJECTS and fault.subject != word_of("drift") and concerns_them
 
 
 def _hinders(action: Action, peers: Collection[str]) -> bool:

@@ -169,10 +169,10 @@ def committed_first_attempt(run: Recording, retry: Request) -> Request | None:
         return None
     writes = [one for one in own_requests_of(run.recorder).newest if one.kind == "write" and one.end <= retry.start]
     first = next((write for write in reversed(writes) if write.outcome != "offline"), None)
-    command = _text_of(retry.values[0])
-    if first is None or first.outcome != "unknown" or [*map(_text_of, first.values)] != [command]:
+    if first is None or not is_retry_of(retry, first):
         return None
 
+    command = _text_of(retry.values[0])
     rows, key = run.recorder.rows, itemgetter(TIME)
     low, high = bisect_left(rows, first.start, key=key), bisect_right(rows, retry.end, key=key)
     if high - low > MAX_ROWS_BEFORE_RETRY:
@@ -189,6 +189,11 @@ def committed_first_attempt(run: Recording, retry: Request) -> Request | None:
     older = present_of(run.recorder).group.at(first.start)
     between = [logged for index, (_, logged, _) in log.items() if older < index < retry.index]
     return first if command in map(_text_of, between) else None
+
+
+def is_retry_of(retry: Request, first: Request) -> bool:
+    """Whether a request repeats the commands of an earlier one that had an unknown outcome."""
+    return first.outcome == "unknown" and [*map(_text_of, first.values)] == [*map(_text_of, retry.values)]
 
 
 def committed_instead(run: Recording, index: int, time: float) -> Request | None:

@@ -27,7 +27,7 @@ from groupkit.timeline.content.findings.attribution import (
     last_change_for,
     last_repair_for,
 )
-from groupkit.timeline.content.findings.requests import Request, committed_instead, requests_in
+from groupkit.timeline.content.findings.requests import Request, committed_instead, is_retry_of, requests_in
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.headline import requests, service, suits_experiment
 from groupkit.timeline.content.headline.actions import state_texts
@@ -217,7 +217,9 @@ class IncidentResults(Results):
         entries = self._discarded.entries if self._discarded else ()
         for request in self._earlier[-1:]:
             is_quoted = len(entries) == 1 and request.outcome == "lost" and len(request.values) == 1
-            if not is_quoted:
+            if any(is_retry_of(later, request) for later in self._requests):
+                yield self._remark(f"The first attempt, at {request.peer}, had an unknown outcome")
+            elif not is_quoted:
                 yield self._remark(f"Earlier {requests.request_text(self._run, request)}")
 
     def _wait(self) -> Iterator[Result]:
@@ -234,7 +236,8 @@ class IncidentResults(Results):
                 yield result._replace(phrases=result.phrases[-1:], sentence=result.phrases[-1])
 
     def _errors(self) -> Iterator[Result]:
-        if not (self._outcomes or self._anomalies or (self._earlier and not self._has_client)):
+        is_earlier_request = self._earlier and self._found.failed_calls + self._found.unknown_calls == 1
+        if not (self._outcomes or self._anomalies or is_earlier_request):
             yield from (errors._replace(is_routine=bool(self._outages)) for errors in super()._errors())
 
     def _compared_interval(self) -> tuple[float, float] | None:
