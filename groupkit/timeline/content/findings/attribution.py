@@ -74,9 +74,14 @@ def last_change_for(peers: Collection[str], time: float, actions: Sequence[Actio
 def last_repair_for(peers: Collection[str], time: float, actions: Sequence[Action]) -> Blame:
     """Like ``last_change_for``, but ignores the faults that are still in effect at ``time``."""
     named = last_change_for(peers, time, [action for action in actions if action.end <= time + SIMULTANEOUS]).actions
-    # A repair in steps is named together with its fault.
+    # A repair in steps is named together with its fault, and a partial repair together with what remains of the fault.
     repaired = [bar for action in named if action.kind is ActionKind.REPAIR for bar in action.bars]
-    return blame_on([action for action in actions if action in named or any(bar in repaired for bar in action.bars)])
+    ends = {(bar.subject, bar.end) for action in named for bar in action.bars}
+
+    def belongs_to_them(bar: Bar) -> bool:
+        return bar in repaired or (bar.is_partly_healed and (bar.subject, bar.start) in ends)
+
+    return blame_on([action for action in actions if action in named or any(map(belongs_to_them, action.bars))])
 
 
 def last_change(action: Action, until: float) -> float:
