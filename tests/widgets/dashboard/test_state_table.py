@@ -123,6 +123,7 @@ ORDERED_CONTAINERS = {
     "user list": lambda pairs: UserList(map(Account, pairs)),
     "queue": queue_of,
     "random generator": lambda pairs: random.Random(repr(pairs)),
+    "NumPy generator": lambda pairs: np.random.default_rng(list(repr(pairs).encode())),
 }
 
 
@@ -160,7 +161,7 @@ def test_order_has_a_row_only_if_it_differs():
         (SimpleNamespace(grid=np.array([1, 2]), mean=float("nan")), {"grid": "[1, 2] (2)", "mean": "nan"}),
         ({}, {"v": "{}"}),
         (pd.DataFrame({"who": ["ann", "bob"]}, [0, 0]), {"who.0": "ann", "who.0 (no. 2)": "bob"}),
-        (pd.Series([1], [float("nan")]), {"nan": "1"}),
+        (pd.Series([1, 2], [float("nan"), 0.5]), {"nan": "1", "0.5": "2"}),
     ],
     ids=range(11),
 )

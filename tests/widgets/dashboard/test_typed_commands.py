@@ -315,6 +315,11 @@ def test_mistyped_text_is_refused_instead_of_being_read_as_something_else(text, 
         parse(text, hint)
 
 
+def test_declared_type_of_a_whole_command_outranks_the_types_of_examples():
+    _, build = form_of(5, declared=[Decimal])
+    assert fingerprint(build({"command": "7"})) == fingerprint(Decimal(7))
+
+
 def test_none_can_be_typed_if_it_is_the_default():
     note = make_dataclass("Note", [("text", str, None)], frozen=True)
     assert parse("(None)", note) == note(None) and parse("('None')", note) == note("None")
