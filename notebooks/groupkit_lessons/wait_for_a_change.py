@@ -71,7 +71,7 @@ class Lesson(BaseLesson):
             },
             explain={
                 "about 2 s": "A leader steps down after an election timeout without replies from a majority. The "
-                "hollow bar (“believes it leads”) in the plot marks this time. **Your shop would confirm every order "
+                "hollow bar of `c` in the plot marks this time. **Your shop would confirm every order "
                 "during that time.**",
             },
         )
