@@ -4,7 +4,9 @@ The expected limits are the ones that the lessons' folded answers state.
 """
 
 import asyncio
+import base64
 import html
+import io
 import random
 
 import matplotlib.pyplot as plt
@@ -132,6 +134,13 @@ async def test_saved_and_exported_puzzles_have_the_picture_and_the_verdict(is_ba
         assert "→ 4 servers" in output["text/plain"] and "→ 4 servers" in output["text/html"]
 
 
+def test_figure_of_a_puzzle_has_its_size_in_an_export_and_is_not_shown_by_pyplot():
+    plt.close("all")
+    svg = puzzle.draw_svg(lambda ax: ax.plot([1, 2]), figsize=(2, 1))
+    image = plt.imread(io.BytesIO(base64.b64decode(puzzle.exports.as_png(svg))))
+    assert image.shape[:2] == (144, 288) and not plt.get_fignums()  # 96 pixels per inch, enlarged 1.5 times
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("version", [None, pytest.param("6.29.5", marks=pytest.mark.registry)])
 def test_slider_updates_the_verdict_in_a_kernel_without_running_a_cell(version, tmp_path):
@@ -150,6 +159,7 @@ def test_slider_updates_the_verdict_in_a_kernel_without_running_a_cell(version, 
 )
 @virtual
 async def test_lesson_06_finds_the_limit_once_a_value_within_one_step_has_failed(values, limit, displayed, capsys):
+    plt.close("all")
     lesson, detector = what_can_fail.Lesson(), definitions(6)["Detector"]
     for silence in values:
         capsys.readouterr()

@@ -75,6 +75,7 @@ def as_png(svg: str) -> str:
     png = resvg_py.svg_to_bytes(
         svg_string=svg,
         zoom=ZOOM,
+        dpi=96,  # matplotlib states the size of an SVG in points.
         font_files=[str(fonts / name) for name in FONT_FILES],
         sans_serif_family="DejaVu Sans",
         skip_system_fonts=not needs_system_fonts,
