@@ -2,6 +2,7 @@
 
 import enum
 import random
+from collections import Counter
 from dataclasses import dataclass
 from itertools import groupby
 from typing import NamedTuple
@@ -82,14 +83,17 @@ async def test_nested_value_has_a_gap_while_it_is_missing_or_too_large(caplog):
 
 
 @virtual
-async def test_nested_value_of_a_node_can_be_selected():
+async def test_nested_value_of_a_node_can_be_selected(tmp_path):
     class Voter(Node):
         shows = ("votes",)
 
         def on_start(self):
-            self.votes = {1: {"yes": 2}}
+            self.votes = {1: Counter(yes=2)}
 
-    assert list(Cluster(2, node=Voter).timeline.values("votes.1.yes").iloc[-1]) == [2, 2]
+    live = Cluster(2, node=Voter).timeline
+    live.save(tmp_path / "run.jsonl.gz")
+    for timeline in (live, Timeline.load(tmp_path / "run.jsonl.gz")):
+        assert list(timeline.values("votes.1.yes").iloc[-1]) == [2, 2]
 
 
 @virtual
