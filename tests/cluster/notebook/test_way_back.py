@@ -99,12 +99,17 @@ async def test_request_is_found_if_its_peer_never_learned_the_index(notebook):
     follower = next(name for name in "ab" if name != leader)
     assert await write(shop, follower, -2) is None
 
+    shop.isolate(follower)
+    assert await write(shop, follower, 9, seconds=0.1) is not None  # This request has no index either.
+    shop.heal()
+    assert await write(shop, leader, -1) is None
+
     requests = [shop[follower].group.execute(-2)]
     await shop.clock.advance(0.015)
     shop.kill(follower)
     await shop.clock.advance(5)
     assert requests[0].exception() is not None
-    assert await stock_after_going_back(notebook, notebook.bugs[0]) == 1
+    assert await stock_after_going_back(notebook, notebook.bugs[0]) == 0
 
 
 @virtual

@@ -152,7 +152,26 @@ async def test_heartbeats_are_shown_again_after_the_clock_has_run():
     assert len(await captions(wire, until="only heartbeats")) == 6
     assert len(await captions(wire, until="only heartbeats")) == 1
     await cluster.clock.advance(1)
-    assert "a sends a heartbeat to b and c" in await captions(wire, until="only heartbeats")
+    first = await press(wire)
+    assert first["number"] == 1, "the page must start a new series"
+    assert "a sends a heartbeat to b and c" in "".join([first["text"], *await captions(wire, until="only heartbeats")])
+
+
+@virtual
+async def test_first_click_does_not_swallow_the_other_events_of_its_time():
+    cluster = Cluster(5, latency=0.01)
+    await cluster.when().leader_elected()
+    arriving = [message.number for message in cluster.in_flight() if message.arrival == cluster.clock.now]
+    wire = opened(cluster)
+    assert [(await press(wire))["message"]["number"] for _ in arriving] == arriving != []
+
+
+@virtual
+async def test_click_gets_a_response_if_the_cluster_ends_while_it_skips_events():
+    cluster = Cluster(1, node=Silent)
+    wire = opened(cluster)
+    cluster.clock.sleep(5.5).when_done(lambda _: cluster.close())
+    assert "nothing more is scheduled" in (await press(wire))["text"]
 
 
 @pytest.mark.parametrize("options", [{"machine": Counter}, {"node": textbook.Raft}], ids=["built-in", "node"])
@@ -183,6 +202,7 @@ class Pinger(Node):
             self.after(1, self.tick)
 
     def tick(self):
+        self.pings += 1
         self.broadcast("ping", size=7)
 
     def on_ping(self, sender, size):
@@ -197,9 +217,38 @@ class Silent(Node):
 @virtual
 async def test_node_gets_the_cause_and_the_effect_of_each_event():
     assert await captions(opened(Cluster(2, node=Pinger)), until="nothing") == [
-        "a's timer tick expires; a sends ping to b",
+        "a's timer tick expires; a: pings = 1; a sends ping to b",
         "b receives ping(size=7) from a; b: pings = 1",
         "nothing more is scheduled",
+    ]
+
+
+class Beating(Node):
+    """a sends heartbeats to b, which refuses the third, and passes the fifth on to c."""
+
+    def on_start(self):
+        if self.id == "a":
+            self.after(1, self.beat, 1)
+
+    def beat(self, count):
+        self.send("b", "heartbeat", count=count)
+        self.after(1, self.beat, count + 1)
+
+    def on_heartbeat(self, sender, count):
+        self.send("c" if count == 5 else sender, "reply", ok=count != 3)
+
+    def on_reply(self, sender, ok):
+        pass
+
+
+@virtual
+async def test_repeated_heartbeat_is_shown_if_it_is_refused_or_passed_on():
+    said = await captions(opened(Cluster(3, node=Beating)), until="only heartbeats")
+    assert said[3:-1] == [
+        "b receives heartbeat(count=3) from a; b sends reply to a",
+        "a receives reply(ok=False) from b",
+        "b receives heartbeat(count=5) from a; b sends reply to c",
+        "c receives reply(ok=True) from b",
     ]
 
 
@@ -209,12 +258,14 @@ async def test_click_ends_if_nothing_visible_ever_happens():
     assert (step["text"], step["peer"]) == ("200.0000 s: nothing visible happened in 200 events", None)
 
 
+@pytest.mark.parametrize("count", [3, 50])
 @virtual
-async def test_caption_of_a_large_batch_is_short():
+async def test_caption_lists_at_most_three_effects(count):
     cluster = await led()
-    writes = [cluster["a"].group.execute(Counter.Increment(1)) for _ in range(50)]
-    said = await captions(opened(cluster), until="and more")
-    assert said[-1].count("is committed") == 3 and all(write.done() for write in writes)
+    writes = [cluster["a"].group.execute(Counter.Increment(1)) for _ in range(count)]
+    await cluster.clock.advance(0)
+    said = await captions(opened(cluster), until="index 3, term 1")
+    assert said[-1].count("is committed") <= 3 and said[-1].endswith("and more") == (count > 3) and writes[-1].done()
 
 
 @virtual

@@ -51,11 +51,19 @@ def effects_of(rows: Sequence[Row], feed: FeedWriter) -> list[str]:
         if len(sentences) > MAX_EFFECTS:  # A single event can commit thousands of writes.
             break
         line_count = len(feed.as_json())
-        feed.take(row)
+        feed.take(_with_reflexive_reason(row))
         sentences += [text for _, _, _, text, *_ in feed.as_json()[line_count:]]
         if row[KIND] in details and not is_in_feed(row):
             sentences.append(feed_sentence(row))
     return sentences if len(sentences) <= MAX_EFFECTS else [*sentences[:MAX_EFFECTS], "and more"]
+
+
+def _with_reflexive_reason(row: Row) -> Row:
+    """Returns ``row``, changed so that a candidate's refusal says "it voted for itself" rather than its own name."""
+    match row:
+        case (_, "vote", peer, _, _, _, _, ("voted", choice, term)) if choice == peer:
+            return *row[:-1], ("voted", "itself", term)
+    return row
 
 
 def caption(cause: Arrival | str, effects: Sequence[str], sent: Sequence[Sent]) -> str:
