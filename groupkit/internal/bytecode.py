@@ -1,7 +1,10 @@
 """Inspects the bytecode of a user's function to find out what it reads, assigns, imports and returns.
 
-The results are heuristic, so callers may use them to issue warnings but must not reject code because of them. Opcodes
-change between Python versions, so their names are kept in this module rather than in the callers.
+The results are heuristic, so new callers may use them for warnings and advice, but not for a verdict. Some existing
+callers can affect a verdict. For example, ``invariant_reach.py`` decides what an invariant sees of a peer that is
+writing to a slow disk. See "Users' code and its tests" in docs/contributing/design.md.
+
+Opcodes change between Python versions, so their names are kept in this module rather than in the callers.
 """
 
 from __future__ import annotations

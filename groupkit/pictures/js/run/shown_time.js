@@ -2,7 +2,15 @@
 //
 // It stores only what was asked for. The state, and the time that can be drawn, are derived from that and from the
 // rows that the store has, so they are correct whenever an answer of the kernel arrives. Other modules call the
-// transitions, and use `onMove` to hear of them. docs/contributing/design.md has a table of the states.
+// transitions, and use `onMove` to hear of them. These are the states:
+//
+// - present: the ring shows the newest update. Entered by `backToNow`, `reset` (a cell or a fork), or playing to the
+//   end.
+// - loading: the ring shows a cover, or a replay's last image. Entered by choosing a time whose rows are missing, or by
+//   leaving a replay.
+// - rewound: the ring shows the chosen time. Entered by `rewind` (a gesture), `follow` (a link), `assign` (Python),
+//   `mark` (a dashboard's card), or the kernel's answer.
+// - watching: the ring shows a replay. Entered by `watch`.
 //
 // The time *range* of the chart is a separate choice; see framing.js. Times are in virtual seconds, and null is the
 // present.
