@@ -180,6 +180,11 @@ def test_failed_write_is_named_in_the_text_the_html_and_a_pickle_of_a_result(fai
         assert ("(row 0)" in " ".join(text.split())) == is_named
 
 
+def test_failed_append_is_not_named_if_the_read_returned_no_text():
+    text = report(table(("put x 1", "ok"), ("append x b", "fail"), ("get x", 2)))
+    assert text.startswith("Not linearizable") and "logged as failed" not in text
+
+
 def test_report_names_a_failed_write_of_a_jepsen_file_or_a_cluster(tmp_path):
     events = ["0 :invoke :write 3", "0 :fail :write 3", "1 :invoke :read nil", "1 :ok :read 3"]
     (tmp_path / "history.txt").write_text("\n".join(events), encoding="utf-8")

@@ -136,3 +136,21 @@ def test_advice_for_a_table_with_a_title_works(tmp_path, sites, title):
         table, (site_of, places) = random_table(random, sites), random_places(random, sites)
         path.write_text(title + table.to_csv(index_label=["", "site"][seed]), encoding="utf-8")
         assert_follows(table, site_of, eval(advised_code(pd.read_csv(path, **options), places)), places)
+
+
+def test_advice_works_if_the_sites_in_the_first_column_look_like_an_index():
+    frame = pd.DataFrame({"from": [0, 1, 2], "to": [1, 2, 0], "seconds": [0.04, 0.05, 0.06]})
+    places = {"0": ["a"], "1": ["b"], "2": ["c"]}
+    assert checked_latencies(eval(advised_code(frame, places)), places, PEERS).between("a", "c") == (0.06, 0.06)
+
+
+def test_table_with_a_single_column_of_places_gets_no_advice_about_its_layout():
+    frame = pd.DataFrame({"site": ["east", "west"], "seconds": [0.04, 0.05]})
+    with pytest.raises(ValueError, match="must appear exactly once in both") as refusal:
+        checked_latencies(frame, {"east": ["a"], "west": ["b"]}, PEERS)
+    assert not hasattr(refusal.value, "__notes__")
+
+
+def test_integers_in_the_key_of_a_dict_are_refused_unless_they_are_places():
+    with pytest.raises(TypeError, match=r"each key of latency must be a pair .* not \(0, 5\)"):
+        checked_latencies({(0, 5): 0.04}, {"0": ["a"], "1": ["b"]}, PEERS)
