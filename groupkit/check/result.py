@@ -142,7 +142,7 @@ class LinearizabilityResult:
         findings = self._findings
         state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
         if findings.failed_write:
-            state["_failed_write"] = findings.failed_write
+            state["failed_write"] = findings.failed_write
         is_built_in = type(findings.model) in (RegisterModel, KeyValueModel, CounterModel)
         if is_built_in and not any(map(callable, vars(findings.model).values())):
             state["_model"] = findings.model
@@ -165,7 +165,7 @@ class LinearizabilityResult:
         fields = dict(state)
         # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
         expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
-        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, fields.pop("_failed_write", "")))
+        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, fields.pop("failed_write", "")))
         vars(self).update(fields)
 
     @property
