@@ -209,3 +209,8 @@ def test_large_state_lists_differences_then_changes_then_the_newest_keys():
     table = table_of(after, {"v": {**after["v"], 3: 1}}, recent=changed_paths(before, after, [("v", 9), ("v", "gone")]))
     assert [row["name"] for row in table["rows"][:4]] == ["3", "7", "9", "499"]
     assert len(table["rows"]) == 60 and table["more"] and not table_of({"v": dict.fromkeys(range(60))})["more"]
+
+
+def test_fields_repeat_the_name_of_their_attribute_only_if_there_are_several_attributes():
+    assert list(rows_of({"stock": {"pen": 5}})) == ["pen"]
+    assert list(rows_of({"stock": {"pen": 5}, "sold": 1})) == ["stock.pen", "sold"]
