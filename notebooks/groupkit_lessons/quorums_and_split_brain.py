@@ -9,6 +9,7 @@ from typing import Any
 from groupkit import (
     Cluster,
     Node,
+    NodeFailed,
     OutcomeUnknown,
 )
 from groupkit_lessons.base import BaseLesson, listed, show_figures
@@ -154,26 +155,31 @@ def put_hint(cluster: Cluster, copy: Copy) -> str:
     return "on_stored needs replies from two servers, and only counts those whose key is self.key"
 
 
-async def fields_of_puts(node: Any) -> list[set[str]]:
-    """Returns the names of the fields in each "put" that a read sends, whether or not ``on_put`` accepts them."""
-    received: list[set[str]] = []
+async def missing_fields(node: Any) -> list[str]:
+    """Returns the fields that ``on_put`` needs, but that a read leaves out of its "put"."""
+    missing: set[str] = set()
 
     class Tolerant(node):  # type: ignore[misc]
-        def on_put(self, sender: str, **fields: Any) -> None:
-            received.append(set(fields))
+        def on_put(self, sender: str, key: Any = ..., copy: Any = ..., **others: Any) -> None:
+            missing.update(name for name, value in {"key": key, "copy": copy}.items() if value is ...)
 
     Tolerant.__name__ = node.__name__  # so that errors name your class
     async with Cluster(3, node=Tolerant, seed=1, pace=inf) as cluster:
         cluster["b"].request(READ)
         await cluster.clock.advance(1)
-    return received
+    return sorted(missing)
 
 
 async def judge_read(node: Any) -> str:
-    for fields in await fields_of_puts(node):
-        if missing := sorted({"key", "copy"} - fields):
+    try:
+        return await try_reads(node)
+    except NodeFailed:  # For a missing field, the error blames methods that the student has not written.
+        if missing := await missing_fields(node):
             return f'Not yet: finish_read sends a "put" without {listed(missing)}.\nPass key= and copy=, as on_got does'
+        raise
 
+
+async def try_reads(node: Any) -> str:
     class Writer(Node):
         def on_client_request(self, request: Any, copies: Mapping[str, Copy]) -> None:
             for server, copy in copies.items():

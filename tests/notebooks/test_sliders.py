@@ -155,7 +155,14 @@ def test_slider_updates_the_verdict_in_a_kernel_without_running_a_cell(version, 
 
 @pytest.mark.parametrize(
     "values, limit",
-    [((1.75, 2.25), 2.25), ((2.25, 1.75), 2.25), ((2, 2.25), 2.25), ((1.25, 2.25), None), ((1.75, 2.25, 4.75), None)],
+    [
+        ((1.75, 2.25), 2.25),
+        ((2.25, 1.75), 2.25),
+        ((2, 2.25), 2.25),
+        ((1.25, 2.25), None),
+        ((2.25, 2.75), None),
+        ((1.75, 2.25, 4.75), None),
+    ],
 )
 @virtual
 async def test_lesson_06_finds_the_limit_once_a_value_within_one_step_has_failed(values, limit, displayed, capsys):
