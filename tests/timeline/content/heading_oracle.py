@@ -310,7 +310,7 @@ class Causes(Checks):
                 if not outage.open and words.get(outage.reason, "?") not in match[1]:
                     yield f"false cause “{match[1]}”; it is “{outage.why}”"
         for why in re.findall(r"began when (.*?)\.(?: |$)", self.text):
-            if not any(outage.why == why for outage in self.outages):
+            if not any(self.is_cause_of(why, outage) for outage in self.outages):
                 yield f"no outage began when {why}"
 
 

@@ -12,6 +12,7 @@ from groupkit.timeline.content.bands import bands_of
 from groupkit.timeline.content.headline import SAFE, headline_of, summary_of
 from tests.helpers import virtual
 from tests.seeds import seeds
+from tests.timeline.content.heading_scenarios import Highest
 from tests.timeline.headline_ledger import ignore
 
 pytestmark = pytest.mark.further
@@ -96,11 +97,13 @@ WHOLE_RUNS = {
     "kill e; write; 1; restart e; set_latency 0.02; 3": "Peer e down for 1 s: e caught up on 1 entry / *",
     "kill a; read; 1": "Peer a killed: 1 request failed",
     "isolate e; write; 3; kill a b; 3": "Peer e isolated, then peers a and b killed: outage * / 1 write was committed.",
+    "set_loss 1 e; write; 3; recover; 5": "100 % packet loss at e for 3 s: e caught up on 1 entry / *",
     "batch; 1": "3 writes committed / *",
     ROLLING_RESTART: "All 5 peers restarted in turn: an outage of # s when leader d was killed",
 }
 # The window begins at 20 s.
 WINDOWS = {
+    "kill a; 12; restart a; kill d; 5": "Leader d killed: * / Also: peer a restarted.",
     "10; kill d; 5": "Leader d killed: ? elected after an outage of # s",
     "kill a; 12; kill d; 5": "Leader d killed with peer a down: ? elected after an outage of # s",
     "isolate d; write; 5; heal; 7; write; 2": "1 write committed",
@@ -292,6 +295,19 @@ async def test_count_of_writes_leaves_out_the_entries_of_raft_itself(is_loaded, 
         timeline = Timeline.load(tmp_path / "run.json")
     assert {"BLANK", "Voters"} < {command.partition("(")[0] for command in timeline.entries().command}
     assert present_of(timeline.recorder).writes_between(9, 19) == 3
+
+
+@pytest.mark.parametrize("protocol", [{"node": Highest}, {"machine": Counter}])
+@virtual
+async def test_summary_says_when_the_values_agree_again_only_if_the_protocol_has_no_leader(protocol):
+    cluster, is_leaderless = Cluster(5, seed=11, **protocol), "node" in protocol
+    await cluster.clock.advance(5)
+    cluster.isolate("a")
+    await (cluster["b"].request(7) if is_leaderless else cluster["b"].group.execute(ADD))
+    await cluster.clock.advance(3)
+    cluster.heal()
+    await cluster.clock.advance(9)
+    assert ("the running peers agree again" in summary_of(cluster.timeline).cause) == is_leaderless
 
 
 @virtual
