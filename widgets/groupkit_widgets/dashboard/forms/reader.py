@@ -15,6 +15,7 @@ from functools import cache
 from types import NoneType
 from typing import Any, Final, get_origin
 
+from groupkit import GroupkitError
 from groupkit.plain import class_name, short_str
 from groupkit.plain.equality import same_value
 from groupkit_widgets.dashboard.forms import hints
@@ -28,7 +29,7 @@ DIGITS: Final = r"[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)"  # Without a hint,
 STANDARD_CLASSES: Final = (*SCALARS, *BRACKETS, bool, NoneType)
 
 
-class Ambiguous(ValueError):
+class Ambiguous(GroupkitError, ValueError):
     """A ``text`` could mean any of several ``values`` of ``hint``."""
 
     def __init__(self, text: Text, hint: Any, values: Sequence[Any]) -> None:
