@@ -29,7 +29,7 @@ def test_selector_of_a_saved_page_switches_the_curve_by_mouse_and_by_keyboard(pa
     expect(selector.locator("option:checked")).to_have_text("Commits")
 
     chart.press("End")
-    offer = page.get_by_role("button", name="or value")
+    offer = page.get_by_role("button", name="Plot “value”")
     offer.click()
     expect(offer).to_be_hidden()
     chart.click()
