@@ -92,6 +92,10 @@ class Checks:
         self.outages, self.waits = (
             [one for one in rows if self.overlaps(one)] for rows in (tables.outages, tables.waits)
         )
+        # After the actions of a live heading, a total includes only the outages that began in its period.
+        self.counted_outages = [
+            one for one in self.outages if self.has(one.start) or not (self.is_live and ": " in title)
+        ]
         self.new_faults = [fault for fault in tables.faults if self.has(fault.time)]
         self.crashed = {fault.peer for fault in self.new_faults if kind_of(fault) == "crash"}
 
@@ -178,7 +182,7 @@ class Causes(Checks):
     def reported_by(self, effect):
         """Returns the outages or waits that an effect reports. Each item lists the rows that one of them may be."""
         if re.search(r"\d+ outages", effect):
-            return [[outage] for outage in self.outages if outage.reason != "transfer"] or [self.outages]
+            return [[outage] for outage in self.counted_outages if outage.reason != "transfer"] or [self.outages]
         if match := re.search(f"(?:stuck|failing) for ({LENGTH})", effect):
             return [[wait for wait in self.waits if fits(match[1], wait.duration)]]
         if match := re.search(f"(?:outage of|outage for|elected after|ended after) ({LENGTH})", effect):
@@ -199,7 +203,7 @@ class Causes(Checks):
         """Returns whether the cause that an effect names is true, or None if it names none."""
         if match := re.search(r" (?:when|since|because) (.*)", effect):
             return any(self.is_cause_of(match[1], period) for period in periods)
-        if match := re.match(r"(.*) crashed; ", effect):
+        if match := re.match(r"(.*) crashed; ", effect) or re.match(r"(?:a )?write .*?stopped (.*?); ", effect):
             return peers_in(match[1]) <= self.crashed and any("crashed" in period.why for period in periods)
         if "a higher term deposed" in effect:
             return any(period.reason == "later_term" for period in periods)
@@ -327,7 +331,8 @@ class Numbers(Checks):
             yield f"there was an outage: {real[0].why}"
 
         # A short transfer in which no write failed is documented not to count.
-        sure, possible = ([one.duration for one in rows if not one.open] for rows in (real, self.outages))
+        ended = [one for one in self.counted_outages if not one.open]
+        sure, possible = [one.duration for one in ended if one in real], [one.duration for one in ended]
         for count, number, unit in re.findall(r"(\d+|Two|Three|Four) outages, ([\d.]+) (m?s)", self.text):
             count = {"Two": 2, "Three": 3, "Four": 4}.get(count) or int(count)
             seconds = float(number) / (1000 if unit == "ms" else 1)
@@ -408,7 +413,8 @@ class Numbers(Checks):
         for name in re.findall(r"Peer ([a-e]) stopped by itself", self.text):
             if name not in self.crashed:
                 yield f"{name} did not stop"
-        if "stops each new leader" in self.text and not any("Typo" in one.command for one in self.tables.entries):
+        has_typo = any("Typo" in one.command for one in self.tables.entries)
+        if re.search("stops each new leader|write .*stopped", self.text) and not has_typo:
             yield "no entry stops a leader"
 
     def check_lost_writes(self):

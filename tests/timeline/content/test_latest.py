@@ -132,6 +132,11 @@ HEADLINES = {
     "client d | kill a; read a": "Follower a killed: read “Value” at a failed / Reason: a is down.",
     "client d | kill a | freeze b; read a": "Follower b frozen: b fell behind* / Read “Value” at a failed. *",
     "kill a | freeze b; write a": "Follower b frozen: write “+1” at a failed because a was down / *",
+    "kill a b d | restart a b d; 4; kill a b d; 1; restart a b d": "* / An earlier outage ended after # s.*",
+    "split ab; isolate e; isolate c | heal; 5; isolate e": (
+        "Faults repaired, then leader e isolated: ? elected after an outage of # s / An earlier outage ended after # s."
+    ),
+    f"client a | {ROLLING_RESTART}": "All 5 peers restarted in turn: * / Client failing for * because a was down.*",
     "kill e | write d | restart e; 1; freeze a": "Peer e restarted, then follower a frozen: no * / Peer e caught*",
 }
 WITHOUT_SAFEGUARDS = {
@@ -190,14 +195,25 @@ async def test_several_lost_writes_are_counted_instead_of_quoted():
 
 @pytest.mark.parametrize(
     ("script", "opening"),
-    [("write a", "Write “+1” at a: "), ("write a | recover", "Peers * restarted: ")],
+    [
+        ("write a", "Write “+1” at a: * crashed; no majority"),
+        ("write a | recover", "Peers * restarted: a write stopped *; no majority"),
+        ("kill d; 3; write b", "Leader d killed: write “+1” at b stopped ? and ?; no majority with peer d down"),
+    ],
 )
 @virtual
 async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outage(script, opening):
     headline = await last_headline(script, machine=Faulty)
     reason = "The same log entry stops each new leader: its machine raised KeyError('typo')."
-    assert_reads(headline, f"{opening}* crashed; no majority, outage for * so far / {reason}")
+    assert_reads(headline, f"{opening}, outage for * so far / {reason}")
+    assert all("write" in text.lower() for text in headline["texts"])
     assert headline["red"].startswith("outage for") and all(headline["red"] in text for text in headline["texts"])
+
+
+@pytest.mark.parametrize("script", ["kill d; 3; write b; write a", "write a | recover; write e"])
+@virtual
+async def test_write_that_stopped_peers_is_not_quoted_if_it_may_have_been_another(script):
+    assert_reads(await last_headline(script, machine=Faulty), "*: a write stopped * / * raised KeyError('typo').")
 
 
 @pytest.mark.parametrize(

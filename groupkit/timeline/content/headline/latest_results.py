@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import Final
 
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.analysis.outages import Outage
-from groupkit.timeline.content.findings import Findings, Window, mechanisms, results
+from groupkit.timeline.content.findings import Findings, Window, findings_of, mechanisms, results
 from groupkit.timeline.content.findings.actions import ActionKind, Experiment, as_states
 from groupkit.timeline.content.findings.attribution import (
     SIMULTANEOUS,
@@ -33,7 +34,7 @@ from groupkit.timeline.content.headline import requests, service, suits_experime
 from groupkit.timeline.content.headline.actions import state_texts
 from groupkit.timeline.content.headline.experiment import MAX_FACTS
 from groupkit.timeline.content.headline.latest_actions import are_all_named
-from groupkit.timeline.content.headline.result import Result, about_peers, cause_texts
+from groupkit.timeline.content.headline.result import Result, about_peers, because_of, cause_texts
 from groupkit.timeline.content.headline.results import Results
 from groupkit.timeline.content.headline.text import LABEL_LENGTHS
 from groupkit.timeline.content.ranking import worst_of
@@ -55,6 +56,9 @@ class IncidentResults(Results):
         self._elects_leaders = suits_experiment(window, found, worst_of(found))
         self._old_leader, self._leader = (mechanisms.leader_at(run, time) for time in (window.start, window.end))
         self._discarded = results.discards(window)
+        # An outage that began before the incident is not added to the incident's own outages.
+        has_older_outage = len(self._outages) > 1 and self._outages[0].start < window.start
+        self._older_outage = self._outages.pop(0) if has_older_outage else None
 
         in_progress = requests_in(window)
         self._made = [request for request in in_progress if request.start >= window.start]
@@ -111,6 +115,24 @@ class IncidentResults(Results):
         writes = [one for one in self._requests if one.kind != "read" and one.start <= stop.start <= one.end]
         return writes[0] if len(writes) == 1 else None
 
+    def _stopped_texts(self) -> list[str]:
+        """Names a write as the cause, since "d killed: b crashed" would blame the action."""
+        peers = self._experiment.stopped
+        if not self._actions or peers != mechanisms.stopped_by_their_machines(self._window):
+            return super()._stopped_texts()
+        so_far = requests_in(self._window._replace(start=self._run.start))
+        suspects = [one for one in so_far if one.kind == "write" and one.outcome != "committed"]
+        if not (suspects or mechanisms.stops_each_leader(self._window)):  # A machine can also fail to restore itself.
+            return super()._stopped_texts()
+
+        # A write is quoted only if no other one, not even of an earlier incident, can have raised the exception.
+        names = ["a write"]
+        has_clients = self._attempts.clients_between(self._run.start, self._window.end)
+        write = self._write_that_stopped_peers()
+        if write and [one.start for one in suspects] == [write.start] and not has_clients:
+            names.insert(0, requests.request_name(write))
+        return [f"{name} stopped {named_peers(peers)}" for name in names]
+
     # -- outages and leaders
 
     def _outage(self) -> Iterator[Result]:
@@ -124,7 +146,8 @@ class IncidentResults(Results):
 
     def _outage_of_other_protocol(self) -> Iterator[Result]:
         """Uses the words of a summary, which claim no more than is known about a user's protocol."""
-        lasting, past = self._found.lasting_outage, self._found.past_outages
+        found = findings_of(self._window._replace(start=self._outages[0].start)) if self._older_outage else self._found
+        lasting, past = found.lasting_outage, found.past_outages
         summary = service.lasting_outage(lasting, True) if lasting else past and service.past_outages(past, True)
         if summary and self._outages:
             outages = self._outages[-1:] if lasting else self._outages
@@ -147,12 +170,12 @@ class IncidentResults(Results):
         others = as_states([bar for bar in faults if bar not in stated])
 
         lack = f"{'still ' * is_older}no majority"
-        lead = f"{self._stopped_text}; {lack}" if stopped else lack
+        leads = [f"{stops}; {lack}" for stops in self._stopped_texts()] if stopped else [lack]
         if others:
             causes = [state_texts(self._run, [one._replace(role=role) for one in others]) for role in ("peer", "")]
-            explained = [f"{lead} with {listed(cause)}, {result.alarm}" for cause in causes]
+            explained = [f"{lead} with {listed(cause)}, {result.alarm}" for lead, cause in product(leads, causes)]
         else:  # If there are no faults at all, peers have left.
-            explained = [f"{lead}, {result.alarm}"] if faults else list(result.explained)
+            explained = [f"{lead}, {result.alarm}" for lead in leads] if faults else list(result.explained)
         return result._replace(phrases=[f"{lack}, {result.alarm}"], explained=explained, whole_cause=faults)
 
     def _several_outages(self) -> Result:
@@ -233,7 +256,10 @@ class IncidentResults(Results):
             if wait.start < since and wait.end >= self._window.end:
                 yield self._remark(result.sentence)
             elif wait.start >= since and not self._is_part_of_failover(wait):
-                yield result._replace(phrases=result.phrases[-1:], sentence=result.phrases[-1])
+                # The sentence names the cause, which distinguishes this wait from one during an outage.
+                phrases = result.phrases[-1:]
+                explained = because_of(phrases, [wait]) if result.explained else phrases
+                yield result._replace(phrases=phrases, sentence=explained[0])
 
     def _errors(self) -> Iterator[Result]:
         is_earlier_request = self._earlier and self._found.failed_calls + self._found.unknown_calls == 1
@@ -299,6 +325,9 @@ class IncidentResults(Results):
             yield result._replace(phrases=self._with_same_leader(result.phrases), is_routine=is_older)
 
     def _background(self) -> Iterator[Result]:
+        if self._older_outage:
+            length = service.outage_length(self._older_outage, is_live=True)
+            yield self._remark(f"An earlier outage ended after {length}")
         yield from self._earlier_request()
         yield from self._minority_leaders()
         yield from self._agreement()
