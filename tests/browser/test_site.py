@@ -71,7 +71,7 @@ def check_pages(site):
     quickstart = (site / "docs" / "quickstart.html").read_text(encoding="utf-8")
     assert "reference/groups.html#groupkit.Group.execute" in quickstart
     gallery = (site / "docs" / "gallery.html").read_text(encoding="utf-8")
-    assert gallery.count("image-reference") == gallery.count('src="../_images/') > 0
+    assert gallery.count('href="../_images/') == gallery.count('src="../_images/') > 0
     for path in site.rglob("*.html"):
         loaded = re.findall(r'<(?:script|link|img)[^>]+(?:src|href)="(https?:[^"]+)', path.read_text(encoding="utf-8"))
         assert not loaded, f"{path.name} loads {loaded} from elsewhere"
