@@ -34,7 +34,7 @@ def value_named(values: Values, name: str) -> Any:
 
 
 def matches(container: Any, name: str) -> Iterator[Any]:
-    """Yields the values inside ``container`` that have this name. One that was too large to record stands for them."""
+    """Yields the values inside ``container`` that have this name, or ``TOO_LARGE`` if they were not recorded."""
     if container == TOO_LARGE:
         yield container
     for key, part in _parts(container):
