@@ -18,7 +18,6 @@ const FLOORS = [
   ["run"],
   ["parts"],
   ["card", "chart", "ring", "logs", "feed", "spacetime"],
-  ["tall"],
   ["frame"],
   ["replay"],
 ];

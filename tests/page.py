@@ -79,7 +79,7 @@ class Page:
     - ``chart``, as (start, end, width of the axis, height, is zoomed), gives the ``shapes``, ``lanes`` and
       ``curve_height`` of the dashboard's chart.
     - ``has_state_tab`` gives the ring's captions in a dashboard, rather than in a ring on its own.
-    - ``tall``, as (start, end, width, start of a crowded run, is zoomed), gives the shapes of ``commit_plot`` and
+    - ``plots``, as (start, end, width, start of a crowded run, is zoomed), gives the shapes of ``commit_plot`` and
       ``leadership``, and the ``rows`` of the latter.
     - ``logs``, a list of (struck ranges, widths, focus), gives the columns of the logs.
     - ``labelled``, a list of peers, gives their logs with the labels of the cells.

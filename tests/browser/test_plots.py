@@ -17,7 +17,7 @@ cluster.clock.pause()
 cluster.client(every=0.25)
 await cluster.clock.advance(5)
 """
-CHART = ".gk-tall > .gk-chart"
+CHART = ".gk-standalone > .gk-chart"
 
 
 def test_leadership_widget_follows_the_cluster_and_has_a_tooltip_and_an_accessible_description(notebook):

@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline";
 import { ageText, redPartOf } from "../../groupkit/pictures/js/chart/period_words.js";
-import { adviceText } from "../../groupkit/pictures/js/tall/timeline_panel.js";
+import { adviceText } from "../../groupkit/pictures/js/chart/timeline_panel.js";
 
 const FUNCTIONS = { adviceText, ageText, redPartOf };
 

@@ -2,8 +2,8 @@
 // It answers with what it has sent and what it shows. tests/widgets/dashboard/test_timeline_page.py runs it.
 
 import { createInterface } from "node:readline";
-import { contentOf } from "../../groupkit/pictures/js/chart/chart.js";
-import { indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
+import { contentOf } from "../../groupkit/pictures/js/chart/panel.js";
+import { indexAt } from "../../groupkit/pictures/js/chart/geometry.js";
 import { SharedView } from "../../groupkit/pictures/js/run/shared_view.js";
 import { Store } from "../../groupkit/pictures/js/run/store.js";
 import { PeriodHeading } from "../../groupkit/pictures/js/chart/period_heading.js";

@@ -96,7 +96,7 @@ def test_surviving_history_is_drawn_solid_and_lost_histories_are_dashed(kind, se
 
 TOOLTIPS = """
 import { readFileSync } from "node:fs";
-import { describeCommit } from "$JS/chart/chart.js";
+import { describeCommit } from "$JS/chart/panel.js";
 import { Store } from "$JS/run/store.js";
 const [frame, times] = JSON.parse(readFileSync(0));
 const store = new Store({ on() {}, send() {} });

@@ -3,7 +3,7 @@
 import { h, setData } from "../../groupkit/pictures/js/base/drawing.js";
 import { CardPanel } from "../../groupkit/pictures/js/card/card_panel.js";
 
-/** @import {ChartPanel} from "../../groupkit/pictures/js/chart/chart.js" */
+/** @import {ChartPanel} from "../../groupkit/pictures/js/chart/panel.js" */
 /** @import {Rewinding} from "./rewinding.js" */
 
 const MIN_VISIBLE_SHARE = 0.5; // If less of the pane is on the screen, a plot shows the card itself.

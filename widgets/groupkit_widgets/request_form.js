@@ -3,6 +3,7 @@
 
 import { h, setAttribute } from "../../groupkit/pictures/js/base/drawing.js";
 
+/** @import {Store} from "../../groupkit/pictures/js/run/store.js" */
 /** @typedef {{name: string, value: string, placeholder: string, description: string, choices: string[], suggestions: string[]}} Field */
 /** @typedef {{key: string, title: string, fields: Field[]}} Template */
 /** @typedef {{request?: string, state: string, text: string}} Line a line of text below the fields */
@@ -12,7 +13,7 @@ const MODE_NAMES = { write: "Write", strong: "Strong read", weak: "Weak read" };
 
 export class RequestForm {
   /**
-   * @param {any} store
+   * @param {Store} store
    * @param {() => void} requestDraw
    */
   constructor(store, requestDraw) {

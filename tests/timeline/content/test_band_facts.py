@@ -137,7 +137,7 @@ async def test_instant_restart_of_several_peers_is_shown_in_their_shared_role_ro
         frame = FrameWriter(cluster, says=False, messages=False, roles=True).full(cluster)
         rows = rows_of(roles_of(cluster.recorder).since(0), 0, frame["t"], 2.0)
 
-    for live, saved in zip(Page({**frame, "tall": [0, frame["t"], 800]}).rows, rows, strict=True):
+    for live, saved in zip(Page({**frame, "plots": [0, frame["t"], 800]}).rows, rows, strict=True):
         assert [(one["start"], one["cause"]) for one in live["spells"]] == [
             (one.start, one.cause) for one in saved.spells
         ]

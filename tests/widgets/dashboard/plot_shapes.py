@@ -15,8 +15,8 @@ def new_writer(cluster):
 
 
 def page_of(cluster, start=0, width=800, overview=None, is_zoomed=False, **more):
-    tall = [start, cluster.clock.now, width, overview, is_zoomed]
-    return Page({**new_writer(cluster).full(cluster), "tall": tall, **more})
+    plots = [start, cluster.clock.now, width, overview, is_zoomed]
+    return Page({**new_writer(cluster).full(cluster), "plots": plots, **more})
 
 
 def texts_of(shapes):

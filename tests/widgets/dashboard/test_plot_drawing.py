@@ -18,7 +18,7 @@ pytestmark = pytest.mark.further
 
 
 def drawn(frame, start=0, end=None, width=900):
-    return Page({**frame, "tall": [start, end or frame["t"], width, None, end is not None]})
+    return Page({**frame, "plots": [start, end or frame["t"], width, None, end is not None]})
 
 
 def follower_of(cluster):
@@ -84,7 +84,7 @@ def test_commit_total_states_its_time_if_the_plot_does_not_show_the_present():
     assert {str(then), "by 8.00 s"} <= set(texts_of(drawn(frame, 4, 8, 900).commit_plot))
     assert str(now) in texts_of(drawn(frame, 4, 12, 500).commit_plot)
 
-    rewound = Page({**frame, "tall": [4, 10, 900, None, True, {"show": "both", "height": 350, "shownTime": 8}]})
+    rewound = Page({**frame, "plots": [4, 10, 900, None, True, {"show": "both", "height": 350, "shownTime": 8}]})
     assert f"{then} committed by 8.00 s" in texts_of(rewound.combined["shapes"])
 
 

@@ -14,7 +14,7 @@ from tests.widgets.dashboard.plot_pages import busy_cluster, open_pages, settle
 
 DRAGS = """
 import { Scale } from "$JS/base/shapes.js";
-import { TimelinePanel } from "$JS/tall/timeline_panel.js";
+import { TimelinePanel } from "$JS/chart/timeline_panel.js";
 
 const [time, chosen] = [new Scale(0, 20, 0, 1000), []];
 const canvas = { getBoundingClientRect: () => ({ left: 0, top: 0 }) };

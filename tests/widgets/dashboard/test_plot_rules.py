@@ -39,7 +39,7 @@ def two_faults():
 
 def chart_of(frame, start=0, end=END, width=490, **options):
     return Page(
-        {**frame, "tall": [start, end, width, None, False, {"show": "both", "height": 350, **options}]}
+        {**frame, "plots": [start, end, width, None, False, {"show": "both", "height": 350, **options}]}
     ).combined
 
 

@@ -89,7 +89,7 @@ def test_leadership_rows_agree_with_the_live_cluster_and_the_static_image(seed):
 
             await cluster.clock.advance(1)
             now = cluster.clock.now
-            page.take({**writer.delta(cluster), "tall": [0, now, draw.choice([400, 800])]})
+            page.take({**writer.delta(cluster), "plots": [0, now, draw.choice([400, 800])]})
             assert page.rows == page_of(cluster).rows, "a page that opens later has the same"
             check_labels(page.leadership)
             check_labels(page.commit_plot)
@@ -242,7 +242,7 @@ def test_each_fault_is_labelled_and_keeps_its_lane_while_the_commit_plot_scrolls
 
             heights = {peer: set() for peer in starts}
             for low in range(16, 32, 3):
-                shapes = Page({**new_writer(cluster).full(cluster), "tall": [low, low + 20, 800]}).commit_plot
+                shapes = Page({**new_writer(cluster).full(cluster), "plots": [low, low + 20, 800]}).commit_plot
                 check_labels(shapes)
                 for peer in (peer for peer, start in starts.items() if low <= start < low + 16):
                     (y,) = (shape["y"] for shape in shapes if shape.get("text", "").endswith(f"{peer} down"))

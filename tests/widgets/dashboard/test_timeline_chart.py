@@ -28,7 +28,7 @@ WIDTH, HEIGHT = 499, 350  # The space for the chart on a laptop, beside the pane
 
 def drawn(frame, start=0, end=None, width=WIDTH, overview=None, show="both", height=HEIGHT):
     options = {"show": show, "height": height}
-    return Page({**frame, "tall": [start, end or frame["t"], width, overview, end is not None, options]})
+    return Page({**frame, "plots": [start, end or frame["t"], width, overview, end is not None, options]})
 
 
 @cache
@@ -117,7 +117,7 @@ def test_timeline_chart_has_the_requested_height_and_grows_only_if_that_is_too_s
 def test_timeline_chart_keeps_its_axis_in_place_when_lanes_and_symbols_leave_the_window():
     page = drawn(failover())
     before = page.combined
-    page.take({**failover(), "tall": [28, 30, WIDTH, None, True, {"show": "both", "height": HEIGHT}]})
+    page.take({**failover(), "plots": [28, 30, WIDTH, None, True, {"show": "both", "height": HEIGHT}]})
     assert (page.combined["bottom"], page.combined["axis"]) == (before["bottom"], before["axis"])
     assert drawn(failover(), 28, 30).combined["bottom"] > before["bottom"], "a new chart has fewer lanes"
 

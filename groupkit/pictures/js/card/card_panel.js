@@ -9,7 +9,7 @@ import { copyText } from "../base/clipboard.js";
 import { formatTime, h, setAttribute, setData, setText } from "../base/drawing.js";
 import { faultRow, noteRow, percentAt, phaseBars, stepParts, textNodes } from "./card_parts.js";
 
-/** @import {Band} from "../chart/chart_layout.js" */
+/** @import {Band} from "../chart/geometry.js" */
 /** @import {Card, OpenCard} from "./open_card.js" */
 
 /**

@@ -3,7 +3,7 @@
 
 import { pill } from "../base/shapes.js";
 
-/** @import {View} from "./chart_view.js" */
+/** @import {View} from "./view.js" */
 /** @import {Shape} from "../base/shapes.js" */
 
 export const HEADING_MARK_TEXT = "The blue band marks the period that the heading describes";

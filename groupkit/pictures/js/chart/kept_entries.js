@@ -3,9 +3,9 @@
 // A peer's commit index drops to 0 when it restarts. It normally still has its entries, and only has to learn again
 // that they are committed. A drop therefore counts only as far as that peer may really have lost entries.
 
-import { indexAt } from "./chart_layout.js";
+import { indexAt } from "./geometry.js";
 
-/** @import {Commits, Content, Steps} from "./chart_layout.js" */
+/** @import {Commits, Content, Steps} from "./geometry.js" */
 /** @typedef {{start: number, end: number, kept: number}} Loss A period that only the first `kept` entries surely survive. */
 
 const LOSSY_DISKS = new Set(["fault", "unsynced disk"]); // A mark with the subject "fault" is a restart with a wipe.

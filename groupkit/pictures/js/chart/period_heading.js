@@ -2,7 +2,7 @@
 // groupkit/timeline/content/headline/. The headline of an incident arrives with the updates.
 // For any other period, such as a zoom, the page has to ask. Times are in virtual seconds.
 
-/** @import {Band} from "./chart_layout.js" */
+/** @import {Band} from "./geometry.js" */
 /** @import {Headline, Period} from "../run/periods.js" */
 /** @import {Store} from "../run/store.js" */
 /**

@@ -4,7 +4,7 @@
 import { lengthOf } from "../base/shapes.js";
 import { contains } from "../run/periods.js";
 
-/** @import {Band, Bar, Content} from "./chart_layout.js" */
+/** @import {Band, Bar, Content} from "./geometry.js" */
 /** @import {Incident, Period} from "../run/periods.js" */
 
 /** @type {(seconds: number, hasEnded: boolean) => string} Returns a text such as "3 min ago". */

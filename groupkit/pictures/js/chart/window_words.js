@@ -3,7 +3,7 @@
 
 import { plural } from "../base/drawing.js";
 
-/** @import {Band, Content} from "./chart_layout.js" */
+/** @import {Band, Content} from "./geometry.js" */
 /** @typedef {{low: number, high: number}} Stretch */
 
 /** @type {(period: {start: number, end: number}, stretch: Stretch) => number} */
