@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from groupkit.history.operation import Operation
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.internal.wording import counted
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def headline(result: LinearizabilityResult, budget_option: str = "budget=") -> s
         )
     if result.linearizable:
         return f"Linearizable: {checked}."
-    where = f" at key {short_repr(result.key)}" if result.keyed else ""
+    where = f" at key {brief_repr(result.key)}" if result.keyed else ""
     return f"Not linearizable{where}: {checked}."
 
 
@@ -62,13 +62,13 @@ def _reasons(result: LinearizabilityResult) -> list[str]:
     else:
         lines.append("A shorter prefix may fail, too; the search for it took too long.")
     if failure.states:
-        states = "; ".join(short_repr(state) for state in failure.states)
+        states = "; ".join(brief_repr(state) for state in failure.states)
         every = "every order" if failure.all_states else "some order"
         leads = "leads to the state" if len(failure.states) == 1 else "leads to one of these states:"
         lines.append(f"By then {every} of the others {leads} {states}.")
     if result.undecided:
         lines.append(f"Not everything was searched up to that time{undecided_keys(result)}.")
-    for value in map(short_repr, result.other_start):
+    for value in map(brief_repr, result.other_start):
         lines.append(start_hint(result, f"{result.model}({value})"))
     return lines
 
@@ -79,7 +79,7 @@ def start_hint(result: LinearizabilityResult, way: str) -> str:
     ``way`` is the code or the command-line option that sets this value.
     """
     (value,) = result.other_start
-    text = f"If the value was {short_repr(value)} before the history began, check with {way}."
+    text = f"If the value was {brief_repr(value)} before the history began, check with {way}."
     if result.parts > 1:
         text += " That sets every key; for different values, begin the history with a put for each."
     return text
@@ -97,5 +97,5 @@ def undecided_keys(result: LinearizabilityResult) -> str:
     """Returns a clause that lists the keys without a verdict, or "" if the model has no keys."""
     if not result.keyed:
         return ""
-    keys = ", ".join(short_repr(key) for key in result.undecided[:5]) + (", ..." if len(result.undecided) > 5 else "")
+    keys = ", ".join(brief_repr(key) for key in result.undecided[:5]) + (", ..." if len(result.undecided) > 5 else "")
     return f": {len(result.undecided):,} of {counted(result.parts, 'part', ',')} undecided ({keys})"

@@ -9,7 +9,7 @@ from groupkit.check.history_warnings import name_of_call
 from groupkit.check.models import KeyValueModel, Model
 from groupkit.check.report import request_text
 from groupkit.history.operation import FailedKeyedOperation, FailedOperation, Operation
-from groupkit.history.short_text import short_text, time_text
+from groupkit.history.short_text import timestamp_text, truncated_str
 from groupkit.history.values import hashable_key, same
 
 
@@ -47,9 +47,9 @@ def failed_write_hint(read: Operation, failed: Sequence[Operation], history: obj
     if not writes:
         return ""
     write = max(writes, key=lambda call: call.call)
-    where = logged.locations.get(id(write), f"called at {time_text(write.call)}")
+    where = logged.locations.get(id(write), f"called at {timestamp_text(write.call)}")
     return (
-        f"The value that was read matches {short_text(write.client)}'s {request_text(write)} ({where}), which was "
+        f"The value that was read matches {truncated_str(write.client)}'s {request_text(write)} ({where}), which was "
         "left out because it is logged as failed. If that write may have taken effect, log its outcome as unknown."
     )
 

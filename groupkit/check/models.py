@@ -15,7 +15,7 @@ from groupkit.history.operation import FailedKeyedOperation
 from groupkit.history.operation import FailedOperation as FailedOperation  # pickles from 0.6.0 look for it here
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import Token, alike, hashable_key, native, same, token
 
 READS: Final = ("read", "get", "value")  # the operations of the built-in models that return the state
@@ -156,7 +156,7 @@ class RegisterModel:
                     native(output) is not False and alike(state, old, type(input) is RegisterSwap)
                 )
                 return same(swaps, output), new if swaps else state
-        raise ValueError(f'a register takes ("read",), ("write", v) and ("cas", old, new), not {short_repr(input)}')
+        raise ValueError(f'a register takes ("read",), ("write", v) and ("cas", old, new), not {brief_repr(input)}')
 
     def is_read(self, input: Any, output: Any) -> bool:
         return input[0] == "read" or (input[0] == "cas" and native(output) is False)
@@ -241,7 +241,7 @@ class KeyValueModel:
                 swaps = same(self._value(state), self._value(old))
                 return same(swaps, output), self._value(new) if swaps else state
             case ("append", _, other):
-                raise ValueError(f"only text can be appended, not {short_repr(other)}")
+                raise ValueError(f"only text can be appended, not {brief_repr(other)}")
         raise _unknown_store_input(input)
 
     def is_read(self, input: Any, output: Any) -> bool:
@@ -297,7 +297,7 @@ def _check_read_or_write(operation: Operation) -> None:
             may_have_failed = False
     if may_have_failed:
         raise ValueError(
-            f"the result {short_repr(output)} of a {operation.input[0]} with a key may report a failure: name the "
+            f"the result {brief_repr(output)} of a {operation.input[0]} with a key may report a failure: name the "
             "calls get and put, or remove the failed ones"
         )
 
@@ -305,7 +305,7 @@ def _check_read_or_write(operation: Operation) -> None:
 def _check_swap(operation: Operation) -> None:
     if operation.input[0] == "cas" and operation.ret is not None and not isinstance(native(operation.output), bool):
         raise ValueError(
-            f"the output of a cas is whether it swapped, True or False, not {short_repr(operation.output)}"
+            f"the output of a cas is whether it swapped, True or False, not {brief_repr(operation.output)}"
         )
 
 
@@ -361,7 +361,7 @@ class CounterModel:
                 new = 0
             case _:
                 inputs = '("inc", n), ("dec", n), ("reset",) and ("value",)'
-                raise ValueError(f"a counter takes {inputs}, not {short_repr(input)}")
+                raise ValueError(f"a counter takes {inputs}, not {brief_repr(input)}")
         # An instance of a subclass of int is not treated as the new count. True only acknowledges the call, and the
         # ``Index`` that ``group.execute`` returns is a position in the log.
         is_number = type(output) is int or (isinstance(output, Real | Decimal) and not isinstance(output, int))
@@ -377,10 +377,10 @@ class CounterModel:
 def _unknown_store_input(input: object) -> ValueError:
     return ValueError(
         'a key-value store takes ("get", k), ("put", k, v), ("append", k, v), ("delete", k) and ("cas", k, old, new), '
-        f"not {short_repr(input)}"
+        f"not {brief_repr(input)}"
     )
 
 
 def _check_whole(amount: object, subject: str) -> None:
     if isinstance(amount, bool) or not isinstance(amount, Integral):
-        raise ValueError(f"{subject} a whole number, not {short_repr(amount)}")
+        raise ValueError(f"{subject} a whole number, not {brief_repr(amount)}")

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.check.explanation import LINES_SHOWN, headline, start_hint, undecided_keys
 from groupkit.check.history_warnings import name_of_call
 from groupkit.history.operation import Operation
-from groupkit.history.short_text import short_repr, short_text
+from groupkit.history.short_text import brief_repr, truncated_str
 from groupkit.internal.report_layout import join_sections, paragraph, table
 from groupkit.internal.wording import counted
 
@@ -45,7 +45,7 @@ def report(result: LinearizabilityResult, *, budget_option: str = "budget=", ini
     )
 
 
-def seen_and_expected(result: LinearizabilityResult, show: Show = short_repr, *, subject: str = "") -> str:
+def seen_and_expected(result: LinearizabilityResult, show: Show = brief_repr, *, subject: str = "") -> str:
     """Says what the failed request returned, and what it should have returned. ``result`` must be a failure.
 
     A user's model can only accept or reject a result, so its state is reported in place of an expected result.
@@ -66,7 +66,7 @@ def seen_and_expected(result: LinearizabilityResult, show: Show = short_repr, *,
     return text
 
 
-def expected_text(result: LinearizabilityResult, show: Show = short_repr) -> str:
+def expected_text(result: LinearizabilityResult, show: Show = brief_repr) -> str:
     """Returns the results that would have been correct, such as "1 or 2", or "" if they are not known."""
     outputs, is_complete = result._findings.expected.outputs, result._findings.expected.is_complete
     if not outputs:
@@ -94,7 +94,7 @@ def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> 
 def initial_value_hints(result: LinearizabilityResult, initial_option: Show | None = None) -> list[str]:
     """Returns a hint if a different initial value of the model would explain the failure."""
     return [
-        start_hint(result, initial_option(value) if initial_option else f"{result.model}({short_repr(value)})")
+        start_hint(result, initial_option(value) if initial_option else f"{result.model}({brief_repr(value)})")
         for value in result.other_start
     ]
 
@@ -106,7 +106,7 @@ def table_title(result: LinearizabilityResult) -> str:
 
 def request_table(
     result: LinearizabilityResult,
-    show: Show = short_repr,
+    show: Show = brief_repr,
     limit: int = LINES_SHOWN,
     peer_of: Callable[[Operation], str] | None = None,
 ) -> list[str]:
@@ -122,7 +122,7 @@ def request_table(
 
 def request_rows(
     result: LinearizabilityResult,
-    show: Show = short_repr,
+    show: Show = brief_repr,
     limit: int = LINES_SHOWN,
     peer_of: Callable[[Operation], str] | None = None,
 ) -> list[list[str] | str]:
@@ -144,7 +144,7 @@ def request_rows(
             [
                 ">" if number == failed else "",
                 str(number),
-                short_text(operation.client) if has_clients else "",
+                truncated_str(operation.client) if has_clients else "",
                 peer_of(operation) if peer_of else "",
                 times[operation.call],
                 "-" if operation.ret is None else times[operation.ret],
@@ -177,10 +177,10 @@ def _omission(count: int) -> str:
     return f"... {counted(count, 'request', ',')} omitted"
 
 
-def request_text(operation: Operation, show: Show = short_repr) -> str:
+def request_text(operation: Operation, show: Show = brief_repr) -> str:
     """Returns a request without its result, such as "put 'x', 1"."""
     if name := name_of_call(operation.input):
-        return f"{short_text(name)} {', '.join(map(show, operation.input[1:]))}".rstrip()
+        return f"{truncated_str(name)} {', '.join(map(show, operation.input[1:]))}".rstrip()
     return show(operation.input)
 
 

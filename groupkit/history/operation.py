@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from numbers import Real
 from typing import Any
 
-from groupkit.history.short_text import short_repr, short_text, time_text
+from groupkit.history.short_text import brief_repr, timestamp_text, truncated_str
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,21 +51,21 @@ class Operation:
             )
 
     def __str__(self) -> str:
-        end = "never returned" if self.ret is None else f"returned {time_text(self.ret)}"
-        return f"{short_text(self.client)}: {self.summary()} (called {time_text(self.call)}, {end})"
+        end = "never returned" if self.ret is None else f"returned {timestamp_text(self.ret)}"
+        return f"{truncated_str(self.client)}: {self.summary()} (called {timestamp_text(self.call)}, {end})"
 
     def summary(self) -> str:
         """Returns the input and output in short form, such as `read -> 3`, `put 'x', 1` or `cas 1, 2 -> True`."""
         input = self.input
         named = isinstance(input, tuple | list) and len(input) > 0 and isinstance(input[0], str)
-        text = short_repr(input)
+        text = brief_repr(input)
         if named:
-            text = f"{short_text(input[0])} {', '.join(map(short_repr, input[1:]))}".rstrip()
+            text = f"{truncated_str(input[0])} {', '.join(map(brief_repr, input[1:]))}".rstrip()
         if self.ret is None:
             return f"{text} -> ?"
         if self.output is None and not (named and input[0] in ("read", "get", "value", "cas")):
             return text  # writes return nothing
-        return f"{text} -> {short_repr(self.output)}"
+        return f"{text} -> {brief_repr(self.output)}"
 
     deed = summary  # the name of this method in release 0.1.0
 
@@ -77,7 +77,7 @@ class Operation:
 def _check_time(name: str, value: object, operation: Operation) -> None:
     if isinstance(value, bool) or not isinstance(value, Real):
         way_out = "" if name == "call" else " (None if it never returned)"
-        raise TypeError(f"{name} is a number{way_out}, not {short_repr(value)}, in {operation}")
+        raise TypeError(f"{name} is a number{way_out}, not {brief_repr(value)}, in {operation}")
     if not math.isfinite(value):
         way_out = "" if name == "call" else "; for an operation that never returned use ret=None"
         raise ValueError(f"{name} is a finite time, not {value!r}{way_out}, in {operation}")

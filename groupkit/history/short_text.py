@@ -9,12 +9,12 @@ _short.maxstring = _short.maxother = 40
 _short.maxlong = 24
 
 
-def time_text(time: object) -> str:
+def timestamp_text(time: object) -> str:
     """Formats a time with at most six decimal places."""
-    return str(round(time, 6)) if isinstance(time, float) else short_text(time)
+    return str(round(time, 6)) if isinstance(time, float) else truncated_str(time)
 
 
-def short_repr(value: object) -> str:
+def brief_repr(value: object) -> str:
     """Returns an abbreviated repr of a value. Long strings are cut to 40 characters, and containers to a few items."""
     try:
         return _short.repr(value)
@@ -22,7 +22,7 @@ def short_repr(value: object) -> str:
         return f"<{type(value).__name__}>"
 
 
-def short_text(value: object) -> str:
+def truncated_str(value: object) -> str:
     """Returns ``str(value)``, truncated to 40 characters."""
     text = str(value)
     return text if len(text) <= 40 else text[:37] + "..."

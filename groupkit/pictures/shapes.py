@@ -164,7 +164,7 @@ def _round_values(low: float, high: float, rough: float, least: float) -> list[f
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
     """Returns round times for the ticks of the time axis, spaced so that their labels fit."""
-    widest = max((measure(time_text(tick), TEXT) for tick in time.ticks(48)), default=0.0)
+    widest = max((measure(tick_time_text(tick), TEXT) for tick in time.ticks(48)), default=0.0)
     return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 9))
 
 
@@ -173,6 +173,6 @@ def index_ticks(index: Scale) -> list[float]:
     return index.ticks(max(22, abs(index.last - index.first) / 6), least=1)
 
 
-def time_text(time: float) -> str:
+def tick_time_text(time: float) -> str:
     """Formats a time as a tick label, such as ``12.5 s``."""
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"

@@ -17,7 +17,7 @@ from matplotlib.font_manager import FontProperties
 
 from groupkit.pictures.figure.layout import TALL
 from groupkit.pictures.heading import height_of
-from groupkit.pictures.shapes import Scale, time_text
+from groupkit.pictures.shapes import Scale, tick_time_text
 from groupkit.plot.closeups import MAX_CLOSEUPS, MIN_CLOSEUP_WIDTH, CloseUp, choose
 from groupkit.plot.least_height import least_height
 from groupkit.plot.pane_content import Pane
@@ -172,7 +172,7 @@ def _with_all_falls(content: Content, whole: Content) -> Content:
 def _captions(outage: Bar) -> list[str]:
     """Returns alternative wordings of a close-up's caption, longest first."""
     if outage.start >= 1:
-        when = time_text(round(outage.start, 1))
+        when = tick_time_text(round(outage.start, 1))
     else:  # Tenths of a second would be too coarse.
         when = moment_text(outage.start)
 

@@ -216,7 +216,7 @@ def test_plots_of_a_random_run_agree_with_each_other_and_with_the_dataframes(see
                 await cluster.clock.advance(part * seconds)
                 live.take(writer.delta(cluster))
 
-        question = {"tall": [0, cluster.clock.now, 1400]}
+        question = {"plots": [0, cluster.clock.now, 1400]}
         live.take({**writer.delta(cluster), **question})
         # An excerpt has a recorder of its own, so nothing that was remembered during the run can reach it.
         timeline = cluster.timeline.until(cluster.clock.now)

@@ -26,7 +26,7 @@ from groupkit.check.formats.text import MAX_BYTES, read_text
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.models import Operation
 from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.internal.interruptible import interruptible
 
 EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # in EDN, commas and comments count as whitespace
@@ -159,11 +159,11 @@ def read(
 ) -> ParsedHistory:
     """Reads a history like ``read_history``, but also returns the name of its format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
-        raise ValueError(f"max_bytes must be an integer of at least 1, not {short_repr(max_bytes)}")
+        raise ValueError(f"max_bytes must be an integer of at least 1, not {brief_repr(max_bytes)}")
     if not isinstance(raw_results, bool):
-        raise TypeError(f"raw_results must be True or False, not {short_repr(raw_results)}")
+        raise TypeError(f"raw_results must be True or False, not {brief_repr(raw_results)}")
     if not isinstance(brackets, bool | None):
-        raise TypeError(f"brackets must be True, False or None, not {short_repr(brackets)}")
+        raise TypeError(f"brackets must be True, False or None, not {brief_repr(brackets)}")
     notation = table.Notation(raw_results, brackets)
     monitor = WorkMonitor(max_memory)
     if is_frame(source):
@@ -171,7 +171,7 @@ def read(
     elif isinstance(source, str | os.PathLike):
         name, text = Path(source).name, read_text(Path(source), max_bytes)
     else:
-        raise TypeError(f"read_history takes the path of a file or a DataFrame, not {short_repr(source)}")
+        raise TypeError(f"read_history takes the path of a file or a DataFrame, not {brief_repr(source)}")
     try:
         if text is None:
             history = table.from_frame(source, notation, monitor)
@@ -207,7 +207,7 @@ def _from_text(text: str, notation: table.Notation, monitor: WorkMonitor) -> Par
         if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
             raise ValueError(
-                f"line 1 is {short_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
+                f"line 1 is {brief_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
                 f"with the columns {', '.join(table.COLUMNS)}"
             )
     return events.pair_events("EDN", edn.items(text), monitor)

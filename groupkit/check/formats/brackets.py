@@ -12,7 +12,7 @@ from typing import Final
 
 from groupkit.check.formats.cells import WORD, value_of
 from groupkit.check.formats.reading import NAMES
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 
 FUNCTION_CALL: Final = re.compile(r"(?P<name>\w+)\((?P<arguments>.*)\)", re.DOTALL)
 STRING_OR_CHARACTER: Final = re.compile(r""""(?:[^"\\]|\\.)*+"|(?<!\w)'(?:[^'\\]|\\.)*+'|.""", re.DOTALL)
@@ -47,7 +47,7 @@ def split_call(text: str) -> list[str]:
     arguments = [argument.strip() for argument in arguments]
     if depth or not all(map(_is_one_value, arguments)):
         raise ValueError(
-            f"cannot parse the call {short_repr(text)}: write it as put(x, 3), and put text that contains spaces or "
+            f"cannot parse the call {brief_repr(text)}: write it as put(x, 3), and put text that contains spaces or "
             "punctuation in quotes"
         )
     return [call["name"], *arguments]

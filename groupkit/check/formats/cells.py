@@ -22,7 +22,7 @@ from groupkit.check.formats.reading import call_name, intended_model, model_for
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import same, token
 
 
@@ -118,7 +118,7 @@ class WrittenValues:
 
 def _two_spellings(first: str, second: str) -> ValueError:
     return ValueError(
-        f"{short_repr(first)} and {short_repr(second)} could be the same number or two different strings: write each "
+        f"{brief_repr(first)} and {brief_repr(second)} could be the same number or two different strings: write each "
         "number the same way throughout, and put strings in quotes"
     )
 
@@ -152,13 +152,13 @@ class Cells:
             parts = value_of(text)
             if not isinstance(parts, tuple | list) or not parts:
                 raise ValueError(
-                    f'cannot parse the call {short_repr(text)}: write it as put x 3, or as ("put", "x", 3)'
+                    f'cannot parse the call {brief_repr(text)}: write it as put x 3, or as ("put", "x", 3)'
                 )
             parts, words = list(parts), list(map(repr, parts))
         else:
             words = self._split(text)
             if any(word[0] == '"' and not word[1:].endswith('"') for word in words):
-                raise ValueError(f"a quote is never closed in the call {short_repr(text)}")
+                raise ValueError(f"a quote is never closed in the call {brief_repr(text)}")
             parts = list(map(value_of, words))
         if isinstance(parts[0], str):
             parts[0] = call_name(parts[0])
@@ -166,7 +166,7 @@ class Cells:
         if model and parts[0] == "cas":
             *_, old, new = words
             if old[-1] in ",:;" and new[-1] != old[-1]:  # ``cas 1, 2``: the comma would be part of the old value
-                raise _punctuation(f"{short_repr(old)} ends with {old[-1]!r}")
+                raise _punctuation(f"{brief_repr(old)} ends with {old[-1]!r}")
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
         has_key = (model if self._for_own_model else intended_model(tuple(parts))) == "key-value"
         # In ("get", (1,)), the key's punctuation is intentional.
@@ -194,7 +194,7 @@ class Cells:
             return
         if any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
             raise _punctuation(
-                f"{short_repr(other)} and {short_repr(word)} could be the same key or two different keys"
+                f"{brief_repr(other)} and {brief_repr(word)} could be the same key or two different keys"
             )
 
     def _written(self, call: Call) -> WrittenValues:
@@ -217,7 +217,7 @@ class Cells:
             if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
             raise ValueError(
-                f"the result is {short_repr(text)}, but end is empty: add the end time, or remove the result"
+                f"the result is {brief_repr(text)}, but end is empty: add the end time, or remove the result"
             )
         if model is not None and call[0] not in READS:
             return _result_of_change(call, text)
@@ -277,7 +277,7 @@ def _result_of_change(call: Call, text: str) -> Any:
 
 def _not_understood(call: Call, text: str, right: str) -> ValueError:
     return ValueError(
-        f"the result {short_repr(text)} of {call[0]} is not understood: write {right}, "
+        f"the result {brief_repr(text)} of {call[0]} is not understood: write {right}, "
         f"fail ({CallStatus.FAILED.value}) or timeout ({CallStatus.UNKNOWN.value}). "
         "For your own model, use read_history(..., raw_results=True)"
     )

@@ -18,7 +18,7 @@ from fractions import Fraction
 from typing import Any, Final
 
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, TOO_LONG
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 
 TOKEN: Final = re.compile(
     r"""
@@ -90,7 +90,7 @@ class EdnParser:
             elif kind == "tag":
                 tag = token
             elif tag and kind in ("close", "end"):
-                raise self._error(tag, f"the tag {short_repr(tag['tag'])} has no value")
+                raise self._error(tag, f"the tag {brief_repr(tag['tag'])} has no value")
             else:
                 return token
 
@@ -129,7 +129,7 @@ def _simple(kind: str, text: str) -> Any:
             return json.loads(text, strict=False)
         except ValueError:
             raise ValueError(
-                f"{short_repr(text)} contains an unknown escape sequence; for a literal backslash, write two "
+                f"{brief_repr(text)} contains an unknown escape sequence; for a literal backslash, write two "
                 "backslashes"
             ) from None
     if kind == "character":
@@ -142,7 +142,7 @@ def _simple(kind: str, text: str) -> Any:
         raise ValueError(f"{text} has no matching opening bracket")
     if kind == "end" or text[0] == '"':
         raise ValueError(f"{'a quote is never closed' if text else 'a value is missing'}; is the file complete?")
-    raise ValueError(f"{short_repr(text)} cannot be read")
+    raise ValueError(f"{brief_repr(text)} cannot be read")
 
 
 def _word(text: str) -> Any:
@@ -166,7 +166,7 @@ def _collection(bracket: str, parts: list[Any]) -> Any:
     if bracket != "{":
         return parts
     if len(parts) % 2:
-        raise ValueError(f"a map has a key without a value: {short_repr(parts)}")
+        raise ValueError(f"a map has a key without a value: {brief_repr(parts)}")
     return as_dict(list(zip(map(_hashable, parts[::2]), parts[1::2])))
 
 
@@ -175,7 +175,7 @@ def as_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
     mapping = dict(pairs)
     if len(mapping) < len(pairs):
         [(twice, _)] = Counter(key for key, _ in pairs).most_common(1)
-        raise ValueError(f"the key {short_repr(twice)} appears twice in the same map; remove one of them")
+        raise ValueError(f"the key {brief_repr(twice)} appears twice in the same map; remove one of them")
     return mapping
 
 

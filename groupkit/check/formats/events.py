@@ -20,7 +20,7 @@ from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
 from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import same
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
@@ -59,7 +59,7 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
             open_calls[event.process] = now, event
             continue
         if call is None or call.name != event.name:
-            returns = f"process {short_repr(event.process)} returns from {short_repr(event.name)}"
+            returns = f"process {brief_repr(event.process)} returns from {brief_repr(event.name)}"
             raise ValueError(f"{event.where}: {returns} without a matching :invoke event")
         operation = _pending_operation(called_at, call, keyed)
         if event.kind == "ok":
@@ -90,19 +90,19 @@ def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
 def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
     """Validates one map from the file, and returns it as an event."""
     if not isinstance(item, dict) or not {"process", "type", "f"} <= item.keys():
-        raise ValueError(f"{where} is {short_repr(item)}: an event must be a map with :process, :type, :f and :value")
+        raise ValueError(f"{where} is {brief_repr(item)}: an event must be a map with :process, :type, :f and :value")
     process, value, key = item["process"], item.get("value"), (item["key"],) if "key" in item else ()
     time = item.get("time", item.get("timestamp", item.get("ts")))
     kind = item["type"].strip(": ").lower() if isinstance(item["type"], str) else ""
     if kind not in KINDS:
-        raise ValueError(f"{where} has the :type {short_repr(item['type'])}, but it must be one of {', '.join(KINDS)}")
+        raise ValueError(f"{where} has the :type {brief_repr(item['type'])}, but it must be one of {', '.join(KINDS)}")
     try:
         for part in (process, item["f"], time, *key, value if kind in ("invoke", "ok") else None):
             check_value(part)
     except ValueError as error:
         raise ValueError(f"{where}: {error}") from None
     if not isinstance(process, int | float | str):
-        raise ValueError(f"{where} has the :process {short_repr(process)}, but it must be a number or a name")
+        raise ValueError(f"{where} has the :process {brief_repr(process)}, but it must be a number or a name")
     name = call_name(str(item["f"]).strip(": "))
     if kind == "invoke" and name in ("write", "put") and "value" not in item:
         raise ValueError(f"{where} is a {name} without a :value: add the value that was written")
@@ -197,7 +197,7 @@ def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
     call_value, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
         raise ValueError(
-            f"{answer.where} has the :key {short_repr(answer.key[0])}, but its :invoke event has a different key"
+            f"{answer.where} has the :key {brief_repr(answer.key[0])}, but its :invoke event has a different key"
         )
     if keyed and _is_pair(call_value) and result is not None:
         key, value_without_key = call_value
@@ -206,13 +206,13 @@ def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
             call_value = value_without_key
         elif call.name in READS:
             raise ValueError(
-                f"{answer.where} has the :value {short_repr(result)}, but it must have the form [{short_repr(key)} "
+                f"{answer.where} has the :value {brief_repr(result)}, but it must have the form [{brief_repr(key)} "
                 "value]"
             )
     if call.name == "cas":
         if not (result in (None, "ok") or isinstance(result, bool) or same(result, call_value)):
             raise ValueError(
-                f"{answer.where}: a cas must return its [old new] pair, true or false, not {short_repr(result)}"
+                f"{answer.where}: a cas must return its [old new] pair, true or false, not {brief_repr(result)}"
             )
         return result is not False
     if call.name in NAMES and call.name not in READS and same(result, call_value):

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from groupkit.check.formats import edn
 from groupkit.check.formats.text import lines_of
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 
 TYPE_AND_FUNCTION: Final = r":(invoke|ok|fail|info)[ \t]++:(\S++)"  # such as ``:invoke :write``
 # Matches ``0 :invoke :write``. Its groups are the process, the type and the function.
@@ -45,7 +45,7 @@ def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
         match = EVENT.search(line)
         if match is None:
             if DAMAGED_EVENT.search(line):
-                raise ValueError(f"line {number} is {short_repr(line)}: an event must look like 0 :ok :read 3")
+                raise ValueError(f"line {number} is {brief_repr(line)}: an event must look like 0 :ok :read 3")
             continue
         process, kind, name = match.groups()
         process_value, _ = edn.first_value(process, number)

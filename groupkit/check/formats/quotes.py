@@ -14,7 +14,7 @@ from groupkit.check.formats.cells import PUNCTUATION, value_of
 from groupkit.check.formats.reading import intended_model
 from groupkit.check.formats.thousands import TableRow
 from groupkit.check.models import READS
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import hashable_key
 
 QUOTE: Final = re.compile("[“”„‟‘’‚‛«»‹›]")
@@ -34,7 +34,7 @@ def check_quotes(rows: Callable[[], Iterable[TableRow]]) -> None:
         other, other_where = first_spellings.setdefault((kind, key, text), (word, where))
         if other != word and (quoted or IN_QUOTES.fullmatch(other)):
             raise ValueError(
-                f"{where}: {short_repr(word)} and {short_repr(other)} ({other_where}) could be the same {kind} or two "
+                f"{where}: {brief_repr(word)} and {brief_repr(other)} ({other_where}) could be the same {kind} or two "
                 f"different {kind}s: replace the typographic quotes with straight ones. If they are part of the "
                 f"{kind}, put straight quotes around them"
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 
 MAX_BYTES: Final = 250_000_000
 MAX_DEPTH: Final = 100  # the nesting limit for a value, because the checker processes values recursively
@@ -59,7 +59,7 @@ def check_value(value: Any, levels: int = MAX_DEPTH) -> None:
     """Raises ``ValueError`` if a value is nested too deeply, or contains bytes that were not valid UTF-8."""
     if isinstance(value, str):
         if not value.isascii() and NOT_UTF8.search(value):
-            raise ValueError(f"{short_repr(NOT_UTF8.sub('?', value))} is not UTF-8: save the file as UTF-8")
+            raise ValueError(f"{brief_repr(NOT_UTF8.sub('?', value))} is not UTF-8: save the file as UTF-8")
     elif isinstance(value, (list, tuple, set, dict)):
         if not levels:
             raise ValueError(TOO_DEEP)

@@ -15,7 +15,7 @@ from decimal import Context, Decimal
 from itertools import pairwise
 from typing import Any, Final
 
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 
 Time = int | Decimal
 NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})?")
@@ -61,7 +61,7 @@ class Times:
         parsed = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parse(str(value), name)
         if parsed is None:
             raise ValueError(
-                f"{name} is {short_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a "
+                f"{name} is {brief_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a "
                 "time such as 12:00:01.5"
             )
         kind, time = parsed

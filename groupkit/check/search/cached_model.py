@@ -11,7 +11,7 @@ from groupkit.check.history_warnings import ModelWarning
 from groupkit.check.models import IMPOSSIBLE, NO_HINT, Model, Operation, OperationHint, hints_of, start_of
 from groupkit.check.search.state_contents import SCALARS, StateBefore
 from groupkit.history.operation import model_input
-from groupkit.history.short_text import short_repr
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import Token, exact, frozen, is_hashable, token
 
 WRONG_OUTPUT = -1  # returned instead of a state if the output of the operation is wrong
@@ -97,16 +97,16 @@ class CachedModel:
         try:
             answer = self.model.step(state, model_input(operation), operation.output if returned else None)
         except Exception as error:
-            error.add_note(f"while {self._name()} checked {operation} in state {short_repr(state)}")
+            error.add_note(f"while {self._name()} checked {operation} in state {brief_repr(state)}")
             raise
         if answer is IMPOSSIBLE:
             self._check_unchanged(number, before, operation)
             return WRONG_OUTPUT if returned else number  # a call that never returned need not take effect
         if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
-            raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
+            raise TypeError(f"{self._name()}.step returns (ok, state), not {brief_repr(answer)}, for {operation}")
         ok, new_state = answer
         if ok is IMPOSSIBLE or new_state is IMPOSSIBLE:
-            raise TypeError(f"{self._name()}.step returns check.IMPOSSIBLE alone, not {short_repr(answer)}")
+            raise TypeError(f"{self._name()}.step returns check.IMPOSSIBLE alone, not {brief_repr(answer)}")
         if returned and type(ok) is not bool and _looks_swapped(state, ok, new_state):
             text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
             warnings.warn(text, ModelWarning, stacklevel=1)

@@ -194,13 +194,13 @@ def _is_data(value: Any) -> bool:
 
 def named_value(name: str, value: Any) -> str:
     """Formats a variable and its value on one line. The value is masked if the name suggests a password."""
-    return f"{name} = {HIDDEN if is_secret(name) else value_text(value)}"
+    return f"{name} = {HIDDEN if is_secret(name) else value_line(value)}"
 
 
 def _variable_text(name: str, value: Any) -> str:
     """Like ``named_value``, but writes a long list as ``[1] * 80 + [2, 1]`` if that avoids truncating it."""
     if type(value) is list and not is_secret(name) and len(short_repr(value, sys.maxsize)) > MAX_VALUE_CHARS:
-        repeats = [(item, len(list(same))) for item, same in groupby(map(value_text, value))]
+        repeats = [(item, len(list(same))) for item, same in groupby(map(value_line, value))]
         parts = []
         for count, items in groupby(repeats, key=itemgetter(1)):
             texts = [item for item, _ in items]
@@ -210,7 +210,7 @@ def _variable_text(name: str, value: Any) -> str:
     return named_value(name, value)
 
 
-def value_text(value: Any) -> str:
+def value_line(value: Any) -> str:
     """Formats a value on one line. For an object without a custom ``repr``, its attributes are shown."""
     text = short_repr(value, MAX_VALUE_CHARS)
     if text == without_address(object.__repr__(value)):
@@ -220,10 +220,10 @@ def value_text(value: Any) -> str:
 
 def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:
     """Yields lines that show the first differences between two large containers, named ``left`` and ``right``."""
-    if max(len(value_text(one)), len(value_text(other))) < 60 or is_secret(f"{left} {right}"):
+    if max(len(value_line(one)), len(value_line(other))) < 60 or is_secret(f"{left} {right}"):
         return
     if isinstance(one, Set) and isinstance(other, Set):
-        yield f"    only in {left}: {value_text(one - other)}; only in {right}: {value_text(other - one)}"
+        yield f"    only in {left}: {value_line(one - other)}; only in {right}: {value_line(other - one)}"
         return
     if isinstance(one, Mapping) and isinstance(other, Mapping):
         pairs = [(key, (one.get(key, MISSING), other.get(key, MISSING))) for key in {**one, **other}]
@@ -233,6 +233,6 @@ def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:
         return
     different = [(short_repr(key), ours, theirs) for key, (ours, theirs) in pairs if ours != theirs]
     for key, ours, theirs in different[:3]:
-        yield f"    {left}[{key}] is {value_text(ours)}, but {right}[{key}] is {value_text(theirs)}"
+        yield f"    {left}[{key}] is {value_line(ours)}, but {right}[{key}] is {value_line(theirs)}"
     if len(different) > 3:
         yield f"    and {len(different) - 3} more differ"

@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from groupkit.experiments.sweep.runs import RESERVED, Scenario, SweepPlan, name_of, short_text
+from groupkit.experiments.sweep.runs import RESERVED, Scenario, SweepPlan, name_of, one_line_repr
 from groupkit.internal.arguments import is_whole
 
 MAX_SEEDS = 10_000_000
@@ -85,7 +85,7 @@ def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
             hint = "; pass the whole DataFrame, or its rows as dicts" if type(point).__name__ == "Series" else ""
             raise TypeError(
                 f"over must be a list of dicts, such as [{{'peers': 3}}, {{'peers': 5}}], but it contains "
-                f"{short_text(point)}{hint}"
+                f"{one_line_repr(point)}{hint}"
             )
         points.append({_checked_name(name): python_number(value) for name, value in point.items()})
     if not points:

@@ -30,7 +30,15 @@ from uuid import uuid4
 
 import cloudpickle
 
-from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, error_text, name_of, run_jobs, short_text
+from groupkit.experiments.sweep.runs import (
+    RunOutcome,
+    Scenario,
+    SweepPlan,
+    error_text,
+    name_of,
+    one_line_repr,
+    run_jobs,
+)
 from groupkit.internal.private_api import PrivateNameGuard
 from groupkit.internal.signal_errors import signals_end_it
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
@@ -155,7 +163,7 @@ def _check_points(points: Sequence[dict[str, Any]]) -> None:
                     cloudpickle.dumps(value)
                 except Exception as error:
                     raise TypeError(
-                        f"the parameter {name}={short_text(value)} cannot be sent to another process "
+                        f"the parameter {name}={one_line_repr(value)} cannot be sent to another process "
                         f"({error_text(error)}): create it inside the scenario from a simpler parameter, or omit "
                         "executor="
                     ) from error

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.experiments.sweep import SweepWarning, plans
 from groupkit.experiments.sweep.arguments import checked_scenario, python_number
-from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, run_plan, short_text
+from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, one_line_repr, run_plan
 from groupkit.internal.arguments import is_number, is_whole
 from groupkit.internal.interruptible import interruptible
 from groupkit.runtime.event_loop.defaults import rerun_networks
@@ -108,7 +108,7 @@ def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
         values = {str(name): value for name, value in row.items()}
     else:
         raise TypeError(
-            f"rerun takes a row of the DataFrame that sweep returned, such as frame.iloc[0], not {short_text(row)}"
+            f"rerun takes a row of the DataFrame that sweep returned, such as frame.iloc[0], not {one_line_repr(row)}"
         )
     if "seed" not in values:
         raise ValueError(f"this row has no seed, so it does not come from a sweep. Its columns are {', '.join(values)}")
@@ -196,8 +196,8 @@ def _warn_if_different(values: dict[str, Any], outcome: RunOutcome) -> None:
         if isinstance(before[name], str) and before[name] == str(now):  # read from a CSV file
             continue
         warnings.warn(
-            f"in this run, {name} is {short_text(now)}, but the row has {short_text(before[name])}: the scenario has "
-            "changed, or it depends on something besides its seed and parameters",
+            f"in this run, {name} is {one_line_repr(now)}, but the row has {one_line_repr(before[name])}: "
+            "the scenario has changed, or it depends on something besides its seed and parameters",
             SweepWarning,
             stacklevel=4,
         )

@@ -227,7 +227,7 @@ def _outcome_of(scenario: Scenario, number: int, result: Any, parameters: Iterab
     """Returns the outcome of a run that returned ``result``, which must be a dict with unused column names as keys."""
     name = name_of(scenario)
     if not isinstance(result, dict):
-        text = f"{name} returned {short_text(result)}: return a dict of results, such as {{'downtime': 0.3}}"
+        text = f"{name} returned {one_line_repr(result)}: return a dict of results, such as {{'downtime': 0.3}}"
         return RunOutcome(number, {}, f"TypeError: {text}", TypeError)
     for key in result:
         if not isinstance(key, str):
@@ -271,6 +271,6 @@ def name_of(scenario: Any) -> str:
     return str(getattr(inner, "__name__", type(inner).__name__))
 
 
-def short_text(value: Any) -> str:
+def one_line_repr(value: Any) -> str:
     """Returns a truncated, single-line ``repr``. A value that was passed by mistake could be an entire DataFrame."""
     return cut(" ".join(full_repr(value).split()), MAX_TEXT_LENGTH)

@@ -92,7 +92,7 @@ def _title_as_json(bar: Bar) -> list[Any]:
 
 
 def _branch_as_json(branch: Branch) -> dict[str, Any]:
-    """Converts a ``Branch`` to the JSON form that ``js/chart/chart_layout.js`` expects."""
+    """Converts a ``Branch`` to the JSON form that ``js/chart/geometry.js`` expects."""
     peers = sorted(branch.peers.items())
     return {
         "shared": branch.shared,

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from groupkit.internal.colours import DARK, LIGHT, Theme, colour_of_leader
 from groupkit.pictures import svg
 from groupkit.pictures.heading import HeadingLine, headline_lines, text_lines
-from groupkit.pictures.shapes import TEXT, Label, Line, Scale, Shape, fitting, time_text, time_ticks
+from groupkit.pictures.shapes import TEXT, Label, Line, Scale, Shape, fitting, tick_time_text, time_ticks
 from groupkit.pictures.static.static_ring import HEIGHT, RING
 from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.present import present_of
@@ -89,7 +89,7 @@ def time_axis(time: Scale, y: float) -> Iterator[Shape]:
     """Yields the time axis at the height ``y``, with its ticks below it."""
     yield Line([(time.first, y), (time.last, y)], "rule", 1.0)
     for tick in time_ticks(time, svg.text_width):
-        x, text = time.pixel(tick), time_text(tick)
+        x, text = time.pixel(tick), tick_time_text(tick)
         yield Line([(x, y), (x, y + 3)], "rule", 1.0)
         yield Label(text, min(x, WIDTH - svg.text_width(text, TEXT) / 2), y + 13, "quiet", size=TEXT)
 

@@ -1,7 +1,7 @@
 """Draws the peers' rows in the static images of ``Leadership`` and ``TimelinePlot``.
 
 Here, a *row* is a horizontal strip of the chart, and a *spell* is an interval in which a peer has one role. The symbols
-and labels follow the rules of the live chart (``js/tall/row_spells.js``): only the exceptions have a bar and a label.
+and labels follow the rules of the live chart (``js/chart/row_spells.js``): only the exceptions have a bar and a label.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """``Band``: describes an outage of the group, or a client's wait, to a live chart or a saved HTML page.
 
 A band contains all the facts needed for its labels, so the browser only has to decide which of them fit. Times are in
-virtual seconds. ``band_facts.py`` builds the bands, and ``js/chart/chart_layout.js`` declares their JSON type.
+virtual seconds. ``band_facts.py`` builds the bands, and ``js/chart/geometry.js`` declares their JSON type.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from enum import Enum, auto
 from random import Random
 from typing import Any, Final
 
-from groupkit.experiments.storm.trace import value_text
+from groupkit.experiments.storm.trace import value_line
 from groupkit.experiments.storm.twins.answers import equal_answers
 from groupkit.experiments.storm.twins.trials import Step, Trial
 from groupkit.plain import copied, short_repr
@@ -93,10 +93,10 @@ class Outcome:
     def __str__(self) -> str:
         if self.error is not None:
             return f"raises {short_repr(self.error)}"
-        return f"returns {value_text(self.value)}"
+        return f"returns {value_line(self.value)}"
 
 
-def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] = value_text) -> str:
+def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] = value_line) -> str:
     """Returns a sentence that says where two values differ, referring to them as ``name``.
 
     Returns "" if formatting the values with ``shown`` already makes the difference visible.

@@ -39,7 +39,7 @@ Grade = Literal[
     "marked",  # Shown in all plots and widgets.
     "brief",  # Drawn only in the static figure. In a live widget, it would make the health line flicker.
     # Ends soon after an outage, while the client looks for the new leader. It gets no bar. The tall chart of a page
-    # can show it in the clients' lane; see ``js/tall/client_lanes.js``.
+    # can show it in the clients' lane; see ``js/chart/client_lanes.js``.
     "lingering",
     "hidden",  # Lies within one outage, or is just a slow request that the link latency explains.
 ]

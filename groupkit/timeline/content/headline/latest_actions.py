@@ -93,7 +93,7 @@ def after_what_was_done(summary: Headline, window: Window) -> Headline:
 def _wordings(run: Recording, actions: Sequence[Action]) -> list[str]:
     if special := (procedure_text(run, actions) if len(actions) > MAX_NAMED_ACTIONS else _replacement(actions)):
         return [special]
-    return [sequence_text(run, actions), ", ".join(_short_text(run, action) for action in actions)]
+    return [sequence_text(run, actions), ", ".join(_action_text(run, action) for action in actions)]
 
 
 def _includes(action: Action, fault: Bar) -> bool:
@@ -106,7 +106,7 @@ def _without_roles(actions: Sequence[Action]) -> list[Action]:
     return [action._replace(role="") for action in actions]
 
 
-def _short_text(run: Recording, action: Action) -> str:
+def _action_text(run: Recording, action: Action) -> str:
     is_undone = action.kind is ActionKind.FAULT and action.end < math.inf
     return sequence_text(run, [action]) if is_undone else trigger_text(run, action)
 
