@@ -48,9 +48,9 @@ EXTRAS = {
     "check": "dev",
     "bench": "dev",
 }
-# The three tiers of tests. pyproject.toml explains the markers, and tests/tiers.py gives some of them to single cases.
-MAIN_TESTS = "(central or not (further or slow or browser)) and not (long or registry or release or habit)"
-CI_TESTS = f"not ({MAIN_TESTS}) and not (exhaustive or habit)"  # beside the main tests and the habits of `check`
+# The three tiers of tests. tests/tiers.py adds the markers "main" and "exhaustive" to the cases.
+MAIN_TESTS = "main"
+CI_TESTS = "not (main or exhaustive or habit)"  # `check` runs the habits
 ALL_TESTS = ""
 SELECTIONS = {
     "--ci": CI_TESTS,

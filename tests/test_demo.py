@@ -41,8 +41,7 @@ def run_as_command(folder, *words, hash_seed="0", encoding="utf-8", **more):
     return subprocess.run(command, capture_output=True, cwd=folder, env={**plain, **settings}, timeout=600)
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.in_ci
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", range(12))
 def test_command_line_demo_has_three_successive_leaders_and_the_same_final_counter_for_every_seed(seed):
     text, timeline, moments = play_demo(seed)

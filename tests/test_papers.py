@@ -127,8 +127,7 @@ def test_partition_scenario_refuses_an_unknown_shape_and_lists_the_valid_ones():
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("shape", papers.SHAPES)
 def test_availability_and_recovery_time_of_the_partition_experiment_match_its_timeline(shape, quorum):

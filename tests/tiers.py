@@ -1,54 +1,61 @@
-"""A pytest plugin that assigns the cases of each test function to the three tiers, and orders them.
+"""A pytest plugin that assigns each test case to one of the three tiers, and orders the cases.
 
-`dev.py test` selects tests by their markers. Authors mark whole functions, and two rules then mark individual cases:
+A test without a marker is a main test. ``further`` moves it to CI and ``slow`` to `dev.py test --all`, but CI always
+runs at least the first case of a function. With ``main=3`` or ``ci=3``, either marker keeps three evenly spaced cases
+in that earlier tier.
 
-1. ``sampled(n)`` leaves n of the quick cases unchanged. The others get the marker ``slow``.
-2. CI runs at least one case of each function, unless all are ``long``. It runs the quick cases and those marked
-   ``in_ci``. If a function has none of these, CI runs its first case. The others get the marker ``exhaustive``.
+A marker on a case overrides one on its function, which overrides one on its file. The plugin records its decision by
+adding the marker ``main`` or ``exhaustive``, which `dev.py test` then selects by. CI runs the cases that have neither.
 """
 
+import re
 from collections import defaultdict
+from pathlib import Path
 
 import pytest
+
+COSTS = ("further", "slow")
+SLOW_BY_DEFAULT = ("browser", "registry", "release")
+MOVED_FILE = re.compile(rb"^pytestmark = .*mark\.(further|slow|browser|registry|release|long|habit)\b", re.MULTILINE)
 
 
 def markers_of(case: pytest.Item) -> set[str]:
     return {mark.name for mark in case.iter_markers()}
 
 
-def is_quick(markers: set[str]) -> bool:
-    """Whether a case with these markers is a main test (``MAIN_TESTS`` in dev.py), or would be without ``further``."""
-    takes_little_time = "central" in markers or markers.isdisjoint({"slow", "browser"})
-    return takes_little_time and markers.isdisjoint({"long", "registry", "release", "habit"})
+def cost_marker(case: pytest.Item) -> pytest.Mark | None:
+    """Returns the ``further`` or ``slow`` marker that applies to a case, or None for a main test."""
+    for node in case.iter_parents():  # This begins with the case itself.
+        for mark in reversed(node.own_markers):  # The markers of a case follow those of its function.
+            if mark.name in COSTS:
+                return mark
+    return None if markers_of(case).isdisjoint(SLOW_BY_DEFAULT) else pytest.mark.slow.mark
 
 
-def keep_sample_quick(cases: list[pytest.Item]) -> None:
-    """Applies rule 1 to the cases of one function. The sample is evenly spread."""
-    sampled = cases[0].get_closest_marker("sampled")
-    if sampled is None:
-        return
-    (count,) = sampled.args
-    quick = [case for case in cases if is_quick(markers_of(case))]
-    kept = {number * len(quick) // count for number in range(count)}
-    for place, case in enumerate(quick):
-        if place not in kept:
-            case.add_marker("slow")
+def evenly_spaced(cases: list[pytest.Item], count: int) -> list[pytest.Item]:
+    return [cases[number * len(cases) // count] for number in range(count)]
 
 
-def keep_one_case_in_ci(cases: list[pytest.Item]) -> None:
-    """Applies rule 2 to the cases of one function."""
-    has_case_in_ci, others = False, []
-    for case in cases:
-        markers = markers_of(case)
-        if "long" in markers:
-            case.add_marker("exhaustive")
-        elif is_quick(markers) or markers & {"in_ci", "habit"}:
-            has_case_in_ci = True
-        else:
-            others.append(case)
+def tiers_of_function(cases: list[pytest.Item]) -> dict[pytest.Item, str]:
+    """Returns "main", "ci" or "exhaustive" for each case of one function."""
+    tiers = dict.fromkeys(cases, "exhaustive")
+    marks = {case: cost_marker(case) for case in cases if "long" not in markers_of(case)}
+    for case, mark in marks.items():
+        if mark is None:
+            tiers[case] = "main"
+        elif mark.name == "further":
+            tiers[case] = "ci"
 
-    for case in others if has_case_in_ci else others[1:]:
-        case.add_marker("exhaustive")
+    sampled = [case for case, mark in marks.items() if mark and mark.kwargs]
+    if sampled:
+        ((tier, count),) = marks[sampled[0]].kwargs.items()
+        if tier not in ("main", "ci"):
+            raise pytest.UsageError(f"{sampled[0].nodeid}: pass main= or ci= to the marker, not {tier}=")
+        tiers |= dict.fromkeys(evenly_spaced(sampled, count), tier)
+
+    if marks and set(tiers.values()) == {"exhaustive"}:
+        tiers[next(iter(marks))] = "ci"
+    return tiers
 
 
 def place_in_run(case: pytest.Item) -> int:
@@ -60,7 +67,7 @@ def place_in_run(case: pytest.Item) -> int:
     with one process at work.
     """
     markers = markers_of(case)
-    is_slow = bool(markers & {"slow", "long", "registry"})
+    is_slow = bool(markers & {"slow", "long", "registry"}) and "main" not in markers
     if "browser" in markers:
         return 2 if is_slow else 3
     return 1 if is_slow else 0
@@ -70,8 +77,23 @@ def place_in_run(case: pytest.Item) -> int:
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     functions = defaultdict(list)
     for case in items:
-        functions[case.nodeid.partition("[")[0]].append(case)
+        if "habit" not in markers_of(case):  # `dev.py check` runs all of these.
+            functions[case.nodeid.partition("[")[0]].append(case)
     for cases in functions.values():
-        keep_sample_quick(cases)
-        keep_one_case_in_ci(cases)
+        for case, tier in tiers_of_function(cases).items():
+            if tier != "ci":
+                case.add_marker(tier)
     items.sort(key=place_in_run)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Skips a file that has none of the selected tests, because importing it and building its cases takes time."""
+    selection = config.option.markexpr
+    if selection not in ("main", "habit") or not collection_path.match("test_*.py"):
+        return None
+    source = collection_path.read_bytes()
+    if selection == "habit":
+        is_needed = b"mark.habit" in source
+    else:
+        is_needed = b"(main=" in source or not MOVED_FILE.search(source)
+    return None if is_needed else True  # None leaves the decision to pytest.

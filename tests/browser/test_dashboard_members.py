@@ -29,7 +29,7 @@ def test_peer_menu_adds_peers_and_voters_and_the_dashboard_shows_joint_consensus
     nb.wait_text(".gk-sentences li", "the voters are a b c d e f now")
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_click_kills_the_right_peer_after_another_peer_has_left_the_group(notebook):
     nb = led_dashboard(notebook, "await cluster['b'].group.leave()", "print(*[p.id for p in cluster if not p.alive])")
     nb.run_cell(1)

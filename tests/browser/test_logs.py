@@ -10,7 +10,7 @@ from tests.timeline.log_repair import repair
 
 
 @pytest.mark.browser
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_logs_panel_shows_discarded_entries_while_they_are_in_view_or_recent(page, tmp_path):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
@@ -32,7 +32,7 @@ def test_logs_panel_shows_discarded_entries_while_they_are_in_view_or_recent(pag
 
 
 @pytest.mark.browser
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_logs_panel_shows_diverging_and_discarded_ranges_after_hundreds_of_writes(page, tmp_path):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:

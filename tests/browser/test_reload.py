@@ -29,7 +29,6 @@ def shown(nb, number, css=".gk[data-term='1']"):
     return cell.locator(css).first
 
 
-@pytest.mark.slow
 def test_dashboards_and_replays_are_restored_after_a_reload_even_while_a_cell_awaits(notebook):
     nb = notebook(CELLS, shared=True)
     for number in range(WAITING):

@@ -24,7 +24,6 @@ CELLS = [
 ]
 
 
-@pytest.mark.slow
 def test_widgets_recover_when_their_modules_load_too_slowly_for_anywidget(notebook):
     nb = notebook(CELLS)
     nb.page.evaluate("() => localStorage.setItem('groupkit.side', true)")

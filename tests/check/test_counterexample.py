@@ -151,7 +151,7 @@ def assert_shows_the_conflict(shown, result):
     assert Bbox.union(red).width > 0.8 * shown.frame.width
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", seeds(30))
 def test_html_of_a_counterexample_labels_the_conflict_in_full_and_fits_its_axis_to_it(seed):
     shown = in_html(stale_read(seed))
@@ -159,8 +159,7 @@ def test_html_of_a_counterexample_labels_the_conflict_in_full_and_fits_its_axis_
     assert shown.font_size >= MIN_FONT_PIXELS
 
 
-@pytest.mark.further
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("seed", seeds(30))
 @pytest.mark.parametrize("show", [in_new_figure, in_own_axes])
 def test_plot_of_a_counterexample_labels_the_conflict_in_full_and_fits_its_axis_to_it(show, seed):

@@ -79,8 +79,6 @@ class Adder(Node):
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("protocol", ["raft", "node"])
 def test_work_of_the_linearizable_invariant_grows_about_linearly_with_the_number_of_commands(protocol):
     """Five times as many commands must cause less than eight times as many calls of the model's ``step``."""

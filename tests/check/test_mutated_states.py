@@ -56,8 +56,7 @@ class Caches(InPlace):
         return True, new
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("model", [InPlace, ShallowCopy, SharedStart, Caches])
 def test_model_that_mutates_its_state_in_place_is_rejected_or_agrees_with_an_immutable_model(model):
     random, verdicts = Random(1), set()

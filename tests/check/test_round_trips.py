@@ -107,7 +107,7 @@ def canonical_form(history: list[Operation]) -> str:
     return repr(sorted(rows))
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
 def test_read_history_returns_the_operations_that_were_written_in_each_format(
     write: Callable[[Calls, Random], str], tmp_path: Path
@@ -121,7 +121,7 @@ def test_read_history_returns_the_operations_that_were_written_in_each_format(
         assert canonical_form(read_history(path)) == canonical_form(expected), seed
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seeds", [range(200), pytest.param(range(200, 1000), marks=pytest.mark.long)])
 @pytest.mark.parametrize("write", [as_json, as_edn, as_log, as_csv])
 def test_check_command_prints_a_verdict_or_an_error_message_for_a_corrupted_file(

@@ -137,7 +137,7 @@ class OwnRegister:
         return check.IMPOSSIBLE if output is not None and not ok else (True, state)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("kind", STATES)
 def test_model_that_mutates_its_state_is_rejected_or_gets_the_correct_verdict(kind):
     for seed in range(25):

@@ -326,8 +326,7 @@ async def test_exception_in_a_posted_sync_or_async_function_is_raised_in_the_scr
             await cluster.clock.sleep(100)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual

@@ -147,8 +147,7 @@ async def with_idle_app(with_app):
     return cluster, cluster[leader].group.execute(INC(13))
 
 
-@pytest.mark.sampled(20)
-@pytest.mark.in_ci
+@pytest.mark.further(main=20)
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
 def test_state_machine_error_seen_by_the_main_task_gives_no_warning_and_is_logged_unless_raised_there(
@@ -166,8 +165,7 @@ def test_state_machine_error_seen_by_the_main_task_gives_no_warning_and_is_logge
     assert len(caplog.messages) == (0 if raises and not in_task else 1) and not overlooked()
 
 
-@pytest.mark.sampled(23)
-@pytest.mark.in_ci
+@pytest.mark.further(main=23)
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_app", [False, True])

@@ -65,8 +65,7 @@ def test_contributor_guide_to_adding_a_fault_lists_the_same_steps_as_the_test_th
     assert "_cut_as_described" in section and "EACH_OTHER_PEER" in section
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_link_fault_added_by_following_the_guide_appears_in_dataframes_events_and_plots(tmp_path):
     # Files come and go in __pycache__ while other tests import modules.
     shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit", ignore=shutil.ignore_patterns("__pycache__"))

@@ -54,8 +54,7 @@ async def change_voters(cluster, random):
         await cluster.clock.sleep(0.5)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("features", [" ".join(FEATURES), *FEATURES])
 def test_correct_runs_with_snapshots_observers_voter_changes_or_batches_report_no_violation(
@@ -98,7 +97,7 @@ def test_fault_storms_on_the_built_in_raft_report_no_safety_violation(seed):
     assert storm(seed, seconds=5, invariants=RAFT_SAFETY, shrink=False)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(12))
 def test_fault_storms_that_start_from_random_initial_logs_report_no_safety_violation(seed):
     given = Situation(random_logs(Random(seed), "abcde"))

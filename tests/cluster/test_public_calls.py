@@ -159,7 +159,7 @@ async def check_call(folder: Any, door: Door, name: str, junk: Any) -> None:
     assert bench.cluster.timeline.digest() == twin.cluster.timeline.digest(), f"{shown} was refused, and left a trace"
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.slow(main=20)
 @pytest.mark.parametrize("times", [4, pytest.param(12, marks=pytest.mark.long)])
 @pytest.mark.parametrize(
     ("door", "name"), [pytest.param(d, n, id=f"{d.label}-{n}") for d in DOORS for n in d.names]

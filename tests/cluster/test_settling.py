@@ -54,8 +54,7 @@ async def settled_cluster(**options):
     return cluster
 
 
-@pytest.mark.sampled(7)
-@pytest.mark.in_ci
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("kind", BUILDERS)
 def test_thirty_seconds_after_settling_change_no_leader(kind, seed):

@@ -43,8 +43,7 @@ def check(front, statement, code="result = exercise.check(Mine)\nprint(result)")
     return stdout, stderr, [error["ename"] for error in front.answers(request, "error")]
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize(
     ("statement", "shown"),
     [

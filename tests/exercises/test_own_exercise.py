@@ -175,7 +175,7 @@ def test_correct_locks_get_full_marks_and_also_pass_independent_searches_and_sto
         assert storm(seed, node=right, seconds=1, faults=["reorder"], invariants=[my.one_inside], **options)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("name", MISTAKES)
 def test_lock_with_a_known_bug_loses_points_without_raising_an_exception(name, lock, load):
     code, old, new = MISTAKES[name]

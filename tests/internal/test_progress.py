@@ -37,8 +37,7 @@ async def record_run():
     return cluster.timeline
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", CALLS)
 @virtual
 async def test_progress_bar_appears_for_a_slow_call_in_a_terminal_but_not_in_a_pipe_or_when_silenced(

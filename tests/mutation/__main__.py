@@ -21,7 +21,7 @@ from random import Random
 from tests.mutation.switches import changes, with_switches
 
 MAIN_TESTS = runpy.run_path(str(Path(__file__).parents[2] / "dev.py"))["MAIN_TESTS"]
-QUICK = f"{MAIN_TESTS} and not central"
+QUICK = f"{MAIN_TESTS} and not lesson"
 ALSO_OF_CI = "not (browser or exhaustive or registry or release or habit)"
 
 

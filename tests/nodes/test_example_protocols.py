@@ -90,8 +90,7 @@ def history_of(seed: int, server: type[Node]) -> list[Operation]:
     return run(main)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_register_on_textbook_raft_is_linearizable_under_crashes_and_message_loss(seed: int) -> None:
     history = history_of(seed, Register)

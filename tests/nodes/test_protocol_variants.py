@@ -146,8 +146,7 @@ HOLDERS = [  # pairs of functions that wrap a list in an object, and read it bac
 ]
 
 
-@pytest.mark.sampled(18)
-@pytest.mark.in_ci
+@pytest.mark.further(main=18)
 @pytest.mark.parametrize(("outer", "inner"), list(product(HOLDERS, HOLDERS)))
 @virtual
 async def test_peer_node_copies_state_nested_in_containers_even_next_to_uncopyable_objects(outer, inner):
@@ -277,8 +276,7 @@ class Relay(Node):
                 self.send(self.id if way == "itself" else self.others, "work", ways=ways, count=count - 1, key=key)
 
 
-@pytest.mark.sampled(7)
-@pytest.mark.in_ci
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("latency", [0, 0.01])
 @pytest.mark.parametrize("ways", [[], [0], [1], ["itself"], ["other"], ["other", "other"], [0, "itself"]], ids=str)
 @virtual

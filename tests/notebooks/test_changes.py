@@ -118,8 +118,7 @@ def choose(question, choices):
         buttons[choice].click()
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("change", CHANGES, ids=lambda change: f"lesson_{change.lesson:02}")
 @virtual
 async def test_right_answer_to_a_changed_experiment_can_be_chosen_and_is_explained(change, monkeypatch):

@@ -74,7 +74,7 @@ class Task:
         return printed.getvalue()
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("lesson, number, old, new", STYLES)
 def test_lesson_check_accepts_a_correct_answer_in_another_style(lesson, number, old, new):
     task = Task(lesson, number)

@@ -10,7 +10,7 @@ from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
 
-pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+pytestmark = pytest.mark.further
 
 
 @virtual

@@ -77,7 +77,7 @@ def ranges(shown):
     return [(column["first"], column["last"]) for column in shown["columns"]]
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow(main=12)
 @pytest.mark.parametrize("seed", range(60))
 def test_logs_panel_fits_whole_logs_and_starts_columns_where_they_differ_or_end(seed, monkeypatch):
     logs, rng = Logs(seed), Random(seed)

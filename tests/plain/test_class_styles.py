@@ -224,8 +224,7 @@ def save_and_load(cluster, folder):
     return Timeline.load(folder / "run.jsonl")
 
 
-@pytest.mark.further
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("trusted", [None, False])
 @pytest.mark.parametrize("machine", MACHINES)
 @virtual
@@ -251,7 +250,7 @@ async def test_state_machine_keeps_its_state_through_snapshots_restarts_and_repl
                     assert {peer.node.machine.read() for peer in again} == {total}
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
 def test_fault_storms_pass_for_a_correct_state_machine_however_its_class_is_defined(machine, seeds):
@@ -399,8 +398,7 @@ class UnequalClosures(Container):
         self.append(lambda: address)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
 def test_fault_storm_fails_for_a_state_machine_that_is_nondeterministic_or_has_a_faulty_snapshot(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)

@@ -103,8 +103,7 @@ def mutate(random, log):
         place[key] = {"1": True, "True": 1.0, "0.0": -0.0, "'a'": PeerId("a")}.get(repr(old), copy.deepcopy(old))
 
 
-@pytest.mark.sampled(4)
-@pytest.mark.in_ci
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("seed", range(40))
 def test_saving_durable_node_state_stores_every_change_to_a_long_list_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
@@ -122,8 +121,7 @@ def test_saving_durable_node_state_stores_every_change_to_a_long_list_and_keeps_
         assert described(disk["log"]) == described(node.log) and described(before) == expected
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.in_ci
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", range(8))
 def test_saving_durable_node_state_stores_every_change_to_a_long_dict_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}
@@ -157,8 +155,7 @@ def test_saving_durable_node_state_copies_few_values_after_a_small_change_to_a_l
     assert sum(disk["slots"][slot] is not value for slot, value in before.items()) < 50
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(5))
 def test_same_value_is_true_exactly_if_all_nested_parts_match_in_type_and_value(seed):
     random = Random(seed)

@@ -29,8 +29,6 @@ INDEXES = [(*WHOLE, -24.92, 380.92), (*FIRST, 68.58, 75.42), (*SECOND, 286.58, 2
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize(
     ("draw", "options", "limits"),
     [
@@ -73,8 +71,7 @@ def colours_at(ax, *points):
     return [to_hex(image[int(y), int(x), :3] / 255) for x, y in ax.transData.transform(points)]
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("restyle", "index", "colours"),
     [
@@ -95,8 +92,7 @@ def test_restyling_the_line_in_ax_lines_changes_the_rendered_pixels(restyle, ind
     assert [to_rgb(one) for one in colours_at(ax, (2.5, index), (6, index))] == [to_rgb(one) for one in colours]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("draw", [plot.committed, plot.leadership, plot.roles])
 @pytest.mark.parametrize("figsize", [None, (3, 3)])
 def test_headline_can_be_disabled_and_does_not_overlap_axes_titles(draw, figsize):
@@ -113,8 +109,7 @@ def test_headline_can_be_disabled_and_does_not_overlap_axes_titles(draw, figsize
         assert all(ax.figure.bbox.count_contains(box.corners()) == 4 for box in boxes)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
 def test_plot_of_a_time_window_outside_the_run_has_no_outage_headline(start, end, has_one):
     ax = two_terms().plot(start=start, end=end)

@@ -73,8 +73,7 @@ def test_each_close_up_plot_is_numbered_and_labelled_with_the_duration_of_its_ou
         assert any(duration_text(inside["duration"].max()) in text for text in texts(near))
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
 async def test_close_up_plot_of_lost_writes_is_captioned_with_the_time_when_the_old_leader_drops_them(seed):
@@ -97,8 +96,7 @@ async def test_close_up_plot_of_lost_writes_is_captioned_with_the_time_when_the_
     assert f"Close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outages_including_the_latest(seed):
     luck = random.Random(seed)
@@ -119,8 +117,7 @@ def test_outage_gets_no_close_up_plot_if_it_is_already_readable_or_would_still_b
     assert close_up_windows(timeline.plot(start=50)) == close_up_windows(timeline.plot(figsize=(8, 2.5))) == []
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_outage_without_nearby_commits_gets_a_close_up_plot_only_if_close_ups_are_requested(seed):
     luck = random.Random(seed)
@@ -220,8 +217,7 @@ async def test_primary_is_drawn_as_the_leader_even_if_it_is_the_only_peer_that_i
     assert bars == [(0, 2, "a leads term 1"), (2, 3, "no leader"), (3, 6, "b leads term 2")]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("layout", [None, "tight", "constrained"])
 def test_close_ups_do_not_overlap_twin_axes_and_are_removed_when_the_axes_are_cleared(layout):
     timeline = with_gaps({100: 2, 200: 2}).timeline

@@ -36,8 +36,7 @@ def test_no_label_overlaps_another_or_leaves_the_figure(seed):
         assert touching == []
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_number_in_a_figure_label_matches_the_dataframes(seed):
     timeline = generated(seed)

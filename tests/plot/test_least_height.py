@@ -46,8 +46,7 @@ def heights(timeline):
             yield from (round(least_height(timeline, pane, width), 1) for width in (250, 700))
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", HEIGHTS)
 def test_minimum_pane_heights_equal_those_of_version_0_13(seed):
     assert list(heights(with_faults(seed))) == HEIGHTS[seed]

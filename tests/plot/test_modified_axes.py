@@ -58,8 +58,7 @@ MODIFICATIONS = {
 }
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", [0, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, *range(3, 20)))])
 def test_bars_and_commit_line_stay_correct_after_the_axes_are_rescaled_inverted_or_twinned(seed):
     timeline, _ = long_run(1)

@@ -40,8 +40,7 @@ def facts_of(figure):
     return words, lags, figure.axes[0].bbox.height
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("seed", seeds(4))
 def test_narrow_copy_has_the_headings_and_the_lagging_peers_of_the_wide_figure(seed):
     figure = run_with_faults(seed).plot().figure

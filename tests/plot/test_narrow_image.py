@@ -9,7 +9,7 @@ from PIL import Image
 
 from tests.front_end import front_end
 
-pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+pytestmark = pytest.mark.further
 
 SETUP = """
 import io, threading, groupkit_widgets, matplotlib.pyplot as plt

@@ -93,8 +93,7 @@ def laid_out(timeline, width, end=None):
     return layout, labels(layout.bars())
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_grey_bands_in_the_figure_match_the_rows_of_outages(seed):
     timeline = generated(seed)
@@ -105,8 +104,7 @@ def test_grey_bands_in_the_figure_match_the_rows_of_outages(seed):
         assert bar.texts()[0] == f"outage {duration_text(row.duration)}{' so far' * row.open}: {row.why}"
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_longest_outage_is_labelled_with_its_duration_at_every_figure_width(seed):
     timeline = generated(seed)
@@ -160,8 +158,7 @@ async def test_outage_and_fault_that_have_just_begun_are_labelled_without_a_dura
     assert not [text for text in texts if "0 ms" in text]
 
 
-@pytest.mark.sampled(5)
-@pytest.mark.in_ci
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("seed", range(10))
 def test_burst_of_short_faults_is_drawn_as_one_bar_and_no_fault_is_omitted(seed):
     luck, names = random.Random(seed), "abcdefghijkl"

@@ -38,8 +38,7 @@ def texts(ax: Axes) -> list[str]:
     return [text.get_text() for text in ax.findobj(Text)]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("style, peers", [("default", "25"), ("dark_background", "3")])
 @pytest.mark.parametrize("name", TIMELINE_PLOTS)
 def test_each_plot_renders_with_25_peers_and_on_a_dark_background(run: Make, name: str, style: str, peers: str) -> None:
@@ -62,8 +61,7 @@ def test_spacetime_puts_the_peers_of_one_datacentre_in_adjacent_lanes() -> None:
     play(main)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("name", TIMELINE_PLOTS)
 def test_dollar_signs_in_names_and_commands_are_not_rendered_as_mathtext(run: Make, name: str) -> None:
     names = ["node_$1_$2", r"$\frac{$", "_$a$"]
@@ -76,8 +74,6 @@ def test_dollar_signs_in_names_and_commands_are_not_rendered_as_mathtext(run: Ma
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("name", TIMELINE_PLOTS)
 def test_each_plot_draws_into_the_axes_that_are_passed_and_returns_them(run: Make, name: str) -> None:
     _, axes = plt.subplots(2)
@@ -87,8 +83,7 @@ def test_each_plot_draws_into_the_axes_that_are_passed_and_returns_them(run: Mak
     axes[0].figure.canvas.draw()
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("name", TIMELINE_PLOTS)
 @pytest.mark.parametrize("peers", [[], ["a"]])
 def test_each_plot_renders_a_run_without_events(story: Make, name: str, peers: list[str]) -> None:
@@ -123,8 +118,7 @@ def test_plots_reject_a_time_that_is_not_a_finite_number(run: Make, name: str) -
     assert plt.get_fignums() == []
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "spacetime", "elections"])
 def test_plot_around_a_crash_shows_the_next_election_even_in_a_long_run(name: str) -> None:
     async def main() -> None:
@@ -194,8 +188,6 @@ def test_only_spacetime_can_plot_a_protocol_without_terms_leaders_or_logs(story:
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "logs", "spacetime"])
 def test_plots_of_a_protocol_without_terms_do_not_mention_terms_or_elections(story: Make, name: str) -> None:
     s = story("abc", quorum=None)
@@ -217,8 +209,7 @@ def test_leadership_plot_treats_a_peer_that_names_itself_as_leader_as_the_leader
     assert {"b leads", "no leader"} <= set(texts(plot.leadership(s.at(8.0).timeline)))
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("name", TIMELINE_PLOTS)
 def test_each_plot_leaves_space_for_a_users_title_and_x_label(run: Make, name: str) -> None:
     _, ax = plt.subplots(figsize=(7, 4), layout="constrained")

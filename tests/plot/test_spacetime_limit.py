@@ -19,7 +19,6 @@ class Chatty(Node):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(6))
 def test_spacetime_obeys_the_message_limit_and_draws_a_third_before_the_around_time(seed):
     random = Random(seed)

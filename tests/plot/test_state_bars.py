@@ -77,8 +77,7 @@ def test_state_bars_match_the_live_nodes_and_equal_states_have_the_same_colour(s
         assert one.term != other.term or (one.subject, one.end) != (other.subject, other.start)
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.in_ci
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize(
     ("count", "window", "label"),
     [

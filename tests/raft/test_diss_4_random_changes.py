@@ -120,7 +120,7 @@ class Walk:
         self.committed += mine[both:]
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("first", range(0, 400, 100))
 def test_random_membership_changes_never_replace_a_committed_entry_or_elect_two_leaders(first: int) -> None:
     for seed in range(first, first + 100):

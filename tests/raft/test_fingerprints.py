@@ -156,7 +156,7 @@ async def violations_after_restarts(machine: Any, path: Any, every: int | None, 
     return [violation.property for violation in cluster.violations]
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
 async def test_state_machines_holding_objects_without_eq_still_count_as_equal_after_a_snapshot_or_restart(
@@ -165,7 +165,7 @@ async def test_state_machines_holding_objects_without_eq_still_count_as_equal_af
     assert await violations_after_restarts(Bank, tmp_path, every, lambda number: "always the same text") == []
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("every", [None, 5])
 @virtual
 async def test_nan_in_a_command_causes_no_violation_after_a_snapshot_or_restart(

@@ -90,7 +90,7 @@ async def test_state_machine_divergence_detected_on_reading_the_violations_list_
     assert fork(loaded, at=loaded.end, machine=shop(100)).clock.now == loaded.end
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("items", [0, 10])
 @pytest.mark.parametrize("writes", [5, 33, 300, 317])
 @virtual

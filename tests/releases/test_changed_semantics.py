@@ -24,8 +24,6 @@ async def register_value_on_disk(folder, name):
 
 
 @pytest.mark.further
-@pytest.mark.sampled(6)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [None, Mine, lambda: Register()])
 @pytest.mark.parametrize("name", ["swap.jsonl.gz", "swap.pickle.gz"])
 @pytest.mark.parametrize(("release", "value"), [("0.4.0", ("ann", "bob")), ("0.5.0", ["ann"])])

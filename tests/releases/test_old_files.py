@@ -28,8 +28,7 @@ def test_run_saved_by_0_1_0_loads_with_the_recorded_dataframe_sizes(name: str) -
         assert len(getattr(timeline, frame)()) == facts[frame], frame
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("name", [*FACTS, "version-1"])
 def test_run_saved_by_0_1_0_can_be_plotted_exported_and_saved_again(name: str, tmp_path: Path) -> None:
     timeline = Timeline.load(OLD / f"{name}.jsonl.gz")

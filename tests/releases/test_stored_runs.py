@@ -22,8 +22,7 @@ def facts(release: str) -> dict[str, Any]:
     return json.loads((DATA / release / "facts.json").read_text(encoding="utf-8"))
 
 
-@pytest.mark.further
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize(("release", "name"), RUNS)
 def test_run_stored_by_each_release_keeps_its_dataframes_replays_and_can_be_saved_again(
     release: str, name: str, tmp_path: Path
@@ -83,8 +82,7 @@ def test_values_pickled_by_each_release_load_with_the_same_repr(release: str) ->
     assert [repr(value) for value in opened(release, "values.pickle.gz")] == facts(release)["values"]
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("release", RELEASES)
 def test_fault_storm_pickled_by_each_release_keeps_its_failure_text_and_code_to_reproduce_it(release: str) -> None:
     storm, known = opened(release, "storm.pickle.gz"), facts(release)["storm"]

@@ -23,7 +23,7 @@ PAIRS = [
 ]
 
 
-@pytest.mark.sampled(34)
+@pytest.mark.slow(ci=34)
 @pytest.mark.parametrize("case, who", PAIRS)
 def test_each_benchmarked_implementation_runs_a_small_workload(case, who):
     amount = 1 if case.per == "itself" else case.amount

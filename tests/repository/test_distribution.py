@@ -43,7 +43,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return out
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.registry
 def test_wheel_contains_all_files_of_all_packages_the_lessons_and_the_licence(built):
     (wheel,) = built.glob("*.whl")
@@ -57,7 +57,7 @@ def test_wheel_contains_all_files_of_all_packages_the_lessons_and_the_licence(bu
     assert any(name.endswith("licenses/LICENSE") for name in names)
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.registry
 def test_sdist_contains_the_development_files_but_no_virtual_environment(built):
     (sdist,) = built.glob("*.tar.gz")
@@ -91,7 +91,7 @@ print(run(main))
 """
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.registry
 def test_wheel_and_sdist_work_in_a_new_environment_without_installing_jupyter(built, tmp_path):
     environment = Environment(tmp_path / "venv")

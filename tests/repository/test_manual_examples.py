@@ -44,7 +44,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mpl.use("agg")
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("page", PAGES)
 def test_examples_of_a_manual_page_run_in_order_and_produce_the_output_shown(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))

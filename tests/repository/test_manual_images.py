@@ -14,8 +14,7 @@ from tests.repository import tree
 DOCS = tree.ROOT / "docs"
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_plots_in_the_manual_match_what_their_code_draws():
     if f"matplotlib=={mpl.__version__}" not in (tree.ROOT / "constraints.txt").read_text(encoding="utf-8").split():
         pytest.skip("the pictures are drawn with the matplotlib of constraints.txt; another may choose other ticks")

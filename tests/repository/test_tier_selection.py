@@ -4,7 +4,6 @@ import os
 import runpy
 import subprocess
 import sys
-from itertools import product
 from random import Random
 from types import SimpleNamespace
 
@@ -16,11 +15,11 @@ from tests.seeds import seeds
 
 DEV = runpy.run_path(str(tree.ROOT / "dev.py"))
 MAIN, CI = DEV["MAIN_TESTS"], DEV["CI_TESTS"]
-MARKERS = ("slow", "browser", "long", "registry", "release", "habit", "central", "in_ci", "further")
+MARKERS = ("slow", "further", "browser", "long", "registry", "release", "habit")
 
 
 def selects(expression, markers):
-    return eval(expression, {}, {name: name in markers for name in (*MARKERS, "exhaustive")})
+    return eval(expression, {}, {name: name in markers for name in (*MARKERS, "main", "exhaustive")})
 
 
 @pytest.mark.parametrize(
@@ -48,41 +47,44 @@ def test_dev_test_translates_its_options_and_paths_into_a_marker_expression(monk
 class Case:
     """A fake collected test, with only the attributes that tests/tiers.py uses."""
 
-    def __init__(self, nodeid, markers, sampled=None):
-        self.nodeid, self.markers, self.sampled = nodeid, set(markers), sampled
+    def __init__(self, nodeid, markers, counts=None):
+        self.nodeid = nodeid
+        self.own_markers = [SimpleNamespace(name=name, kwargs=counts or {}) for name in markers]
+
+    @property
+    def markers(self):
+        return {mark.name for mark in self.own_markers}
 
     def add_marker(self, name):
-        self.markers.add(name)
+        self.own_markers.append(SimpleNamespace(name=name, kwargs={}))
 
     def iter_markers(self):
-        return [SimpleNamespace(name=name) for name in self.markers]
+        return self.own_markers
 
-    def get_closest_marker(self, name):
-        assert name == "sampled"
-        return self.sampled and SimpleNamespace(args=(self.sampled,))
-
-
-def test_tiers_plugin_and_dev_py_agree_on_which_tests_are_in_the_main_tier():
-    for values in product([False, True], repeat=len(MARKERS)):
-        markers = {name for name, value in zip(MARKERS, values) if value}
-        assert tiers.is_quick(markers) == selects(MAIN, markers - {"further"}), markers
+    def iter_parents(self):
+        return [self]
 
 
 def test_ci_runs_at_least_one_case_of_each_test_that_is_not_long_and_no_case_twice():
     functions = []
     for seed in seeds(300):
         random = Random(seed)
-        shared, sampled = random.sample(MARKERS, random.randrange(3)), random.choice([None, 1, 2])
+        shared, counts = random.sample(MARKERS, random.randrange(3)), random.choice([{}, {"main": 2}, {"ci": 2}])
         own = [random.sample(MARKERS, random.randrange(2)) for _ in range(random.randint(1, 5))]
-        functions.append([Case(f"test_{seed}[{n}]", [*shared, *more], sampled) for n, more in enumerate(own)])
+        functions.append([Case(f"test_{seed}[{n}]", [*shared, *more], counts) for n, more in enumerate(own)])
     tiers.pytest_collection_modifyitems([case for cases in functions for case in cases])
 
     for cases in functions:
         runs = {case: sum(selects(step, case.markers) for step in ("habit", MAIN, CI)) for case in cases}
         assert max(runs.values()) <= 1
         assert any(runs.values()) or all("long" in case.markers for case in cases)
-        assert all(runs[case] for case in cases if "in_ci" in case.markers and "long" not in case.markers)
+        assert all(runs[case] for case in cases if "further" in case.markers and not case.markers & {"slow", "long"})
         assert not any(runs[case] for case in cases if "long" in case.markers and "habit" not in case.markers)
+
+
+def test_count_for_an_unknown_tier_is_refused():
+    with pytest.raises(pytest.UsageError, match="pass main= or ci= to the marker, not mian="):
+        tiers.pytest_collection_modifyitems([Case("test_it", ["slow"], {"mian": 2})])
 
 
 def test_browser_tests_are_ordered_last_with_the_quick_ones_at_the_end():
@@ -102,12 +104,11 @@ FUNCTIONS = """
 import pytest
 four = pytest.mark.parametrize("n", range(4))
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @four
 def test_a(n): pass
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @four
 def test_b(n): pass
 
@@ -119,23 +120,43 @@ def test_c(n): pass
 @four
 def test_d(n): pass
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @four
 def test_e(n): pass
+
+@pytest.mark.slow
+@pytest.mark.parametrize("n", [0, pytest.param(1, marks=pytest.mark.further)])
+def test_f(n): pass
+"""
+MOVED_FILE = """
+import pytest
+pytestmark = pytest.mark.further
+two = pytest.mark.parametrize("n", range(2))
+
+@two
+def test_g(n): pass
+
+@pytest.mark.slow({count})
+@two
+def test_h(n): pass
 """
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
-@pytest.mark.parametrize("markers, expected", [(MAIN, "a0 a2 b0"), (CI, "e0 e2 b1 b2 b3 c0")], ids=["main", "ci"])
-def test_pytest_selects_the_expected_cases_for_the_main_and_ci_tiers(tmp_path, markers, expected):
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "markers, count, expected",
+    [(MAIN, "", "a0 a2 b0"), (MAIN, "main=1", "a0 a2 b0 h0"), (CI, "", "b1 b2 b3 f1 g0 g1 c0 e0 e2 h0")],
+    ids=["main", "main test in a moved file", "ci"],
+)
+def test_pytest_selects_the_expected_cases_for_the_main_and_ci_tiers(tmp_path, markers, count, expected):
     (tmp_path / "test_it.py").write_text(FUNCTIONS, encoding="utf-8")
+    (tmp_path / "test_moved.py").write_text(MOVED_FILE.format(count=count), encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
     command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "-rp", "-m", markers]
     env = {**os.environ, "PYTHONPATH": str(tree.ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     output = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=True).stdout
-    assert [line[-4] + line[-2] for line in output.splitlines() if line.startswith("PASSED")] == expected.split()
+    passed = [line[-4] + line[-2] for line in output.splitlines() if line.startswith("PASSED")]
+    assert sorted(passed) == sorted(expected.split())
 
 
 @pytest.mark.slow

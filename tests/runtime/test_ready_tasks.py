@@ -17,8 +17,7 @@ from tests.helpers import INC, led, virtual
 from tests.runtime import programs
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("place", programs.PLACES)
 def test_generated_asyncio_programs_take_their_calculated_virtual_time(place):
     assert run(programs.late, range(100), [place]) == []
@@ -44,8 +43,7 @@ async def test_generated_asyncio_programs_end_on_time_in_concurrent_clusters():
     assert all(await asyncio.gather(*[programs.is_on_time(n, place) for n in range(5) for place in programs.PLACES]))
 
 
-@pytest.mark.in_ci
-@pytest.mark.slow
+@pytest.mark.further
 def test_generated_asyncio_programs_end_on_time_in_a_kernel_and_under_nest_asyncio():
     from nbclient import NotebookClient
     from nbformat import v4
@@ -110,7 +108,7 @@ async def test_task_woken_by_a_scheduled_function_runs_at_the_same_virtual_time(
     assert cluster.clock.now == 2
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("pace", [math.inf, 10_000])
 @pytest.mark.parametrize("in_app", [False, True])
 @pytest.mark.parametrize("how", ["sleep", "wait", "gather"])

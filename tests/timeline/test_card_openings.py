@@ -75,8 +75,7 @@ def seconds_without_majority(timeline):
 # Where the time went
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(8))
 def test_outage_explanation_opens_with_each_fault_without_which_the_majority_returns_sooner(seed):
     draw = random.Random(seed)
@@ -159,7 +158,7 @@ def test_explanation_of_a_long_outage_opens_with_where_the_time_went_and_why(nam
     assert re.search(pattern, opening_of(scheduled(faults, **options)))
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(6))
 def test_explanation_of_a_leader_crash_opens_with_a_single_sentence_unless_an_election_failed(seed):
     async def script(cluster):

@@ -22,7 +22,7 @@ NAMES = r"\b([a-e](?:(?:, | and )[a-e]\b)*)"
 
 def on_random_runs(test):
     cases = sorted({*seeds(2 * len(KINDS)), *RARE_CASES})
-    return pytest.mark.sampled(2)(pytest.mark.in_ci(pytest.mark.parametrize("seed", cases)(test)))
+    return pytest.mark.further(main=2)(pytest.mark.parametrize("seed", cases)(test))
 
 
 def peers_in(text):

@@ -114,7 +114,7 @@ def assert_headline_agrees(part, whole):
         assert whole.outages().open.any() or whole.outages(clients=True).open.any() or part.end == whole.end
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", seeds(12))
 def test_timeline_excerpt_has_the_same_outages_client_waits_and_events_as_the_whole_run(seed, tmp_path):
     whole = generated_run(seed)

@@ -75,8 +75,7 @@ def test_dataframes_and_headline_report_the_acknowledged_writes_that_the_last_le
     assert timeline.status().lag.iloc[-1].min() == 0
 
 
-@pytest.mark.further
-@pytest.mark.sampled(4)
+@pytest.mark.slow(ci=4)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_figure_shows_a_data_loss_with_one_count_one_arrow_and_at_most_one_violation_mark(cause, seed, is_back):
     play = played(cause, seed, is_back)
@@ -105,7 +104,7 @@ def test_figure_headline_states_the_number_of_lost_writes_and_their_cause(cause)
     assert lost_counts(texts) == {sum(play.lost)}
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_saved_run_and_excerpts_report_the_same_lost_writes_as_the_whole_run(cause, seed, is_back, tmp_path):
     whole = played(cause, seed, is_back).timeline
@@ -128,8 +127,7 @@ def test_saved_run_and_excerpts_report_the_same_lost_writes_as_the_whole_run(cau
             assert health_of(last).head == health_of(whole).head
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(8))
 def test_excerpt_of_a_run_with_disk_faults_has_the_same_lag_as_the_whole_run(seed):
     timeline = played("random", seed, True).timeline
@@ -339,8 +337,7 @@ def calm_run(node, seed):
     return run(main)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [None, Wraps, Forwards])
 def test_correct_protocol_loses_no_writes_and_the_applied_column_matches_its_final_state(node, seed):
@@ -395,8 +392,7 @@ def test_node_that_compacts_or_rewrites_its_log_is_not_reported_as_losing_writes
     assert calls.applied.isna().all(), "what is not known is missing"
 
 
-@pytest.mark.sampled(5)
-@pytest.mark.in_ci
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("seed", range(12))
 def test_writes_are_lost_if_a_wiped_majority_repeats_their_term_with_equal_commands(seed):
     async def main():

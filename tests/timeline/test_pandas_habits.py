@@ -195,8 +195,7 @@ def plain_values(frame):
     return as_lists(frame.astype(object).where(frame.notna(), None).to_numpy())
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("run", ["timeline", "own_timeline"])
 def test_every_dataframe_survives_a_round_trip_through_pickle_and_parquet(run, request):
     as_text = {"states": ["pair", "mixed", "empty", "huge"], "details": ["entries_"]}

@@ -113,8 +113,7 @@ def test_diff_finds_a_planted_change_and_reports_its_time(protocol, form, tmp_pa
         assert found.ours != found.theirs
 
 
-@pytest.mark.sampled(3)
-@pytest.mark.in_ci
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("keep", [None, 100], ids=["all messages", "dropped messages"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @virtual
@@ -131,8 +130,6 @@ async def test_fork_and_replay_raise_replay_diverged_at_the_time_of_a_planted_ch
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("where", ["row", "message"])
 @virtual
 async def test_diff_distinguishes_similar_values_exactly_if_their_digests_differ(where):

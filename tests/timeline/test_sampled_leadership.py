@@ -8,7 +8,7 @@ from tests.helpers import led, virtual
 from tests.timeline.headline_ledger import ledger_of
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(2, 8))
 @pytest.mark.parametrize("kind", ["raft", "random", "nodes"])
 def test_sampled_leadership_has_the_leader_with_a_majority_at_each_time(kind, seed):

@@ -105,7 +105,7 @@ console.log(JSON.stringify(times.map((time) => describeCommit(store, time))));
 """
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_commit_tooltip_names_only_peers_that_have_the_entry_during_a_split_brain(seed):
     split = played("two copies", seed)
@@ -126,7 +126,7 @@ async def agrees_with_a_read(cluster, peer):
     return value
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("fault", ["kill", "isolate", "freeze"])
 def test_write_that_a_strong_read_misses_counts_as_lost_even_if_a_copy_remains(fault, seed):
@@ -274,7 +274,7 @@ def test_plot_draws_a_loss_of_writes_at_the_end_of_the_losing_branch_if_that_is_
     assert fall.time == bar.end == next(time for time in (branch.end, deposed, lost) if time - lost <= 1)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(12))
 def test_deposed_leader_that_commits_gets_its_own_line_even_if_the_other_side_writes_nothing(seed):
     async def main():
@@ -328,7 +328,7 @@ async def bonded_split(seed, turns):
         return polls, cluster.timeline
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("turns", ["ac", "ca", "aca", "cacac"])
 def test_sides_of_a_split_brain_keep_their_own_lines_when_they_overtake_each_other(turns, seed):

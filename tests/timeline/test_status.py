@@ -57,8 +57,7 @@ def generated(kind, seed, seconds=20):
 SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in seeds(5, first=1))]
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", KINDS)
 def test_status_dataframe_equals_the_status_of_the_live_peers(kind, seed):

@@ -42,8 +42,7 @@ def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_fault_s
         assert read_by_a_page(Page(FrameWriter(cluster, says=True, messages=False).full(cluster)), end) == expected
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_incrementally_updated_dashboard_shows_the_same_intervals_as_the_plots(quorum: str) -> None:
     async def main() -> None:

@@ -5,7 +5,7 @@ import pytest
 from tests.front_end import front_end
 from tests.runtime.notebook.reader import Notebook
 
-pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+pytestmark = pytest.mark.further
 
 SHOW = """
 from groupkit_widgets import Dashboard, LivePlot

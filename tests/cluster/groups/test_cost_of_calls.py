@@ -27,7 +27,7 @@ async def led_by_a(random, **options):
     return cluster
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_number_of_messages_per_read_write_and_voter_change_is_bounded(seed):
@@ -65,7 +65,7 @@ async def test_number_of_messages_per_read_write_and_voter_change_is_bounded(see
     assert sent.total() <= (calls + math.ceil(seconds / 0.3) + 5 * len(changes)) * (3 * (len(cluster) - 1) + 2)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(30))
 @virtual
 async def test_diss_3_10_requests_held_by_a_leadership_transfer_resume_when_it_fails(seed):

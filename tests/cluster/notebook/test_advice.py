@@ -179,8 +179,7 @@ def no_rule_raises(caplog):
     assert not [record.exc_info for record in caplog.get_records("call") if record.levelno == logging.DEBUG]
 
 
-@pytest.mark.in_ci
-@pytest.mark.sampled(40)
+@pytest.mark.further(main=40)
 @pytest.mark.parametrize("cell", ADVICE)
 @virtual
 async def test_advice_names_the_fix(cell):

@@ -93,8 +93,7 @@ async def test_unchanged_fork_reproduces_its_recording(seeds, node):
             same(await finished(fork(recording, at), recording.end), recording)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @SEEDS
 @pytest.mark.parametrize(
     "options", [{}, {"quorum": "bonded"}, {"node": textbook.Raft, "invariants": []}], ids=["Raft", "bonded", "nodes"]
@@ -139,8 +138,7 @@ def repetitions(lines, place, row, faults):
     return [number for number in again if calls[number][0] not in set(alike.time)]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @SEEDS
 @PROTOCOLS
 @virtual
@@ -159,8 +157,7 @@ async def test_fork_that_omits_a_fault_equals_a_fresh_run_of_the_script_without_
         same(await finished(other, recording.end), await run_script(shorter, seed, node))
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @SEEDS
 @pytest.mark.parametrize(
     "other",

@@ -198,8 +198,7 @@ async def run_write_loop(write, fault, peer="b"):
     return timeline
 
 
-@pytest.mark.sampled(4)
-@pytest.mark.in_ci
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize(("fault", "peer"), [("kill", "b"), ("kill", "a"), ("freeze", "a")])
 @pytest.mark.parametrize(
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]

@@ -9,8 +9,7 @@ from groupkit import Cluster, Counter, fork, replay
 from tests.helpers import INC, led, virtual
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("verb", ["kill", "isolate"])
 @virtual
 async def test_fork_omits_exactly_the_selected_ones_of_simultaneous_faults(verb):

@@ -39,7 +39,7 @@ def conditions(cluster, group):
     }
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", seeds(24))
 @virtual
 async def test_wait_resolves_exactly_when_polling_finds_its_condition_true(seed):

@@ -122,7 +122,7 @@ def test_pausing_between_cells_does_not_change_the_result_of_a_wait(kernel, seed
     assert len(leaders) == 1 or cells[0] not in FAULTS  # a pause before the fault changes the run
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 def test_leader_changed_prints_the_time_of_a_change_that_happened_between_cells(notebook):
     notebook.run("cluster.kill(old)")
     notebook.pause()

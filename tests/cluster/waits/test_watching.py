@@ -78,7 +78,7 @@ async def random_run(seed, kind, pace, watched):
     return cluster.timeline.digest()
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(
     "seed", [*range(4), *[pytest.param(seed, marks=pytest.mark.long) for seed in seeds(12, first=4)]]

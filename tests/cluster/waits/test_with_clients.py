@@ -46,7 +46,7 @@ async def started(seed=1, **options):
     return cluster, cluster.leader(), others(cluster, cluster.leader())[0]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(9))
 @script
 async def test_wait_fulfilled_by_client_writes_resolves_at_the_same_time_with_or_without_a_sleep(seed):
@@ -76,7 +76,7 @@ async def test_wait_that_only_a_fault_could_resolve_fails_instead_of_hanging_eve
         await wait(cluster, cluster[follower].group)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @pytest.mark.parametrize("position", ["committed", "log"])
 @script

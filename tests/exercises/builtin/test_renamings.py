@@ -108,7 +108,7 @@ def first_wrong_case(name):
     return next((case.text for case in search(solution)), ""), words
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow(ci=6)
 @pytest.mark.parametrize("name", [name for name, (_, words) in RULES.items() if words])
 def test_grader_exposes_a_bug_that_small_values_hide_by_substituting_other_values(name, monkeypatch):
     monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # Skip the slow, unchanged states.

@@ -54,7 +54,7 @@ def test_two_phase_commit_passes_if_a_restarted_worker_keeps_asking_for_the_deci
     assert grade, grade
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(
     "name, solution, part, words", mistakes.ALL, ids=[f"{one[0]}: {one[1][-1].__name__}" for one in mistakes.ALL]
 )
@@ -98,7 +98,7 @@ def test_solution_that_makes_no_progress_fails_every_part_of_its_exercise(name):
     assert all("\nThe run: " in part.text for part in grade.parts), str(grade)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("factor", [0.25, 0.5, 1, 2, 4])
 def test_raft_follower_that_commits_up_to_its_own_log_length_fails_with_scaled_timers(factor):
     class Mine(raft.Stepwise):

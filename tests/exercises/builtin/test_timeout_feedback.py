@@ -10,7 +10,7 @@ from groupkit import exercises
 FLAWS = ("too short", "too long", "not random enough")
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize(
     "part, times, flaws",
     [

@@ -23,8 +23,7 @@ def graded(folder, names):
     return [(one, min(one.files)) for one in found(folder, names).submissions]
 
 
-@pytest.mark.sampled(10)
-@pytest.mark.in_ci
+@pytest.mark.further(main=10)
 @pytest.mark.parametrize("seed", range(30))
 def test_moodle_gradebook_gives_each_worksheet_participant_the_points_of_their_own_submission(seed, tmp_path):
     random, kind, anonymous = Random(seed), ("alone", "groups", "members")[seed % 3], seed % 2

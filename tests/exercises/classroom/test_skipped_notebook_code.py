@@ -76,7 +76,7 @@ def graded(load, monkeypatch):
     return grade
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("habit", HABITS)
 def test_solution_that_depends_on_skipped_code_is_not_graded_but_unrelated_bugs_score_zero(habit, graded, tmp_path):
     for before, statement, low in WAYS:
@@ -142,7 +142,7 @@ def test_grading_an_unfilled_template_class_points_to_the_students_attempt_in_an
     assert graded(solution(0), solution(1.5, "Answer"), names="Mine")["score"] == 0
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("lesson, names", [("17_paxos", ["acceptor", "paxos"]), ("11_write_raft", PARTS)])
 def test_no_class_of_an_unsolved_lesson_earns_points_when_selected_by_name(lesson, names, load):
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / f"{lesson}.ipynb"), "class Mine(Paxos): pass"))
@@ -151,7 +151,7 @@ def test_no_class_of_an_unsolved_lesson_earns_points_when_selected_by_name(lesso
         assert not grade["score"], (name, definition.name)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("piece", ["1\ta\t0.5\n", "\n", " ", "a ", "a[", "a", "a,\n", "= ", "%"])
 def test_grader_reads_a_large_data_file_in_linear_time(piece, tmp_path, load):
     began = time.process_time()

@@ -13,7 +13,7 @@ from tests.exercises.grading.submitted_files import notebook
 from tests.notebooks.definitions import cells_of
 from tests.notebooks.lesson_cells import solution_of, with_separate_checks
 
-pytestmark = [pytest.mark.further, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 TASKS = [  # The lesson, the exercise, the student's class, and a replacement that adds a bug to the solution.
     (11, "vote", "MyVote", ("term != self.term", "False")),
@@ -23,7 +23,6 @@ TASKS = [  # The lesson, the exercise, the student's class, and a replacement th
 ]
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("has_bug", [True, False])
 @pytest.mark.parametrize("number, exercise, name, bug", TASKS)
 def test_answer_gets_the_same_score_in_old_and_new_copies_of_a_lesson(number, exercise, name, bug, has_bug, load):
@@ -41,7 +40,7 @@ def test_answer_gets_the_same_score_in_old_and_new_copies_of_a_lesson(number, ex
     assert len(scores) >= 3 and len(set(scores)) == 1 and (scores[0] < 1) == has_bug
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize(
     "number, exercise, name, bases",
     [

@@ -41,7 +41,7 @@ def chosen(loaded):
     return found
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow(ci=7)
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.name)
 def test_grader_selects_the_students_class_only_for_the_exercises_that_a_lesson_contains(path, load):
     tasks = TASKS.get(path.stem, {})
@@ -134,7 +134,7 @@ def test_grader_selects_the_solution_among_experiments_and_other_cells(cells, na
     assert choose(exercises.disk, load(notebook(*cells))).solution[0].name == name
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(
     "cells, words",
     [

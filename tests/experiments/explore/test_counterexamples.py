@@ -47,7 +47,7 @@ def search(requests, **limits):
     return explore(Lazy, 2, requests=requests, invariants=LINEARIZABLE, progress=False, ordered=False, **limits)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_counterexample_shows_requests_and_responses_in_the_same_steps_as_a_live_run(seed):
     random = Random(seed)

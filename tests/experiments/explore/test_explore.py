@@ -37,8 +37,7 @@ def one_leader(nodes):
 # -- Users' own protocols
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("ordered", "states"), [(True, 2_068), (False, 8_816)])
 def test_explore_verifies_paxos_with_two_proposers(ordered, states):
     """The expected counts come from a separate search that copies the whole system at each step."""
@@ -530,8 +529,7 @@ def walk(model, seed, limits, steps=40):
     return actions, list(space.locals(state).values())
 
 
-@pytest.mark.sampled(3)
-@pytest.mark.in_ci
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("seed", range(8))
 def test_random_search_path_gives_the_same_state_in_a_live_raft_cluster(seed):
     rules = Rules() if seed % 2 else Rules().without("pre_vote", "check_quorum")
@@ -565,8 +563,7 @@ class Wild(Raft):
         self.key = key
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_random_search_path_gives_the_same_state_in_a_live_cluster_of_custom_nodes(seed):
     model = NodeModel(3, Wild, ())

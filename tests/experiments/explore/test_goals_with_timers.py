@@ -162,7 +162,7 @@ class Ticks(Watches):
         self.on_start()
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize(
     ("base", "changes", "verdict"),
     [

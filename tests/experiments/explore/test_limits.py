@@ -20,7 +20,7 @@ pytestmark = pytest.mark.further
 WEAK = Rules().without("pre_vote", "check_quorum")
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(
     ("given", "steps"),
     [

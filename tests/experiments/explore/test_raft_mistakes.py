@@ -46,8 +46,7 @@ def test_every_raft_rule_has_a_planted_bug_for_explore_to_find_or_a_reason_for_h
     assert sorted([*MISTAKES, *NOT_IN_THE_TEXTBOOK, *OF_MEMBERSHIP, *NOT_FOR_SAFETY]) == sorted(schedules.ALL)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("rule", MISTAKES)
 def test_default_invariants_of_explore_find_each_planted_raft_bug(rule):
     result = search(*MISTAKES[rule])

@@ -38,7 +38,7 @@ def drawn_request(random, most_steps):
     return {server: tuple(random.choices(steps, k=random.randint(1, most_steps))) for server in "ab"}
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow(ci=8)
 @pytest.mark.parametrize("seed", range(25))
 def test_history_in_explore_matches_a_live_cluster_with_refused_and_forwarded_requests(seed):
     random = Random(seed)

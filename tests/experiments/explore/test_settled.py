@@ -41,7 +41,7 @@ def led(nodes):
     return any(node.role == "leader" for node in nodes)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow(ci=5)
 @pytest.mark.parametrize(
     ("node", "goal", "limits", "waiting"),
     [

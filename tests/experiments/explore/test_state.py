@@ -174,7 +174,7 @@ class Forgetful(Raft):
     durable = ("term", "log")
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("make", [OneLeaderATerm, in_a_closure, lambda: OneLeaderATerm().__call__])
 def test_stateful_invariant_remembers_only_its_own_path_of_the_search(make):
     check = make()

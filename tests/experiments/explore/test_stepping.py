@@ -32,7 +32,7 @@ def test_stepping_hints_lead_to_a_violation_that_the_generated_cell_reproduces(g
     exec(play.as_cell(), {})
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow(ci=5)
 @pytest.mark.parametrize("given", BROKEN)
 def test_redo_in_manual_stepping_follows_the_counterexample_that_explore_found(given):
     result = explore(**given)

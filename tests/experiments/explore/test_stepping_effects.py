@@ -75,7 +75,7 @@ def test_manual_stepping_reports_that_a_running_timer_was_restarted_or_cancelled
     assert play.effects[0].startswith(f"a {verb} the timer ring")
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow(ci=8)
 @pytest.mark.parametrize("seed", range(40))
 def test_manual_stepping_reports_each_committed_or_lost_raft_request(seed):
     random, requests, said = Random(seed), {"a": "x", "b": "y"}, []

@@ -63,7 +63,7 @@ def warnings_of(**arguments):
 
 
 @pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 def test_storm_warns_about_an_idle_wrapped_library_but_only_logs_a_note_for_an_idle_node_subclass(
     sends, answers, leads, caplog
 ):
@@ -91,7 +91,7 @@ def test_storm_warns_about_an_idle_wrapped_library_but_only_logs_a_note_for_an_i
         {"node": protocol(Adapter, sends=False), "peers": 1, "faults": ["drift"]},
     ],
 )
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 def test_storm_does_not_warn_about_a_wrapped_library_that_is_active_enough_to_be_checked(arguments):
     assert warnings_of(**arguments)[0] == []
 
@@ -105,7 +105,7 @@ def test_storm_suggests_a_sufficient_duration_for_a_wrapped_library_with_long_ti
 
 
 @pytest.mark.parametrize(("kept", "command"), [(True, "x"), (False, "x"), (True, object())])
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 def test_storm_counts_entries_as_checked_even_if_a_restart_has_erased_them(kept, command):
     class Forgets(Adapter):
         durable = ("entries",) if kept else ()
@@ -130,7 +130,7 @@ def draw():
 
 
 @pytest.mark.parametrize("holds", [True, False])
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 def test_every_storm_report_names_a_helper_that_uses_unsimulated_random_numbers(holds, caplog):
     class Draws(protocol(Node)):
         def on_hello(self, sender):
@@ -219,7 +219,7 @@ def test_tcp_faults_combine_with_other_faults_and_appear_in_the_call_that_reprod
 
 
 @pytest.mark.parametrize("deep", [False, True])
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 def test_message_flood_is_logged_and_then_ends_the_storm_without_a_verdict(deep, monkeypatch, caplog):
     class Echo(Node):
         def on_start(self):

@@ -50,7 +50,7 @@ def violation_of(cell):
     return str(names["c"].violations[0])
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("seed", range(3))
 def test_correct_protocol_passes_a_deep_storm_and_its_plan_reproduces_the_run(subject, seed):
@@ -60,7 +60,7 @@ def test_correct_protocol_passes_a_deep_storm_and_its_plan_reproduces_the_run(su
     assert course(play(result.plan).cluster) == course(result.cluster)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(30))
 def test_deep_storm_uses_only_the_requested_faults(seed):
     kinds = Random(seed).sample(sorted(VERBS_OF_KINDS), seed % 4)

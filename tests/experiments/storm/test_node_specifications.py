@@ -40,7 +40,7 @@ def test_storm_applies_the_default_invariants_to_textbook_raft_from_any_factory_
         assert quick(0, node=make, invariants=[], faults=[], seconds=0.1).plan.invariants == ()
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize(("roles", "layout"), list(product(ROLES, [1, 0])))
 def test_isolated_leader_fault_finds_the_leader_however_its_role_is_spelled(roles, layout):
     result = quick(1, **layouts(spelled(roles))[layout], invariants=RAFT_SAFETY, faults=["isolated leader"])

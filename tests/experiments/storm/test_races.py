@@ -211,8 +211,7 @@ def test_correct_protocol_passes_a_message_race_storm(node, seed):
     assert storm(seed, node=node, races=True, **STORE)
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("node", [NoWriteBack, LastArrivalWins, CountsAcksTwice])
 def test_message_race_failure_is_shrunk_and_reproduced_by_the_generated_call_and_cell(node):
     result = first_failure(node)

@@ -136,7 +136,7 @@ def numbering(random):
     return random.choice([("push", random.randrange(10**6)), ("pop",)])
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", [32, 54, 89, 106])
 def test_linearizability_check_of_a_correct_queue_needs_only_a_minimal_budget_in_a_storm(seed):
     invariants = [check.Linearizable(QueueModel, budget=1)]
@@ -173,7 +173,7 @@ class Echo(StateMachine):
         return [command]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("seed", range(6))
 @virtual
 async def test_history_contains_the_result_that_each_client_received(seed):

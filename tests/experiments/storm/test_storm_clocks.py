@@ -68,7 +68,7 @@ class Takes(Node):
         self.answer(request, None)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("read", [lambda: time.time(), lambda: time.monotonic_ns() / 1e9], ids=["time", "monotonic"])
 def test_commands_queries_and_requests_in_a_storm_see_the_time_at_which_they_are_sent(seed, read):
@@ -221,7 +221,7 @@ def storm_that_calls(work, where):
 PLACES = ["commands", "query", "invariant", "requests", "app", "check", "to_thread"]
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize(("how", "where"), [(how, PLACES[(n + k) % 7]) for n, how in enumerate(READS) for k in (0, 4)])
 def test_storm_warns_about_each_way_of_reading_a_real_clock(how, where):
     with pytest.warns(StormWarning, match=r"uses (datetime\.now|time\.time)\(\), which is not simulated"):
@@ -238,7 +238,7 @@ def test_storm_does_not_patch_a_functools_partial_that_wraps_datetime_now(where)
     assert storm_that_calls(work, where)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("where", PLACES)
 def test_storm_does_not_warn_about_a_real_clock_that_is_never_called(where):
     def work():

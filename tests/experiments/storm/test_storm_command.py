@@ -113,7 +113,7 @@ def forgets(nodes):
 """
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(
     ("line", "status", "text"),
     [

@@ -68,7 +68,7 @@ def setup(cluster):
 PARTS = ["apply", "query", "handler", "invariant", "app", "task", "check"]
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(2 * len(PARTS)))
 def test_storm_report_marks_the_failing_line_and_shows_its_variables(seed, tmp_path):
     random, part = Random(seed), PARTS[seed % len(PARTS)]
@@ -350,8 +350,7 @@ def test_empty_invariants_list_is_respected_when_the_storm_runs_in_another_proce
     assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("given", [{}, {"invariants": []}])
 def test_printed_call_that_reproduces_a_storm_checks_the_same_invariants(given):
     first = storm(1, node=textbook.Raft, seconds=1, **given)

@@ -83,7 +83,7 @@ async def keeps(group):
     KEPT.append(1)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize(
     ("setup", "text"),
     [
@@ -179,7 +179,7 @@ def with_a_task(cluster):
     return asyncio.create_task(asyncio.sleep(5)).done
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("given", [{}, {"node": textbook.Raft}], ids=["machine", "node"])
 @pytest.mark.parametrize(
     ("setup", "text"),
@@ -372,7 +372,7 @@ def test_storm_warns_if_apply_formats_the_real_time_with_strftime():
         storm(0, machine=Stamps, commands=lambda random: 1, peers=1, seconds=1)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("seed", range(1, 13))
 @pytest.mark.parametrize(
     "setup",

@@ -43,7 +43,7 @@ def value_of(cell):
     return eval(last_line, variables)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.filterwarnings("ignore:.*datetime")
 @pytest.mark.parametrize("machine", machines.RIGHT)
 def test_correct_state_machine_passes_a_deep_storm(machine):
@@ -54,7 +54,7 @@ def test_correct_state_machine_passes_a_deep_storm(machine):
         assert ("Not compared: answers that differ" in unwrapped(result)) == is_random
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(ci=4)
 @pytest.mark.parametrize(
     "machine, most_steps, words",
     [

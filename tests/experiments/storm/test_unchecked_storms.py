@@ -201,7 +201,7 @@ class Cached(Tickets):
         return {"sold": self.sold}
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(
     ("machine", "text"), [(RandomResult, "must not use random numbers"), (Forgets, "returns 2, but 1 after a restart")]
 )

@@ -192,7 +192,7 @@ DERIVED = {
 }
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow(ci=6)
 @pytest.mark.parametrize("errors", [None, pytest.param("drop", marks=pytest.mark.slow), "count"])
 @pytest.mark.parametrize("name", DERIVED)
 def test_sweep_plots_drop_or_count_failed_runs_with_values_and_warn_if_that_is_ambiguous(name, errors):

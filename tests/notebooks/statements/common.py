@@ -5,7 +5,7 @@ import pytest
 from groupkit import Counter, OutcomeUnknown
 
 OTHER_PAUSES = [0, *(round(0.13 * number**1.5, 2) for number in range(1, 25))]
-each_pause = pytest.mark.parametrize("pause", [pytest.param(60, marks=pytest.mark.in_ci), *OTHER_PAUSES])
+each_pause = pytest.mark.parametrize("pause", [pytest.param(60, marks=pytest.mark.further), *OTHER_PAUSES])
 TWICE = range(2)
 quick_or_slow = pytest.mark.parametrize("reading", [0, 60])
 READ, ADD = ("read",), ("add", 1)

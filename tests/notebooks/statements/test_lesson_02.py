@@ -42,7 +42,7 @@ async def commits_with(reader, kept):
     return commits
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut():
     reader, cluster = await start_section('("feed")\ncluster.cut(')
@@ -59,7 +59,7 @@ def progress(reader):
     return printed.getvalue()
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("neighbour", "ad")
 @virtual
 async def test_lesson_02_write_on_the_minority_side_is_discarded_and_the_check_names_each_next_step(neighbour):
@@ -88,7 +88,7 @@ async def test_lesson_02_check_explains_a_write_that_is_too_late_or_on_the_major
     assert hint in progress(reader)
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_terms_and_a_stale_read():
     reader, cluster = await start_section("cluster.freeze(")
@@ -98,7 +98,7 @@ async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_term
     assert (reader["weak"].result, reader["strong"].result, cluster["e"].group.role()) == (0, 10, "follower")
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_resolves():
     reader, cluster = await start_section("align_timers()")
@@ -112,7 +112,7 @@ async def test_lesson_02_aligned_timers_cause_a_split_vote_that_the_next_term_re
     assert elections.query("outcome == 'won'")["term"].tolist() == [3]
 
 
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_02_timed_out_write_is_committed_and_random_faults_cause_no_violation():
     reader, cluster = await start_section("Increment(1000)")

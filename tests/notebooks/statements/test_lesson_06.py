@@ -10,8 +10,7 @@ from tests.notebooks.statements.common import READ, variant
 from tests.notebooks.student import Student, lesson, says
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("server", ["Once", "Durable"])
 @virtual
 async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_deduplicates_retries(server):
@@ -32,8 +31,7 @@ async def test_lesson_06_counter_matches_the_clients_counts_only_if_the_server_d
         assert surplus <= {0, 1, 2} if server == "Once" else min(surplus) > 2
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_06_goal_is_a_silence_above_the_longest_gap_and_fails_with_another_seed():
     says(6, "Find the shortest `silence` that raises no false alarm", "No: try it with `seed=2`")

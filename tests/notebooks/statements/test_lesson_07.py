@@ -9,8 +9,7 @@ from tests.notebooks.statements.common import ADD, answer
 from tests.notebooks.student import Student, lesson, says
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_07_runs_with_the_students_primary_backup_class_and_a_cut_link_gives_two_primaries():
     says(7, "Each server assumes that the other has crashed, and continues as a primary", "Do the roles change?")

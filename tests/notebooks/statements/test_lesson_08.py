@@ -11,8 +11,7 @@ from tests.notebooks.statements.common import READ
 from tests.notebooks.student import Student, lesson, says
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_08_history_plot_of_a_stale_read_draws_operations_wide_enough_and_labels_them_all():
     student = Student(8, reading=60)

@@ -9,8 +9,7 @@ from tests.notebooks.statements.common import answer, variant
 from tests.notebooks.student import Student, lesson, says
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
     says(9, "`a` stores the copy `(1, 7)`", "but `b` does not store it")
@@ -21,8 +20,7 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
     assert labels.count("read") == 2 and {"7", "0"} <= {*labels}
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
     says(9, "nobody sends the write again", "watch your finish_read at work")

@@ -17,8 +17,7 @@ def rules(terms, **attributes):
     return type("Server", (), {"log": [(term, "x") for term in terms], **methods, **attributes})()
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
 async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_of_the_students(is_right):
@@ -31,8 +30,7 @@ async def test_lesson_11_final_cell_says_when_it_runs_the_finished_raft_instead_
         assert ("finished Raft runs instead" in printed) != is_right
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("is_right", [True, False])
 @virtual
 async def test_lesson_11_only_the_server_that_was_never_killed_can_win_the_election(is_right):
@@ -70,7 +68,6 @@ def test_lesson_11_textbook_raft_has_about_200_lines():
     assert 160 < len(inspect.getsource(Raft).splitlines()) < 240
 
 
-@pytest.mark.further
 @pytest.mark.slow
 def test_lesson_11_always_yes_voter_votes_twice_and_causes_two_leaders_in_one_term():
     says(11, "`c` votes for both `a` and `b`. As a result, at the red line `b` becomes a second leader")
@@ -120,7 +117,6 @@ async def test_lesson_11_durable_role_restarts_a_leader_that_sends_no_heartbeats
     assert cluster[leader].node.role == "leader" and messages[messages["src"] == leader]["sent"].max() <= restarted
 
 
-@pytest.mark.further
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
 def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attribute(name):
@@ -129,7 +125,6 @@ def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attr
     assert bool(grade) == (name == "committed")
 
 
-@pytest.mark.further
 @pytest.mark.slow
 @pytest.mark.parametrize("extra", [(), ("committed",)])
 def test_lesson_11_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, capsys):
@@ -144,7 +139,6 @@ def with_random_maximum(node):
     return low, node.random.uniform(2, 3) * low
 
 
-@pytest.mark.further
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "rule, is_right",

@@ -15,8 +15,7 @@ async def succeeds(cluster, call):
     return not call.cancel() and call.exception() is None
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_added_as_a_voter():
     says(14, "It receives the log, but it has no vote yet")
@@ -55,8 +54,7 @@ async def test_lesson_14_counting_only_connected_peers_loses_the_commits_of_one_
     assert sorted(wait.cancel() for wait in reverted) == [False, True]
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_through_joint_consensus():
     says(14, "kills `b`", "`d`, has joined as an observer")
@@ -85,8 +83,7 @@ async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_throug
         assert [*zip(voters["before"], voters["voters"])] == [("", "a b c"), ("a b c", "a c d"), ("", "a c d")]
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_14_dashboard_shows_a_leadership_transfer_among_five_peers():
     says(14, "transfers the leadership from `d` to `a`", "the cluster was without a leader for less than 0.1 s")

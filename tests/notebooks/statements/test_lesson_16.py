@@ -7,8 +7,7 @@ from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @virtual
 async def test_lesson_16_two_phase_commit_takes_three_rounds_and_blocks_if_the_coordinator_crashes():
     says(16, "three rounds of messages", "before the votes reach it", "The client does not know the outcome")

@@ -12,8 +12,7 @@ def search_two_values(node, **limits):
     return explore(node, invariants=[lesson(17)["agreement"]], requests=lesson(17)["two_clients"], **limits).verdict
 
 
-@pytest.mark.slow
-@pytest.mark.in_ci
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["Paxos", "MyPaxos"])
 @virtual
 async def test_lesson_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(name):
@@ -33,7 +32,6 @@ def test_lesson_17_acceptors_that_keep_their_first_value_never_choose_two_values
     assert search_two_values(lesson(17)["FirstOnly"], ordered=False) == "holds"
 
 
-@pytest.mark.further
 @pytest.mark.slow
 @pytest.mark.parametrize("saved", ["promised", "accepted"])
 def test_lesson_17_acceptor_that_omits_promised_or_accepted_from_durable_fails_only_with_a_crash(saved):

@@ -66,8 +66,7 @@ async def test_logs_are_not_compacted_without_snapshot_every() -> None:
     assert snapshot_indexes(cluster) == [0, 0, 0]
 
 
-@pytest.mark.sampled(4)
-@pytest.mark.in_ci
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("wipe", [False, True])
 def test_restarted_peer_that_needs_compacted_entries_gets_a_snapshot_and_reverts_nothing(
@@ -95,8 +94,7 @@ def test_restarted_peer_that_needs_compacted_entries_gets_a_snapshot_and_reverts
     check()
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.in_ci
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_no_data_is_lost_when_all_peers_restart_from_their_snapshots(quorum: str, disks: Disks) -> None:
     @virtual

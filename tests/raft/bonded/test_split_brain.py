@@ -41,8 +41,7 @@ async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[
     return lost
 
 
-@pytest.mark.further
-@pytest.mark.sampled(15)
+@pytest.mark.slow(ci=15)
 @pytest.mark.parametrize("seed", range(100))
 def test_peers_converge_on_one_log_after_both_sides_of_a_partition_wrote_under_bonded_quorum(seed: int) -> None:
     @virtual

@@ -65,7 +65,7 @@ def one_command_changed(whole: bytes) -> bytes:
     return whole.replace(b"xxxxxxxxxx", b"xxxxxyxxxx", 1)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize(
     ("damage", "reason"),
     [
@@ -111,7 +111,7 @@ TAMPERING = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("what", TAMPERING)
 def test_sqlite_file_with_tampered_tables_is_refused_and_left_unchanged(what: str, written: Path) -> None:
     db = sqlite3.connect(written)

@@ -26,8 +26,7 @@ WAYS = {
 }
 
 
-@pytest.mark.further
-@pytest.mark.sampled(35)
+@pytest.mark.slow(ci=35)
 @pytest.mark.parametrize("error", [AssertionError, KeyError, TimeoutError])
 @pytest.mark.parametrize("use", ["drops", "keeps", "result", "exception", "awaits"])
 @pytest.mark.parametrize("way", WAYS)

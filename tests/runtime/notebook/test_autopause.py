@@ -12,7 +12,7 @@ from tests.front_end import front_end, other_ipykernel
 from tests.runtime.notebook.reader import Notebook
 from tests.seeds import seeds
 
-pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+pytestmark = pytest.mark.further
 
 OTHER = "other = Cluster(3, pace=cluster.clock.pace, autopause=True)"
 TASKS = ["tasks = [asyncio.create_task(write(cluster, peer)) for peer in 'bc']", "cluster.on_leader(app);"]
@@ -90,7 +90,7 @@ def test_same_cells_give_the_same_digest_on_ipykernel_6(tmp_path):
             check_same_run(notebook, seed)
 
 
-@pytest.mark.central
+@pytest.mark.further(main=1)
 def test_queued_cell_finds_the_play_out_finished_and_tasks_have_had_their_turns(kernel):
     kernel.begin(pace=0.0001)
     kernel.run("task = asyncio.create_task(write(cluster, 'b'))")

@@ -223,7 +223,6 @@ def test_kernel_survives_an_interrupt_during_gather_before_any_cluster_exists(tm
         front.run("assert one_call")
 
 
-@pytest.mark.slow
 def test_interrupt_at_any_point_leaves_the_run_intact_under_nest_asyncio(front):
     front.run(f"import sys\nsys.path.append({str(Path(__file__).parents[3])!r})\nfrom tests.interrupts import Finger")
     front.run(

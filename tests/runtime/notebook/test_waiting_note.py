@@ -4,7 +4,7 @@ import pytest
 
 from tests.front_end import front_end
 
-pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+pytestmark = pytest.mark.further
 
 SETUP = """
 import asyncio, ipywidgets, logging

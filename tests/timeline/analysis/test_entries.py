@@ -36,7 +36,7 @@ def discards(timeline):
     return [(time, peer, [(one.at, int(one.term)) for one in entries]) for (time, _, peer, *_), entries in found]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_entries_matches_the_live_logs(kind, seed):
     timeline, live = played(kind, seed)
@@ -44,8 +44,7 @@ def test_entries_matches_the_live_logs(kind, seed):
     assert discards(timeline) == live.discards
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_entries_of_an_excerpt_include_those_that_were_pending_or_changed_in_it(kind, seed):
     timeline, live = played(kind, seed)
@@ -65,8 +64,7 @@ def test_entries_of_an_excerpt_include_those_that_were_pending_or_changed_in_it(
         assert records(saved) == records(whole[whole.appended >= start])
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize(("kind", "seed"), QUICK[1:4])
 def test_entries_is_the_same_in_a_saved_run_and_in_a_fork(kind, seed, tmp_path):
     timeline, _ = played(kind, seed)
@@ -80,7 +78,7 @@ def test_entries_is_the_same_in_a_saved_run_and_in_a_fork(kind, seed, tmp_path):
     pd.testing.assert_frame_equal(run(forked), timeline.entries())
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize(("release", "name"), RUNS)
 def test_a_stored_run_has_one_committed_entry_for_each_committed_index(release, name):
     timeline = opened(release, name)
@@ -202,8 +200,7 @@ def run_with_dicts(node, seed, random_faults=False, every=0.4):
     return run(main)
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [EditsCommands, ForgetsCommands])
 def test_entry_is_not_reported_as_discarded_if_a_node_edits_its_command_in_place(node, seed):

@@ -70,7 +70,7 @@ def disturb(cluster, random):
             cluster.unsynced_disk(name, 1)
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow(main=12)
 @pytest.mark.parametrize("seed", range(30))
 @pytest.mark.parametrize("setting", SETTINGS)
 @virtual
@@ -124,8 +124,7 @@ def test_lost_write_after_a_restart_is_found_even_if_no_log_is_truncated(rules, 
     assert search.losses
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("command", [1, {"key": [1]}])
 @pytest.mark.parametrize("count", [1, 300])  # The rows of restarts share the entries of a long log.
 @virtual

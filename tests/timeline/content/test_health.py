@@ -28,8 +28,7 @@ def health_line(cluster):
     return health.level, health.head, "".join(health.rests[:1])
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", range(8))
 def test_health_line_is_red_during_outages_and_green_only_without_faults(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)  # so that a new page lacks the rows of the faults

@@ -35,7 +35,7 @@ CONNECT = {  # ways to call act(value)
     "interactive_output": "interactive_output(act, {'value': slider})",
     "observe": "out = Output(); slider.observe(out.capture(True)(lambda change: act(change.new)), 'value')",
 }
-KERNELS = [pytest.param("installed", marks=pytest.mark.in_ci), pytest.param("6.29.5", marks=pytest.mark.registry)]
+KERNELS = [pytest.param("installed", marks=pytest.mark.further), pytest.param("6.29.5", marks=pytest.mark.registry)]
 
 
 @pytest.fixture(scope="module", params=KERNELS)
@@ -222,7 +222,6 @@ kernel.dispatch_shell = dispatch
 """
 
 
-@pytest.mark.slow
 def test_kernel_adaptation_can_be_disabled_and_does_not_duplicate_the_idle_status(tmp_path):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL="0") as front:
         front.run(f"{CONFIRMS_ITSELF}names = set(vars(kernel))\nimport groupkit\nassert names == set(vars(kernel))")
@@ -247,7 +246,7 @@ def test_ipympl_figure_of_an_awaiting_cell_stays_in_that_cell_when_a_callback_dr
         assert [len(front.answers(request, "display_data")) for request in (click, cell)] == [1, 1]
 
 
-@pytest.mark.central
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
 def test_kernel_is_not_patched_if_its_ipykernel_version_is_unsupported(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))

@@ -42,8 +42,7 @@ def reported(cluster, time, peers):
     return {peer: [row for row in answer["rows"] if row[2] == peer and row[0] <= time][-1][3] for peer in peers}
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
 def test_rewound_dashboard_gets_the_votes_that_each_candidate_had_received_at_the_time(quorum, seed, monkeypatch):

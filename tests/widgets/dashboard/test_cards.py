@@ -236,7 +236,7 @@ def test_outage_explanation_offers_no_replay_if_the_run_cannot_be_forked(obstacl
     in_wall_time(main)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", seeds(6))
 def test_plot_shows_the_time_of_an_open_card_only_until_its_trait_is_assigned_or_a_cell_runs(shell, seed):
     async def main(_):

@@ -24,8 +24,7 @@ def current_labels(cluster):
     return [sign.text for sign in signs]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(2)
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed, options", [(0, {}), (1, {"rate": 7}), (2, {"node": textbook.Raft})])
 def test_client_symbol_shows_the_peer_and_waiting_time_of_pending_requests(seed, options):
     async def main():

@@ -44,8 +44,7 @@ class Kernel:
         return len(self.frames) > before
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("front_end, ticks", [("jupyter", 40), ("old kernel", 4), ("marimo", 4)])
 def test_page_that_acknowledges_nothing_gets_eight_updates_and_then_only_occasional_ones(monkeypatch, front_end, ticks):
     if front_end != "marimo":

@@ -71,8 +71,7 @@ async def test_dashboard_event_list_merges_only_consecutive_identical_events_int
     assert shown == [[time, count] for _, time, count in done]
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.in_ci
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("first, second", SIMILAR_VALUES, ids=range(len(SIMILAR_VALUES)))
 @virtual
 async def test_ring_and_state_tab_show_a_value_as_shared_only_if_it_is_equal_on_all_peers(first, second):
@@ -93,8 +92,7 @@ async def test_ring_and_state_tab_show_a_value_as_shared_only_if_it_is_equal_on_
     assert [rewound(cluster, time)["state"]["summary"].endswith("3 peers agree") for time in times] == [True, False]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed", range(8))
 @virtual
 async def test_rewound_page_shows_the_roles_and_the_messages_in_flight_at_that_time(seed):

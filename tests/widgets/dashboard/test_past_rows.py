@@ -41,8 +41,7 @@ def oldest(cluster):
     return FrameWriter(cluster, says=False, messages=False).full(cluster)["oldest"]
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
 def test_events_loaded_for_rewinding_to_any_time_give_the_same_peer_states_as_the_whole_run(wanted, monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 50)

@@ -23,8 +23,7 @@ def commits_in(lines):
     return [(time, until or time, count) for time, summary, count, until in writes if summary.endswith("committed")]
 
 
-@pytest.mark.further
-@pytest.mark.sampled(1)
+@pytest.mark.slow(ci=1)
 @pytest.mark.parametrize("seed, machine", [(0, Counter), (1, KeyValue)])
 def test_commit_counts_and_time_ranges_in_the_dashboard_event_list_match_the_recording(seed, machine):
     async def main():
@@ -57,8 +56,7 @@ def states_at(cluster, time):
     return {name: some[bisect_right(some, time, key=lambda step: step[0]) - 1][1] for name, some in steps.items()}
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     "seed, machine, quorum", [(0, Counter, "members"), (1, KeyValue, "members"), (2, Counter, "bonded")]
 )

@@ -31,7 +31,7 @@ def texts_of(inside):
     return {name: value["text"] for name, value in inside["values"].items()}
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(16))
 @virtual
 async def test_rewound_ring_matches_the_polled_states_messages_and_timers_under_random_faults(seed, monkeypatch):
@@ -221,7 +221,7 @@ async def test_chart_rows_keep_their_order_and_the_commit_label_matches_the_sele
             assert total.split()[0] == str(counts[shown])
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(8))
 @virtual
 async def test_smoothed_commit_curve_is_nearly_flat_while_nothing_is_committed(seed):

@@ -109,8 +109,7 @@ STORIES = {
 }
 
 
-@pytest.mark.in_ci
-@pytest.mark.sampled(1)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", STORIES)
 def test_slow_motion_shows_the_expected_captions_in_order_for_faults_and_log_repairs(name):
     options, act, story = STORIES[name]
@@ -125,7 +124,7 @@ def test_slow_motion_shows_the_expected_captions_in_order_for_faults_and_log_rep
     in_wall_time(main)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(3))
 def test_slow_motion_immediately_reports_that_an_isolated_leader_stepped_down(seed):
     async def main(_):
@@ -221,7 +220,7 @@ def test_slow_motion_caption_after_an_election_says_that_the_stuck_write_is_not_
     in_wall_time(main)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(2))
 def test_slow_motion_uses_one_peer_as_the_example_when_the_logs_of_five_peers_are_repaired(seed):
     async def main(_):

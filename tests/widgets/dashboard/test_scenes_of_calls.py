@@ -240,8 +240,7 @@ STORIES = {
 }
 
 
-@pytest.mark.in_ci
-@pytest.mark.sampled(1)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", STORIES)
 def test_slow_motion_shows_the_expected_captions_in_order_for_reads_writes_and_group_changes(name):
     options, act, story = STORIES[name]
@@ -418,8 +417,7 @@ def test_repair_sentence_shortens_two_long_commands_so_that_their_difference_sta
     in_wall_time(main)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("machine", "query"),
     [(KeyValue, "KeyValue.Get('z')"), (Counter, "Counter.Value()"), (Register, "Register.Read()")],

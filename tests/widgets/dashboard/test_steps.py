@@ -77,7 +77,7 @@ async def test_captions_explain_a_split_vote(slow_motion):
         assert last(wire, "delta")["story"]["parts"] == [last(wire, "step")["step"]["text"]]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("seed", seeds(12))
 @virtual
 async def test_failover_skips_the_dead_peer_and_shows_one_round_of_heartbeats(seed):

@@ -24,8 +24,6 @@ def titles(view):
 
 
 @pytest.mark.further
-@pytest.mark.sampled(4)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
 def test_stepper_shows_a_button_for_each_choice_and_a_row_and_an_arrow_for_each_message(given):
     stepper, random = Stepper(**{"losses": 1, "duplicates": 1, "crashes": 1, **given}), Random(1)
@@ -94,8 +92,6 @@ def test_stepper_does_not_call_a_violation_unreachable_if_its_search_reached_the
 
 
 @pytest.mark.further
-@pytest.mark.sampled(1)
-@pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
 def test_incremental_dead_end_search_interrupted_by_clicks_agrees_with_hint(given, monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE", 60)
