@@ -104,6 +104,13 @@ class CheckSummary(NamedTuple):
     warnings: list[str]
 
 
+class _Gap(NamedTuple):
+    """Something that the storms did not check. It is reported as an error or as a warning."""
+
+    text: str
+    is_error: bool
+
+
 def main(arguments: Sequence[str]) -> int:
     """Runs the command, and returns its exit status.
 
@@ -349,33 +356,61 @@ def _value_in_file(module: ModuleType, name: str) -> Any:
 def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
     """Summarises what the storms checked, with errors and warnings if they checked too little."""
     given, defined = _arguments(task), _names_in(load_file(task.path))
-    checks, with_nodes, with_apps = given.get("invariants", []), "node" in given, "setup" in given
-    invariants = results[0].invariants
+    checks, invariants = given.get("invariants", []), results[0].invariants
     answered, asked, *_ = total([result.reached for result in results])
+
+    gaps = []
+    if not invariants and "setup" not in given:
+        gaps.append(_without_invariants(given, defined))
+    if not answered and _expects_answers(given):
+        gaps.append(_without_answers(checks, asked))
+    else:
+        gaps += _doubts(given, results)
+
     errors = list(_misnamed({"invariants": checks, **given}, defined))
+    errors += [gap.text for gap in gaps if gap.is_error]
     warnings = sorted({result.note for result in results if result.note})
     warnings += cannot_fail(checks, _class_to_run(task))  # this is a heuristic, so it is only a warning
-    if not invariants and not with_apps:
-        # This is only a warning if something else is checked (a machine's replicas or ``settled``), or if the file
-        # explicitly sets invariants = [].
-        checks_settled = given.get("settled") and "races" not in given
-        on_purpose = not with_nodes or checks_settled or "invariants" in defined
-        text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
-        (warnings if on_purpose else errors).append(text)
-    needs_answers = needs_history(checks)  # an invariant on the clients' history checks nothing without responses
-    takes_requests = with_nodes and not with_apps and hasattr(given["node"], "on_client_request")
-    if with_nodes and not answered and (needs_answers or takes_requests):
-        way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
-        (errors if needs_answers else warnings).append(f"no request was answered: {way_out}")
-    else:
-        for doubt in sorted({line for result in results for line in result.doubt.splitlines()}):
-            # A ``setup`` that starts no app has tested nothing, so that is an error. For a protocol without apps,
-            # doubts such as "this storm had no faults" are also errors, except for the doubt that clients never read.
-            # All other doubts are warnings.
-            is_error = doubt == NO_APP or (with_nodes and not with_apps and doubt != ONLY_WRITES)
-            (errors if is_error else warnings).append(doubt)
+    warnings += [gap.text for gap in gaps if not gap.is_error]
     app_checks = sorted({result.check for result in results if result.check})
     return CheckSummary([*invariants, *app_checks], answered, asked, errors, warnings)
+
+
+def _without_invariants(given: dict[str, Any], defined: dict[str, Any]) -> _Gap:
+    """Describes storms that checked no invariant.
+
+    This is only a warning if something else is checked (a machine's replicas or ``settled``), or if the file explicitly
+    sets ``invariants = []``.
+    """
+    checks_settled = given.get("settled") and "races" not in given
+    is_on_purpose = "node" not in given or checks_settled or "invariants" in defined
+    text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
+    return _Gap(text, is_error=not is_on_purpose)
+
+
+def _expects_answers(given: dict[str, Any]) -> bool:
+    """Whether the storms run a protocol that takes requests, or whose invariants need the responses."""
+    if "node" not in given:
+        return False
+    takes_requests = "setup" not in given and hasattr(given["node"], "on_client_request")
+    return takes_requests or needs_history(given.get("invariants", []))
+
+
+def _without_answers(checks: Sequence[Any], asked: int) -> _Gap:
+    """Describes storms in which no request was answered. An invariant on the clients' history then checks nothing."""
+    way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
+    return _Gap(f"no request was answered: {way_out}", is_error=needs_history(checks))
+
+
+def _doubts(given: dict[str, Any], results: Sequence[SeedResult]) -> Iterator[_Gap]:
+    """Yields the doubts of the individual storms, such as "this storm had no faults".
+
+    A ``setup`` that starts no app has tested nothing, so that is an error. For a protocol without apps, all doubts are
+    errors, except for the doubt that clients never read.
+    """
+    is_protocol_alone = "node" in given and "setup" not in given
+    for doubt in sorted({line for result in results for line in result.doubt.splitlines()}):
+        yield _Gap(doubt, is_error=doubt == NO_APP or (is_protocol_alone and doubt != ONLY_WRITES))
 
 
 def _misnamed(given: dict[str, Any], defined: dict[str, Any]) -> Iterator[str]:
