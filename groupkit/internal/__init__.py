@@ -3,6 +3,7 @@
 - ``bases.py`` and ``warning_types.py``: the base classes for errors and warnings, and the warning categories.
 - ``arguments.py``: validates the arguments of public functions.
 - ``wrong_names.py``: "Did you mean ...?" suggestions for names that do not exist.
+- ``given_advice.py``: records which advice an error message already contains.
 - ``private_api.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
 - ``bytecode.py``: guesses what a user's function reads and assigns, for use in warnings.
 - ``colours.py``: the light and dark colour themes of the plots and widgets.

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from groupkit.internal.given_advice import Advice
+
 # The cutoff for difflib's similarity ratio. The default, 0.6, would suggest "restart" for "reset".
 MIN_SIMILARITY: Final = 0.75
 
 
-def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
-    """Returns a hint for an unknown ``name``, which suggests the closest of the ``offered`` names.
+def suggestion(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> tuple[str, Advice]:
+    """Returns a hint for an unknown ``name``, and its kind. The hint suggests the closest of the ``offered`` names.
 
     If none is close, the hint lists the ``main`` names or, if ``main`` is empty, all public offered names.
     """
@@ -23,10 +25,10 @@ def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
         # Such as "get_roles" for "roles", or "commit" for "committed".
         closest = [right for right in by_lower_case if _begins_alike(word, right)][:3]
     if closest:
-        return f"Did you mean {' or '.join(by_lower_case[right] for right in closest)}?"
+        return f"Did you mean {' or '.join(by_lower_case[right] for right in closest)}?", Advice.SIMILAR_NAMES
     if main:
-        return f"The most useful are {', '.join(main)}"
-    return f"It has {', '.join(by_lower_case.values())}"
+        return f"The most useful are {', '.join(main)}", Advice.NONE
+    return f"It has {', '.join(by_lower_case.values())}", Advice.ALL_NAMES
 
 
 def _begins_alike(wrong: str, right: str) -> bool:

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Self, SupportsIndex
 
-from groupkit.internal.wrong_names import advice
+from groupkit.internal.given_advice import Advice, with_advice
+from groupkit.internal.wrong_names import suggestion
 
 
 class Handle:
@@ -48,8 +49,9 @@ class HelpfulHandle(Handle):
             return AttributeError(text, name=name, obj=self)
         self._note_call()
         if place := self._where(name):
-            return AttributeError(f"{text}: it is {place}", name=name)
-        return AttributeError(f"{text}. {advice(name, dir(self), self._main)}", name=name)
+            return with_advice(AttributeError(f"{text}: it is {place}", name=name), Advice.CORRECT_CALL)
+        hint, advice = suggestion(name, dir(self), self._main)
+        return with_advice(AttributeError(f"{text}. {hint}", name=name), advice)
 
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if not isinstance(getattr(type(self), name, None), Misplaced)]

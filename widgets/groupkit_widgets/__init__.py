@@ -57,7 +57,8 @@ inside a container leaves no image in such an export.
 
 from typing import TYPE_CHECKING, Any
 
-from groupkit.internal.wrong_names import advice, public_names
+from groupkit.internal.given_advice import with_advice
+from groupkit.internal.wrong_names import public_names, suggestion
 from groupkit_widgets.bindings.bind import bind
 from groupkit_widgets.bindings.live_plot import LivePlot
 from groupkit_widgets.dashboard.timeline_plot import TimelinePlot
@@ -90,7 +91,8 @@ if not TYPE_CHECKING:  # Hidden from type checkers, which would otherwise accept
     def __getattr__(name: str) -> Any:
         """Imports ``Stepper`` on first use. It depends on the model checker, which a dashboard does not need."""
         if name != "Stepper":
-            raise AttributeError(f"groupkit_widgets has no {name!r}. {advice(name, __all__)}")
+            hint, advice = suggestion(name, __all__)
+            raise with_advice(AttributeError(f"groupkit_widgets has no {name!r}. {hint}"), advice)
         from groupkit_widgets.stepper import Stepper
 
         return Stepper

@@ -161,7 +161,8 @@ WITHOUT_ADVICE = [
     # The messages of these name the fix.
     "cluster.now", "cluster.leadr", "cluster.kill('z')", "cluster.heal('a')", "groupkit.Feed",
     "groupkit.Clutser", "Cluster(3, election_timeout=1)", "Cluster(3, machine=Counter())", "group.execute(1)",
-    "cluster.timeline.head()", in_handler("peers"),
+    "cluster.timeline.head()", in_handler("peers"), "group.when().committed(5)", "Cluster(3, Node)",
+    "class Ping(Node):\n    def __init__(self): pass\nPing(1)", "widgets.Dashbord",
 ]  # fmt: skip
 OWNERS = {
     "cluster": Cluster,
@@ -179,7 +180,7 @@ def no_rule_raises(caplog):
     assert not [record.exc_info for record in caplog.get_records("call") if record.levelno == logging.DEBUG]
 
 
-@pytest.mark.further(main=40)
+@pytest.mark.further(main=15)
 @pytest.mark.parametrize("cell", ADVICE)
 @virtual
 async def test_advice_names_the_fix(cell):
@@ -191,7 +192,7 @@ async def test_advice_names_the_fix(cell):
 @pytest.mark.parametrize("cell", WITHOUT_ADVICE)
 @virtual
 async def test_unrelated_or_self_explanatory_error_gets_no_advice(cell):
-    assert advice_for(await error_of(cell)) == ""
+    assert advice_for(await error_of(cell, widgets=groupkit_widgets)) == ""
 
 
 @pytest.mark.parametrize("setup", ["", "from groupkit import *"])

@@ -26,6 +26,7 @@ from groupkit.cluster.notebook.advice.wording import (
 )
 from groupkit.cluster.peer import Peer
 from groupkit.cluster.status import ClusterStatus
+from groupkit.internal.given_advice import Advice
 from groupkit.nodes.node import Node
 from groupkit.plain import PeerId
 from groupkit.plain.user_code import package_of
@@ -45,7 +46,9 @@ def unknown_attribute(failure: Failure) -> str:
     node = failure.node
     if not (isinstance(node, ast.Attribute) and isinstance(failure.error, AttributeError)):
         return ""
-    if node.attr not in failure.message or ": it is " in failure.message:  # The latter already names the right call.
+    if node.attr not in failure.message:  # A property has failed because of another attribute.
+        return ""
+    if failure.already_gives(Advice.CORRECT_CALL):
         return ""
     owner, source, name = failure.infer(node.value), unparse(node.value), node.attr
     if isinstance(node.value, ast.Await):
@@ -54,6 +57,7 @@ def unknown_attribute(failure: Failure) -> str:
         owner = Inferred.of(failure.error.obj)
     if not owner.is_own:
         return ""
+    # ``cluster.leader()`` is annotated as a name, but returns None during an election.
     if owner.kind is PeerId and "'NoneType'" in failure.message:
         return f"`{source}` is None, because no leader is known. First `await cluster.when().leader_elected()`."
     if owner.kind is PeerId:
@@ -66,7 +70,7 @@ def unknown_attribute(failure: Failure) -> str:
         return ""
     if elsewhere := _elsewhere(failure, owner, source, name):
         return elsewhere
-    if "Did you mean" in failure.message and misspellings(name, owner.public_names()):
+    if failure.already_gives(Advice.SIMILAR_NAMES) and misspellings(name, owner.public_names()):
         return ""
     return _alternatives(failure, owner, source, name)
 
@@ -82,7 +86,11 @@ def _attribute_of_name(failure: Failure, source: str, name: str) -> str:
 
 
 def _elsewhere(failure: Failure, owner: Inferred, source: str, name: str) -> str:
-    """Suggests a peer, a command, or an attribute of a related object that has exactly this name."""
+    """Suggests a peer, or an attribute of a related object, that has exactly this name.
+
+    ``cluster.a`` means ``cluster["a"]``, and ``group.leader_changed`` means ``group.when().leader_changed()``. An exact
+    match on another object is more likely to be meant than a similar name on this one.
+    """
     uses = _uses(owner, source)
     if issubclass(owner.kind, Network | Peer | Group | ClusterStatus) or package_of(owner.kind) == "groupkit_widgets":
         for variable, network in list(failure.networks().items())[:1]:
@@ -114,6 +122,7 @@ def _parts(owner: Inferred, source: str) -> Iterator[tuple[Inferred, str]]:
 
 
 def _alternatives(failure: Failure, owner: Inferred, source: str, name: str) -> str:
+    """Covers a name that exists nowhere, such as ``group.wait_for_leader``. The most certain guess comes first."""
     if closest := misspellings(name, owner.public_names()):
         return did_you_mean(full_use(f"{source}.{right}", owner.attribute(right)) for right in closest)
     if source == "self" and issubclass(owner.kind, Node | StateMachine):
@@ -124,11 +133,11 @@ def _alternatives(failure: Failure, owner: Inferred, source: str, name: str) -> 
     if issubclass(owner.kind, Network | Peer | Group):
         if request := _request(failure, uses, name):
             return request
+        # Other libraries call such a method ``wait_for_leader``, which shares no word with ``when``.
         if name.startswith(("wait", "await", "until")):
             when, path = next((part for part in _parts(owner, source) if part[1].endswith(".when()")), (owner, source))
             return f"To wait, use {as_code(use for use in _uses(when, path).values() if use.startswith('await'))}."
-    lists_names = re.search("These methods|It has", failure.message)
-    return lines(suggestion, "" if lists_names else _contents(owner, source))
+    return lines(suggestion, "" if failure.already_gives(Advice.ALL_NAMES) else _contents(owner, source))
 
 
 def _request(failure: Failure, uses: dict[str, str], name: str) -> str:
@@ -170,7 +179,7 @@ def read_only_attribute(failure: Failure) -> str:
     if not owner.is_own:
         return ""
     problem = f"`{source}.{name}` cannot be assigned."
-    if source == "self":
+    if source == "self":  # With ``self.peers = []``, the user wants an attribute of their own, not to change ours.
         return f"{problem} Choose another name for your attribute."
     if name in Inferred.of(owner.kind).signature().parameters:
         return f"{problem} Create a new object with `{owner.kind.__name__}({name}=...)`."
@@ -184,6 +193,7 @@ def read_only_attribute(failure: Failure) -> str:
 
 
 def _is_action(method: Inferred) -> bool:
+    """Whether a method probably changes something, like ``pause()``. A getter returns a value, and no future."""
     return method.result().kind is NoneType or method.result().awaited is not None
 
 
@@ -214,6 +224,7 @@ def unsupported_operation(failure: Failure) -> str:
         return ""
     for node in [*failure.operands(), failure.node]:
         subject, source = failure.infer(node), unparse(node)
+        # In ``cluster.timeline + 1``, only the operand whose type the message names is at fault.
         is_meant = re.search(rf"\b{subject.kind.__name__}\b|DataFrame constructor", failure.message)
         if not (subject.is_own and is_meant):
             continue

@@ -24,6 +24,7 @@ from groupkit.cluster.notebook.advice.wording import (
     usage,
 )
 from groupkit.cluster.run import VERBS
+from groupkit.internal.given_advice import Advice
 from groupkit.plain.user_code import is_library, module_of
 from groupkit.raft.config import ConsensusConfig, Rules
 from groupkit.raft.machine import StateMachine
@@ -34,13 +35,14 @@ from groupkit.sim.world import World
 def class_instead_of_instance(failure: Failure) -> str:
     """Covers ``Cluster.kill("a")``, ``Cluster.timeline.plot()`` and ``Dashboard(Cluster)``."""
     match failure.node:
+        # ``Cluster.kill(cluster, "a")`` is valid, so the class is not to blame if the first argument is our object.
         case ast.Call(ast.Attribute(owner) as method, arguments) if failure.infer(method).kind is FunctionType:
             is_method = failure.infer(method).is_function and "self" in failure.infer(method).signature().parameters
             passes_self = arguments and failure.infer(arguments[0]).is_own
             candidates = [owner] if is_method and not passes_self else []
         case ast.Attribute(ast.Attribute(owner) as attribute) if failure.infer(attribute).kind is property:
             candidates = [owner]
-        case _:
+        case _:  # Many calls do take a class, as in ``machine=Counter``, so the message must complain about one.
             is_about_class = re.search("<class 'groupkit.cluster|type '.*' is not subscriptable", failure.message)
             candidates = failure.operands() if is_about_class else []
 
@@ -58,11 +60,13 @@ def wrong_arguments(failure: Failure) -> str:
     call, function = failure.node, _called(failure)
     if function is None or not isinstance(call, ast.Call) or not isinstance(failure.error, TypeError):
         return ""
-    if ": write " in failure.message:  # The message already contains the corrected call.
+    if failure.already_gives(Advice.CORRECT_CALL):
         return ""
     source, signature = unparse(call.func), function.signature()
     keywords = [keyword.arg for keyword in call.keywords if keyword.arg]
+    # The keywords of ``Cluster(3, **options)`` are not in the source, so only the message can name the wrong one.
     keywords += re.findall(r"unexpected keyword argument '(\w+)'", failure.message) if _unpacks(call) else []
+    # ``self.send(to, kind, **fields)`` accepts any keyword, so a keyword is wrong only if the message says so.
     takes_any = any(one.kind is one.VAR_KEYWORD for one in signature.parameters.values())
     for keyword in keywords:
         is_refused = not takes_any or f"keyword argument {keyword!r}" in failure.message
@@ -71,7 +75,7 @@ def wrong_arguments(failure: Failure) -> str:
     try:
         signature.bind(*call.args, **dict.fromkeys(keywords))
     except TypeError:
-        if not _unpacks(call):
+        if not _unpacks(call):  # In ``cluster.cut(*pair)``, the source does not show how many arguments there are.
             other_way = _other_way(failure, call) if "missing" not in failure.message else ""
             return lines(_positional_limit(call, signature), usage(source, function), other_way or example(function))
     return ""
@@ -106,6 +110,7 @@ def _unknown_keyword(failure: Failure, call: ast.Call, keyword: str) -> str:
         or _settings(function, keyword)
         or _methods(failure, call, keyword)
     )
+    # A docstring often uses the word that the user guessed: "time" in ``fork(run, time=1)`` leads to ``at=``.
     mentions = [text for name in names if re.search(rf"\b{keyword}\b", text := description(function, name), re.I)]
     details = [] if options else [*mentions[:2], _other_way(failure, call) or example(function)]
     return lines(f"{problem} {did_you_mean(options)}".strip(), usage(source, function), *details)
@@ -123,7 +128,11 @@ def _unused_parameters(call: ast.Call, signature: inspect.Signature) -> list[ins
 
 
 def _settings(function: Inferred, keyword: str) -> list[str]:
-    """Returns the arguments in which ``keyword`` is a documented choice, or resembles a field of a settings object."""
+    """Returns the arguments in which ``keyword`` is a documented choice, or resembles a field of a settings object.
+
+    Users often pass such a value directly: ``weak=True`` for ``consistency="weak"``, or ``heartbeat=1`` for
+    ``config=ConsensusConfig(heartbeat_interval=1)``.
+    """
     options = []
     for name, parameter in function.signature().parameters.items():
         if re.search(rf'^ *{name} : .*"{keyword}"', function.value.__doc__ or "", re.MULTILINE):
@@ -151,7 +160,11 @@ def _methods(failure: Failure, call: ast.Call, keyword: str) -> list[str]:
 
 
 def _other_way(failure: Failure, call: ast.Call) -> str:
-    """Says how to achieve what a surplus argument of this kind of method is usually meant for."""
+    """Says how to achieve what a surplus argument of this kind of method is usually meant for.
+
+    The argument is a filter in ``timeline.votes(peer="a")``, a style in ``timeline.plot(title="x")``, a second command
+    in ``group.execute(first, second)``, and a delay in ``cluster.kill("a", after=2)``.
+    """
     method = failure.infer(call.func)
     if not (method.is_function and isinstance(call.func, ast.Attribute)):
         return ""
@@ -193,6 +206,7 @@ def constructor_with_arguments(failure: Failure) -> str:
     for node in failure.operands():
         factory = node.func if isinstance(node, ast.Call) else node
         subject = failure.infer(factory)
+        # The call may have several classes among its arguments, so the message must name this one.
         if not (subject.is_class and subject.is_own and re.search(_class_names(subject.value), failure.message)):
             continue
         if isinstance(node, ast.Call):
@@ -223,6 +237,7 @@ def wrong_method_signature(error: BaseException) -> str:
 
 def number_as_peer(failure: Failure) -> str:
     """Covers ``cluster.kill(0)``, and other values that cannot be the name of a peer."""
+    # None is excluded: it comes from ``cluster.leader()`` while there is no leader, so a list of names would not help.
     wrong = re.match("a peer must be specified by .*?, not (?!None)(.*)", failure.message)
     worlds = [value for value in failure.callee_variables if issubclass(type(value), World)]
     if not (wrong and worlds):
@@ -253,6 +268,7 @@ def wrong_request(failure: Failure) -> str:
             if re.search(r"does not take \[\w+[.(]", failure.message):
                 return f"To submit several commands, use `{unparse(group)}.{method}_many(...)`."
             owner = re.match(r"(\w+) does not take (\w+)\.\w+\(.*; it takes [^.]*(\.\w[^.]*)*$", failure.message)
+            # ``Counter.Value()`` belongs to the right machine but is no command, so it is probably a query.
             if owner and owner[1] == owner[2]:
                 return f"If this is a query, write `await {unparse(group)}.query({unparse(request)})`."
             if owner:
@@ -261,11 +277,15 @@ def wrong_request(failure: Failure) -> str:
 
 
 def rejected_value(failure: Failure) -> str:
-    """Shows how to call a function whose error only states what is wrong with an argument."""
+    """Covers ``cluster.set_loss(20)``, whose error only states what is wrong, by showing a correct call.
+
+    This is the last rule, and it applies to hundreds of messages. They follow the pattern "problem: fix", so a second
+    clause shows that the message already suggests a fix.
+    """
     call, function = failure.node, _called(failure)
     if function is None or not isinstance(call, ast.Call) or type(failure.error) not in (TypeError, ValueError):
         return ""
-    if re.search(r"[:;.] [A-Za-z]|such as|as in", failure.message):  # A second clause suggests the fix.
+    if re.search(r"[:;.] [A-Za-z]|such as|as in", failure.message):
         return ""
     for keyword in call.keywords:
         if keyword.arg and keyword.arg in failure.message:

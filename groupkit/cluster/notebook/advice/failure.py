@@ -10,6 +10,7 @@ from typing import Any
 
 from groupkit.cluster.network import Network, run_of
 from groupkit.cluster.notebook.advice.inference import Inferred, infer
+from groupkit.internal.given_advice import Advice, advice_in
 from groupkit.runtime.notebook.tracebacks import entries_of, users_innermost
 
 
@@ -42,6 +43,10 @@ class Failure:
     def message(self) -> str:
         """The text of the exception."""
         return str(self.error)
+
+    def already_gives(self, advice: Advice) -> bool:
+        """Whether the code that raised the error has put this kind of advice into its message."""
+        return advice in advice_in(self.error)
 
     def infer(self, node: ast.AST) -> Inferred:
         """Returns what is known about the value of ``node``."""

@@ -18,6 +18,7 @@ from groupkit.cluster.notebook.advice.wording import (
     misspellings,
     similar,
 )
+from groupkit.internal.given_advice import Advice
 from groupkit.machines import Counter, KeyValue, Register
 from groupkit.plain.user_code import OWN_PACKAGES, module_of, package_of
 
@@ -36,12 +37,15 @@ def failed_import(failure: Failure) -> str:
         case ModuleNotFoundError(name=str(module)), ast.Import() if _resembles_own(module):
             return _module_advice(module)
         case AttributeError(), ast.Attribute(owner, name) if _is_own_module(failure.infer(owner)):
-            if ": write " not in failure.message and (name in _homes() or "Did you mean" not in failure.message):
+            # The exact name in another module, as for ``groupkit.Linearizable``, is better than a similar name.
+            has_enough = failure.already_gives(Advice.SIMILAR_NAMES) and name not in _homes()
+            if not (has_enough or failure.already_gives(Advice.CORRECT_CALL)):
                 return _import_advice(name, failure.infer(owner).value.__name__)
     return ""
 
 
 def _resembles_own(module: str) -> bool:
+    """True for ``groupkit.widgets`` and ``gropkit``. The import of any other module is not ours to explain."""
     return module.startswith("groupkit") or bool(misspellings(module.partition(".")[0], OWN_PACKAGES))
 
 
@@ -66,6 +70,7 @@ def _import_advice(name: str, module: str = "groupkit") -> str:
     for machine in (Counter, KeyValue, Register):
         if name in Inferred.of(machine).nested_classes():
             return f"Write `from groupkit import {machine.__name__}`, and use `{machine.__name__}.{name}`."
+    # Case is ignored when names are compared, so keep constants apart: someone who types a class wants no constant.
     candidates = [one for one in homes if one.isupper() == name.isupper()]
     suggestion = did_you_mean(f"from {homes[right]} import {right}" for right in similar(name, candidates))
     if misspellings(name, candidates):
@@ -104,6 +109,7 @@ def undefined_name(failure: Failure) -> str:
         return f"Run `import {name}` first."
     if hasattr(failure.error, "__notes__"):  # A node's handler has already been told about a missing ``self.``.
         return ""
+    # Every example in the manual uses the variable ``cluster``, so a pasted cell often fails on this name.
     if name == "cluster" and not failure.networks():
         return "Create a cluster first, as in `cluster = Cluster(5)`, or run the cell that does."
     if name == "cluster":

@@ -17,6 +17,7 @@ from groupkit.runtime.futures import Wait
 
 def missing_await(failure: Failure) -> str:
     """Covers a future that is used in place of its result, as in ``group.query(query).result + 1``."""
+    # An expression can contain a future and fail for another reason, so the error must be about the future.
     is_about_future = re.search(r"Wait\b|LocalRead|_BoundResult|await wasn't used", failure.message)
     if not (is_about_future or isinstance(failure.error, asyncio.InvalidStateError)):
         return ""
@@ -51,6 +52,7 @@ def missing_parentheses(failure: Failure) -> str:
 
 
 def _returns_container(failure: Failure, method: ast.AST) -> bool:
+    """Tells ``timeline.votes["term"]``, which lacks a call, from ``cluster.kill["a"]``, with the wrong brackets."""
     result = failure.infer(method).result().kind
     return result is object or hasattr(result, "__getitem__")
 
@@ -83,7 +85,8 @@ def surplus_parentheses(failure: Failure) -> str:
         return ""
     called, source = failure.infer(call.func), unparse(call.func)
     owner = failure.infer(call.func.value) if isinstance(call.func, ast.Attribute) else Inferred()
-    # None usually means that a function is missing, unless it is the value of one of groupkit's own attributes.
+    # None usually means that a function is missing, as in ``self.callback(1)``, unless it is the value of one of
+    # groupkit's own attributes.
     if "'NoneType'" in failure.message and package_of(owner.kind) not in OWN_PACKAGES:
         return ""
     if isinstance(call.func, ast.Attribute) and owner.is_own:
@@ -100,6 +103,7 @@ def second_event_loop(failure: Failure) -> str:
     """Covers ``asyncio.run(group.execute(command))`` in a cell."""
     match failure.node:
         case ast.Call(_, [work]) if re.search("from a running event loop|loop is already running", failure.message):
+            # In a notebook without a cluster, the call has nothing to do with groupkit.
             if failure.networks() or failure.infer(work).is_own:
                 return f"A notebook already runs an event loop. Write `await {unparse(work)}` instead."
     return ""

@@ -30,7 +30,8 @@ def misspellings(wrong: str, names: Iterable[str]) -> list[str]:
 def is_typing_slip(wrong: str, right: str) -> bool:
     """Whether ``wrong`` is ``right`` with a slip that rarely produces another word. Case is ignored.
 
-    The slips are two swapped letters, a doubled letter, and a letter that is missing from the inside of a long name.
+    The slips are two swapped letters ("Clutser"), a doubled letter ("Clusster"), and a letter that is missing from the
+    inside of a long name ("Clster").
     """
     wrong, right = wrong.lower(), right.lower()
     slips = {right}
@@ -43,7 +44,10 @@ def is_typing_slip(wrong: str, right: str) -> bool:
 
 
 def similar(wrong: str, names: list[str]) -> list[str]:
-    """Returns the ``misspellings`` or, if there are none, the names that contain one of the words in ``wrong``."""
+    """Returns the ``misspellings`` or, if there are none, the names that contain one of the words in ``wrong``.
+
+    A guessed name such as ``get_leader`` is not spelt like the right one, but usually shares a word with it.
+    """
     words = [word.lower() for word in re.findall("[A-Z]?[a-z]+", wrong) if len(word) >= MIN_WORD_LENGTH]
     related = [name for name in names if any(word in name.lower() for word in words)]
     return misspellings(wrong, names) or get_close_matches(wrong, related, MAX_SUGGESTIONS, cutoff=0)
