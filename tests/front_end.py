@@ -1,6 +1,7 @@
 """Starts a real kernel, and sends it the messages of cells and widgets without using a browser."""
 
 import os
+from collections import defaultdict
 from contextlib import contextmanager, suppress
 from queue import Empty
 
@@ -42,7 +43,8 @@ class FrontEnd:
     """A client of the kernel. Each request is identified by the id of its message."""
 
     def __init__(self, manager, client):
-        self.interrupt, self._client, self._heard = manager.interrupt_kernel, client, []
+        self.interrupt, self._client = manager.interrupt_kernel, client
+        self._heard = defaultdict(list)  # The kernel's messages, by the id of the request that caused them.
         self.subshell = None  # The subshell that receives requests, or None for the main shell.
 
     def control(self, kind, **content):
@@ -93,7 +95,7 @@ class FrontEnd:
             self.interrupt()
             with suppress(Empty):
                 while "idle" not in self.states(request):
-                    self._heard.append(self._client.get_iopub_msg(timeout=1))
+                    self._receive(timeout=1)
                 return
         raise AssertionError("the cell does not end")
 
@@ -106,22 +108,25 @@ class FrontEnd:
 
     def wait_state(self, text):
         """Waits until the kernel has sent a widget a state that contains ``text``."""
-        self._listen(lambda: any(one["msg_type"] == "comm_msg" and text in str(one["content"]) for one in self._heard))
+        self._listen(lambda: any(text in str(self.answers(request, "comm_msg")) for request in self._heard))
 
     def text_of_tasks(self, request):
         """Returns the output of a cell. Unless ``KEEPS_CELLS`` is true, this includes the output of later requests."""
-        requests = list(dict.fromkeys(one["parent_header"].get("msg_id") for one in self._heard))
+        requests = list(self._heard)
         if KEEPS_CELLS or request not in requests:
             return self.text(request)
         return "\n".join(filter(None, map(self.text, requests[requests.index(request) :])))
 
     def _listen(self, enough):
         while not enough():
-            self._heard.append(self._client.get_iopub_msg(timeout=60))
+            self._receive(timeout=60)
+
+    def _receive(self, timeout):
+        message = self._client.get_iopub_msg(timeout=timeout)
+        self._heard[message["parent_header"].get("msg_id")].append(message)
 
     def answers(self, request, *kinds):
-        mine = [one for one in self._heard if one["parent_header"].get("msg_id") == request]
-        return [one["content"] for one in mine if one["msg_type"] in kinds]
+        return [one["content"] for one in self._heard.get(request, ()) if one["msg_type"] in kinds]
 
     def states(self, request):
         return [answer["execution_state"] for answer in self.answers(request, "status")]
