@@ -102,6 +102,13 @@ class SimulatedNotebook:
         """Lets wall time pass between two cells."""
         self.loop.run_until_complete(asyncio.sleep(seconds))
 
+    def read_at_high_pace(self):
+        """Lets ``cluster`` finish its play-out in a few iterations of the loop, and restores its pace."""
+        clock = self.peek("cluster.clock")
+        pace, clock.pace = clock.pace, 100
+        self.read()
+        clock.pace = pace
+
     def peek(self, expression):
         """Evaluates ``expression`` without sending a request, so that no play-out is skipped."""
         return eval(expression, self.shell.user_ns)

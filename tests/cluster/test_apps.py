@@ -75,8 +75,12 @@ async def test_finally_block_of_a_killed_app_has_no_effect_even_if_the_peer_rest
     cluster.freeze(peer)  # run() must return even though a peer is frozen
 
 
+@pytest.mark.slow(main=2)
+@pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize(("fault", "repair", "stale"), [("kill", "restart", False), ("freeze", "thaw", True)])
-def test_leader_only_task_of_a_deposed_leader_resumes_after_a_freeze_but_not_after_a_restart(fault, repair, stale):
+def test_leader_only_task_of_a_deposed_leader_resumes_after_a_freeze_but_not_after_a_restart(
+    fault, repair, stale, seed
+):
     async def main():
         (cluster, old), terms = await led(), []
 
@@ -91,8 +95,7 @@ def test_leader_only_task_of_a_deposed_leader_resumes_after_a_freeze_but_not_aft
         assert len(set(terms)) == 2 and (terms != sorted(terms)) is stale
         assert job.peers == (cluster.leader(),)
 
-    for seed in range(5):
-        run(main, seed=seed)
+    run(main, seed=seed)
 
 
 @pytest.mark.slow
@@ -151,6 +154,7 @@ def redact(record):
     return True
 
 
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("buffered", [False, True])
 @pytest.mark.parametrize("quiet", [False, True])
 @pytest.mark.parametrize(

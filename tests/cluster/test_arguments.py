@@ -200,6 +200,7 @@ def test_callback_with_the_wrong_signature_or_type_is_refused_at_the_call(name: 
     assert [1, 2] not in cluster and [1, 2] not in cluster["a"].group.bonds()
 
 
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("name", ["loss", "duplicate", "reorder"])
 @pytest.mark.parametrize("bad", [-0.1, 1.1, math.nan, "1", True, None])
 def test_link_probabilities_outside_0_to_1_are_refused(name: str, bad: Any) -> None:
@@ -228,6 +229,7 @@ class Thing:
         return "<a thing>"
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize(
     ("command", "text"),
     [

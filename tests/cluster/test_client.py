@@ -26,6 +26,7 @@ from groupkit import (
 from tests.helpers import INC, led, others, virtual
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("machine", [Counter, KeyValue, NoOp, Register])
 @virtual
 async def test_load_client_pauses_for_its_interval_after_each_committed_write_until_it_is_stopped(machine):
@@ -47,6 +48,7 @@ async def test_load_client_pauses_for_its_interval_after_each_committed_write_un
     assert cluster.clients == []
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
 @pytest.mark.parametrize("options", [{"machine": Register}, {"node": textbook.Raft}], ids=["Raft", "nodes"])
 @virtual
@@ -205,6 +207,7 @@ async def test_timeline_last_keeps_the_commands_that_were_pending_at_its_start(t
     assert straddling > 1
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("down", ["", "b", "c", "bd"])
 @virtual
 async def test_a_client_whose_writes_fail_tries_the_peers_that_are_up_in_turn(down):
@@ -226,6 +229,7 @@ async def test_row_of_a_committed_command_has_no_missing_values_with_or_without_
     assert cluster.timeline.commands().dropna().client.tolist() == ["", "client 1"]
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(3))
 @virtual
 async def test_history_with_failed_requests_lists_each_request_to_a_node_once(seed):

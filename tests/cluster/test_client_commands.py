@@ -34,6 +34,7 @@ def saved_version(timeline, path):
     return json.loads(gzip.decompress(path.read_bytes()).splitlines()[0])["version"]
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
 async def test_commands_are_applied_in_turn_and_replay_from_a_file(seed, tmp_path):

@@ -18,6 +18,7 @@ def links_in(line):
     return set(re.findall(r"(\w+)–(\w+)", line))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("by_place", [True, False])
 @virtual
 async def test_log_line_names_exactly_the_links_missing_from_a_latency_table(by_place, caplog):
@@ -45,6 +46,7 @@ async def test_hint_about_missing_latencies_names_a_peer_that_has_no_place(caplo
     assert [links_in(line) for line in caplog.messages] == [{("d", "east"), ("d", "west")}]
 
 
+@pytest.mark.further
 def test_sweep_logs_the_hint_about_missing_latencies_once(caplog):
     async def scenario(seed):
         Cluster(["p", "q", "r"], seed=seed, latency=pd.DataFrame(0.05, ["p", "q"], ["p", "q"]))

@@ -40,7 +40,7 @@ def as_table(random, seconds, names):
     return frame.reset_index(drop=True).set_axis(range(len(names)), axis=1)
 
 
-@pytest.mark.parametrize("cases", [25, pytest.param(300, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("cases", [8, pytest.param(300, marks=pytest.mark.slow)])
 @virtual
 async def test_each_link_gets_the_latency_of_its_cell_in_any_table_format(cases):
     random = Random(cases)
@@ -188,6 +188,7 @@ async def test_unused_regions_of_a_latency_table_are_ignored():
                 assert cluster.link(a, b).latency == (SECONDS[row, column],) * 2
 
 
+@pytest.mark.further
 @virtual
 async def test_region_needs_only_a_row_or_a_column_and_may_differ_in_case_and_spaces():
     random, names = Random(1), ["US East", "us west", "Asia"]

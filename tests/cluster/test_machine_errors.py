@@ -53,6 +53,7 @@ def overlooked():
     return texts
 
 
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("at_leader", [False, True])
 @pytest.mark.parametrize("way", [*APPS, *OTHERS])
@@ -147,7 +148,7 @@ async def with_idle_app(with_app):
     return cluster, cluster[leader].group.execute(INC(13))
 
 
-@pytest.mark.further(main=20)
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
 def test_state_machine_error_seen_by_the_main_task_gives_no_warning_and_is_logged_unless_raised_there(
@@ -165,7 +166,7 @@ def test_state_machine_error_seen_by_the_main_task_gives_no_warning_and_is_logge
     assert len(caplog.messages) == (0 if raises and not in_task else 1) and not overlooked()
 
 
-@pytest.mark.further(main=23)
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_app", [False, True])
@@ -190,6 +191,7 @@ def test_state_machine_error_received_only_by_a_background_task_is_logged_and_gi
     assert "unlucky" in logged and "unlucky" in warned
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("way", [awaited, returned_by_gather, asked_for])
 @pytest.mark.parametrize("holder", [asyncio.gather, lambda call: asyncio.create_task(passed_on(call))])
 @pytest.mark.parametrize("with_app", [False, True])

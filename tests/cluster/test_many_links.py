@@ -18,6 +18,7 @@ def settings(cluster):
     return {pair: {"loss": cluster.link(*pair).loss, "latency": cluster.link(*pair).latency[0]} for pair in PAIRS}
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
 async def test_set_loss_and_set_latency_change_all_links_or_those_of_one_peer(seed):
@@ -83,6 +84,7 @@ async def test_set_loss_and_set_latency_refuse_invalid_arguments_when_called_or_
     assert cluster.recorder.inputs == []
 
 
+@pytest.mark.further
 @virtual
 async def test_square_dataframe_sets_the_latency_of_each_link():
     plain = pd.DataFrame([[-1 if a == b else a * b / 100 for a in range(1, 5)] for b in range(1, 5)])

@@ -63,6 +63,7 @@ CALLS: dict[str, Callable[[Cluster], Any]] = {
 }
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("what", CALLS)
 def test_cluster_calls_from_inside_apply_are_refused_with_a_hint(what: str) -> None:
     said: list[str] = []
@@ -188,11 +189,12 @@ async def test_exception_in_restore_at_a_restart_is_reported_as_apply_failed() -
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("peers", [5, 25])
 @virtual
-async def test_ten_megabyte_command_is_replicated_to_twenty_five_peers() -> None:
+async def test_ten_megabyte_command_is_replicated_to_every_peer(peers: int) -> None:
     from groupkit import Register
 
-    cluster = Cluster(25, machine=Register, seed=1)
+    cluster = Cluster(peers, machine=Register, seed=1)
     leader = await cluster.when().leader_elected()
     big = b"x" * 10_000_000
     await cluster[leader].group.execute(Register.Write(big))

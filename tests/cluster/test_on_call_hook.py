@@ -44,6 +44,7 @@ async def is_noted(kind, action):
         return bool(calls)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("kind", HANDLES)
 def test_public_calls_and_misspelt_attributes_trigger_the_hook_that_reports_failed_background_tasks(kind):
     async def main():

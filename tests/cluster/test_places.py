@@ -113,6 +113,7 @@ async def test_latencies_between_datacentres_apply_to_custom_protocols() -> None
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize(
     ("options", "text"),
     [

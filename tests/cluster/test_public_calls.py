@@ -53,12 +53,9 @@ DOORS = doors()
 SLOW = ("plot.", "storm", "sweep", "rerun", "Schedule.", "replay", "Timeline.save", "Timeline.to_html")
 
 
-@pytest.mark.parametrize("door", DOORS, ids=lambda door: door.label)
-def test_invalid_argument_tests_have_a_valid_value_for_every_required_parameter_of_the_public_api(door: Door) -> None:
-    for name in door.required:
-        assert door.welcome(name) is not None, (
-            f"{door.label} has a parameter {name!r} that no test knows: add a value to WELCOME in public_calls.py"
-        )
+def test_invalid_argument_tests_have_a_valid_value_for_every_required_parameter_of_the_public_api() -> None:
+    unknown = [(door.label, name) for door in DOORS for name in door.required if door.welcome(name) is None]
+    assert not unknown, "add a value for each of these parameters to WELCOME in public_calls.py"
 
 
 def test_every_public_class_is_covered_by_the_invalid_argument_tests_or_explicitly_excluded() -> None:
@@ -159,7 +156,7 @@ async def check_call(folder: Any, door: Door, name: str, junk: Any) -> None:
     assert bench.cluster.timeline.digest() == twin.cluster.timeline.digest(), f"{shown} was refused, and left a trace"
 
 
-@pytest.mark.slow(main=20)
+@pytest.mark.slow(main=8)
 @pytest.mark.parametrize("times", [4, pytest.param(12, marks=pytest.mark.long)])
 @pytest.mark.parametrize(
     ("door", "name"), [pytest.param(d, n, id=f"{d.label}-{n}") for d in DOORS for n in d.names]

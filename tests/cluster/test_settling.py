@@ -54,9 +54,13 @@ async def settled_cluster(**options):
     return cluster
 
 
-@pytest.mark.further(main=7)
-@pytest.mark.parametrize("seed", seeds(3))
-@pytest.mark.parametrize("kind", BUILDERS)
+def settling_case(kind, seed):
+    if (kind, seed) in (("textbook", 0), ("members", 1)):  # The textbook's heartbeats and a client take longest.
+        return pytest.param(kind, seed, marks=pytest.mark.further)
+    return pytest.param(kind, seed, marks=pytest.mark.slow if seed else ())
+
+
+@pytest.mark.parametrize(("kind", "seed"), [settling_case(kind, seed) for kind in BUILDERS for seed in seeds(3)])
 def test_thirty_seconds_after_settling_change_no_leader(kind, seed):
     chance = random.Random(seed)
 
@@ -262,6 +266,7 @@ async def test_settling_does_not_wait_for_bonds_that_are_meant_never_to_time_out
     assert await seconds_to_settle(cluster) == pytest.approx(30)
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}], ids=["built-in", "own"])
 @virtual

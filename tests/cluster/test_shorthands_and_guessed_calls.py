@@ -31,6 +31,7 @@ SAME = {  # maps a shorthand call to its long form
 }
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("tried", SAME)
 @virtual
 async def test_a_shorthand_call_gives_the_same_run_as_its_long_form(tried: str) -> None:
@@ -43,6 +44,7 @@ async def test_a_shorthand_call_gives_the_same_run_as_its_long_form(tried: str) 
     assert digests[0] == digests[1]
 
 
+@pytest.mark.further(main=6)
 @pytest.mark.parametrize(
     ("tried", "error", "named"),
     [

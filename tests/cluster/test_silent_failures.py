@@ -78,6 +78,7 @@ def by_checker(nodes: Any, history: Any) -> Any:
     return check.linearizable(history, check.KeyValueModel)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("invariant", [by_numpy, by_checker])
 def test_falsy_numpy_or_checker_result_of_an_invariant_is_a_violation(invariant: Any) -> None:
     values = [("put", "x", 1), ("get", "x")]
@@ -87,6 +88,7 @@ def test_falsy_numpy_or_checker_result_of_an_invariant_is_a_violation(invariant:
     assert explore(Forgets, invariants=[invariant], requests=requests, progress=False).verdict == "broken"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("kind", [iter, list, tuple, set])
 @virtual
 async def test_an_invariant_that_forgets_to_call_all_is_refused(kind: Any) -> None:
@@ -149,6 +151,7 @@ def test_fault_storm_finds_a_bug_that_needs_a_fault_in_the_first_milliseconds() 
     assert storm(found.plan.seed, seconds=10, **given)
 
 
+@pytest.mark.further
 def test_extra_short_run_of_a_fault_storm_does_not_fail_slow_protocols_or_stateful_invariants() -> None:
     class Slow(Forgets):
         def on_client_request(self, request: Any, value: Any) -> None:

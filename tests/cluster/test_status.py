@@ -41,7 +41,7 @@ async def test_wait_for_a_status_change_resolves_on_user_calls_while_the_clock_i
     assert isinstance(changed.exception(), GroupTerminated)
 
 
-@pytest.mark.slow(main=3)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", range(3))
 def test_async_for_gives_every_status_that_polling_after_each_event_sees(seed, quorum):

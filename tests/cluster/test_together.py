@@ -329,7 +329,7 @@ CHECKS = [
 ]
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(24))
 def test_keyboard_interrupts_and_a_trimmed_recording_do_not_change_a_run_with_random_features(
     seed, tmp_path, monkeypatch

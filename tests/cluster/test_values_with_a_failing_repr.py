@@ -59,6 +59,7 @@ async def test_request_times_out_normally_if_the_repr_of_its_value_raises(name: 
         await cluster[far].group.query(HOSTILE[name], timeout=3)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", HOSTILE)
 @virtual
 async def test_lost_command_whose_repr_raises_is_recorded_saved_and_reported(name: str, tmp_path: Any) -> None:

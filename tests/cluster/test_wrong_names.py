@@ -35,6 +35,7 @@ def offered(thing):
     return [name for name in dir(thing) if not name.startswith("_")]
 
 
+@pytest.mark.further(main=10)
 @pytest.mark.parametrize(
     ("tried", "error", "named"),
     [
@@ -89,6 +90,7 @@ async def test_error_for_a_guessed_attribute_or_argument_suggests_the_right_call
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.further
 @virtual
 async def test_a_typo_in_any_name_suggests_the_correct_name():
     cluster, _ = await led()
@@ -133,6 +135,7 @@ async def test_tab_completion_offers_plot_keywords_first_and_works_on_the_result
         assert "reaches" in tab("when.committed().")
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("name", groupkit_widgets.__all__)
 def test_widget_looked_up_in_groupkit_suggests_importing_it_from_groupkit_widgets(name):
     with pytest.raises(AttributeError, match=f"from groupkit_widgets import {name}"):
@@ -165,6 +168,7 @@ async def test_custom_attribute_of_a_timeline_survives_pickling():
     assert pickle.loads(pickle.dumps(timeline)).label == "mine"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     "change",
     [bytes, lambda text: codecs.BOM_UTF8 + text.replace(b"\n", b"\r\n"), bytes.strip, lambda text: text + b"\n"],

@@ -5,6 +5,8 @@ import builtins
 import importlib
 import pkgutil
 
+import pytest
+
 import groupkit
 import groupkit_widgets
 from groupkit import GroupkitError, GroupkitWarning
@@ -28,6 +30,7 @@ def test_public_errors_derive_from_groupkit_error_and_warnings_from_groupkit_war
     ]
 
 
+@pytest.mark.further
 def test_no_call_of_warnings_warn_uses_a_built_in_warning_category():
     for path in tree.sources("groupkit", "widgets"):
         if "warnings.warn" in path.read_text(encoding="utf-8"):

@@ -5,10 +5,13 @@
 
 from pathlib import Path
 
+import pytest
+
 import groupkit
 from tests.helpers import virtual
 
 
+@pytest.mark.further
 @virtual
 async def test_every_repr_html_output_has_the_css_class_that_mathjax_ignores():
     assert groupkit.Cluster(1)._repr_html_().startswith('<div class="mathjax_ignore tex2jax_ignore">')

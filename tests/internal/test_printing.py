@@ -40,6 +40,7 @@ async def in_app(speak):
         return printed(cluster)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("one", [in_handler, in_app])
 @pytest.mark.parametrize("other", [in_handler, in_app])
 def test_simulations_in_two_threads_each_record_only_their_own_printed_lines(one, other, capsys):
@@ -92,6 +93,7 @@ def test_printed_lines_are_recorded_when_sys_stdout_is_none(monkeypatch):
     assert sys.stdout is None
 
 
+@pytest.mark.further
 def test_state_machine_sees_the_context_variables_of_the_cell_that_submitted_the_command():
     cell, seen = ContextVar("cell"), []
 

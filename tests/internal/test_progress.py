@@ -37,7 +37,7 @@ async def record_run():
     return cluster.timeline
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("name", CALLS)
 @virtual
 async def test_progress_bar_appears_for_a_slow_call_in_a_terminal_but_not_in_a_pipe_or_when_silenced(
@@ -59,6 +59,7 @@ async def test_progress_bar_appears_for_a_slow_call_in_a_terminal_but_not_in_a_p
         assert not written(Terminal(), delay=0)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", CALLS)
 @virtual
 async def test_each_stage_of_a_slow_call_reports_its_progress_as_a_fraction(name, monkeypatch, tmp_path):

@@ -264,6 +264,7 @@ MISTAKES: list[tuple[Callable[[], Any], str]] = [
 ]
 
 
+@pytest.mark.further(main=6)
 @pytest.mark.parametrize("make, text", MISTAKES, ids=[make.__name__ for make, _ in MISTAKES])
 def test_cluster_raises_type_error_for_a_definite_bug_in_the_node_class(make: Callable[[], Any], text: str) -> None:
     with pytest.raises(TypeError) as caught:
@@ -384,6 +385,7 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
 ]
 
 
+@pytest.mark.further(main=6)
 @pytest.mark.parametrize("given, named, error, text", ARGUMENTS)
 def test_cluster_rejects_invalid_arguments_for_node_classes_with_an_explanation(
     given: Any, named: Any, error: type[Exception], text: str
@@ -554,6 +556,7 @@ HANDLER_BUGS: list[tuple[str, Callable[[Any], Any], type[Exception], str]] = [
 ]
 
 
+@pytest.mark.further(main=7)
 @pytest.mark.parametrize(
     "act, error, text", [case[1:] for case in HANDLER_BUGS], ids=[case[0] for case in HANDLER_BUGS]
 )
@@ -622,6 +625,7 @@ def test_sending_a_client_request_in_a_peer_message_fails_and_suggests_the_forwa
     run(main)
 
 
+@pytest.mark.further
 def test_node_fails_if_zero_delay_timers_never_let_time_advance() -> None:
     class Busy(Node):
         def on_start(self):

@@ -101,6 +101,7 @@ def test_cluster_keeps_its_node_class_after_the_cell_redefines_the_class() -> No
     run(both)
 
 
+@pytest.mark.further
 def test_sweep_runs_a_node_class_from_a_cell_with_and_without_a_process_pool() -> None:
     names: dict[str, object] = {"Node": Node, "__name__": "__main__"}
     exec(CELL.format(reached=7), names)

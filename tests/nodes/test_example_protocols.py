@@ -98,6 +98,7 @@ def test_register_on_textbook_raft_is_linearizable_under_crashes_and_message_los
     assert linearizable(history, RegisterModel())
 
 
+@pytest.mark.further
 def test_register_on_textbook_raft_that_reads_locally_is_not_linearizable() -> None:
     class Hasty(Register):
         def on_client_request(self, request, command):

@@ -32,7 +32,7 @@ def edit(entries, draw):
             entries[-1][1].append(0)
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
 async def test_receivers_and_the_recording_see_a_long_list_as_it_was_when_sent(seed):

@@ -562,6 +562,7 @@ def call_count(profile: cProfile.Profile) -> int:
     return sum(entry.callcount for entry in profile.getstats())
 
 
+@pytest.mark.further
 def test_node_message_costs_fewer_than_60_function_calls() -> None:
     class Ping(Node):
         def on_start(self):
@@ -584,12 +585,16 @@ def test_cost_of_a_textbook_raft_request_stays_flat_as_the_log_grows() -> None:
     async def main() -> float:
         cluster = Cluster(5, node=Raft, seed=1)
         leader = await cluster.when().leader_elected()
-        work = []
-        for _ in range(10):
-            with cProfile.Profile() as profile:
-                for number in range(50):
-                    await cluster[leader].request(("set", number, "x"))
-            work.append(call_count(profile))
-        return work[-1] / work[0]
+
+        async def request(count: int) -> None:
+            for number in range(count):
+                await cluster[leader].request(("set", number % 50, "x"))
+
+        with cProfile.Profile() as first:
+            await request(50)
+        await request(400)
+        with cProfile.Profile() as last:
+            await request(50)
+        return call_count(last) / call_count(first)
 
     assert run(main) < 1.5

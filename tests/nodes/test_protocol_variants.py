@@ -146,7 +146,7 @@ HOLDERS = [  # pairs of functions that wrap a list in an object, and read it bac
 ]
 
 
-@pytest.mark.further(main=18)
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize(("outer", "inner"), list(product(HOLDERS, HOLDERS)))
 @virtual
 async def test_peer_node_copies_state_nested_in_containers_even_next_to_uncopyable_objects(outer, inner):
@@ -198,6 +198,7 @@ async def test_copy_of_a_nodes_state_shares_objects_held_by_a_class_or_a_contain
     assert all(node.own is not live.own for live in nodes)
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize(
     "command", [lambda request: request, lambda _: Box(), lambda _: np.zeros(2), lambda _: deque()]
 )
@@ -276,7 +277,7 @@ class Relay(Node):
                 self.send(self.id if way == "itself" else self.others, "work", ways=ways, count=count - 1, key=key)
 
 
-@pytest.mark.further(main=7)
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("latency", [0, 0.01])
 @pytest.mark.parametrize("ways", [[], [0], [1], ["itself"], ["other"], ["other", "other"], [0, "itself"]], ids=str)
 @virtual

@@ -47,6 +47,7 @@ def history_of(cluster, by_node):
     return [one for one in cluster.history() if one.client == ("x" if by_node else "client")]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("by_node", [False, True])
 @pytest.mark.parametrize("once", [False, True])
 @virtual
@@ -118,6 +119,7 @@ async def test_earlier_request_resent_with_a_higher_attempt_count_is_not_a_new_o
 STORE_CALLS = ("get", "x"), ("put", "x", 1), ("append", "x", "a"), ("delete", "x"), ("cas", "x", 1, 2)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("by_node", [False, True])
 @virtual
 async def test_different_requests_with_one_idempotency_key_are_two_operations_unless_they_look_like_a_retry(by_node):

@@ -142,6 +142,7 @@ def below_three(nodes):
     return all(node.seconds < 3 for node in nodes)
 
 
+@pytest.mark.further
 @virtual
 async def test_violation_of_a_node_invariant_has_its_time_text_timeline_and_events() -> None:
     cluster = Cluster(2, node=Count, invariants=[below_three])

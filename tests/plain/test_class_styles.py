@@ -250,7 +250,7 @@ async def test_state_machine_keeps_its_state_through_snapshots_restarts_and_repl
                     assert {peer.node.machine.read() for peer in again} == {total}
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("seeds", [[0], pytest.param(range(1, 6), marks=pytest.mark.long)], ids=str)
 def test_fault_storms_pass_for_a_correct_state_machine_however_its_class_is_defined(machine, seeds):
@@ -258,6 +258,7 @@ def test_fault_storms_pass_for_a_correct_state_machine_however_its_class_is_defi
         assert storm(seed, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("node", styles(Server))
 @virtual
 async def test_custom_node_keeps_its_durable_state_through_restarts_and_replay_however_it_is_defined(node):
@@ -272,6 +273,7 @@ async def test_custom_node_keeps_its_durable_state_through_restarts_and_replay_h
     assert replay(cluster.timeline).status() == cluster.status()
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("node", [one for one in styles(Server) if one.__name__ != "Handlers"])  # it has a lock
 def test_explore_reaches_the_expected_states_for_a_node_of_any_class_style(node):
     limits = {"requests": [("a", 1), ("a", 4)], "crashes": 1, "progress": False}
@@ -288,6 +290,7 @@ class Jobs(StateMachine):
         return self.waiting.qsize()
 
 
+@pytest.mark.further
 @virtual
 async def test_state_machine_with_a_queue_of_equal_strings_can_be_replayed_and_reopened_from_disk(tmp_path):
     """The strings are one object in the run but separate objects in its replay, so the pickled snapshots differ."""
@@ -305,6 +308,7 @@ async def test_state_machine_with_a_queue_of_equal_strings_can_be_replayed_and_r
         assert (await cluster["b"].group.execute("dry")).result == 8
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     "make", [lambda: np.zeros(2, int), lambda: pd.DataFrame([[0, 0]]), lambda: defaultdict(lambda: 0)]
 )
@@ -398,7 +402,7 @@ class UnequalClosures(Container):
         self.append(lambda: address)
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
 def test_fault_storm_fails_for_a_state_machine_that_is_nondeterministic_or_has_a_faulty_snapshot(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)

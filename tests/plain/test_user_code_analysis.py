@@ -74,6 +74,7 @@ def test_explore_accepts_an_invariant_that_calls_an_installed_library_with_globa
     assert explore(Account, 2, invariants=[lambda nodes: distinct(node.id for node in nodes) == 2], progress=False)
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("folder", ["site-packages", "dist-packages", "src"])
 @pytest.mark.parametrize("given", [lambda cls: cls, partial, lambda cls: type("Mine", (cls,), {})])
 def test_explore_refuses_a_protocol_that_changes_a_global_wherever_it_is_installed(install, folder, given):

@@ -103,7 +103,7 @@ def mutate(random, log):
         place[key] = {"1": True, "True": 1.0, "0.0": -0.0, "'a'": PeerId("a")}.get(repr(old), copy.deepcopy(old))
 
 
-@pytest.mark.further(main=4)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(40))
 def test_saving_durable_node_state_stores_every_change_to_a_long_list_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
@@ -121,7 +121,7 @@ def test_saving_durable_node_state_stores_every_change_to_a_long_list_and_keeps_
         assert described(disk["log"]) == described(node.log) and described(before) == expected
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_saving_durable_node_state_stores_every_change_to_a_long_dict_and_keeps_earlier_copies_intact(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}

@@ -29,6 +29,7 @@ def test_consensus_config_defaults_match_those_of_mosaik() -> None:
     assert ConsensusConfig(voters=("a",)).quorum is Quorum.MEMBERS
 
 
+@pytest.mark.further(main=17)
 @pytest.mark.parametrize("name", TIMES)
 @pytest.mark.parametrize("bad", [-1, -0.1, math.nan, math.inf, "2", True, None])
 def test_config_refuses_an_invalid_duration_and_shows_the_setting_and_the_value(name: str, bad: Any) -> None:
@@ -119,6 +120,7 @@ def test_reluctant_refuses_a_factor_that_is_not_a_finite_number_of_at_least_1(ba
     assert repr(reluctant(3)) == "reluctant(3)"
 
 
+@pytest.mark.slow(main=10)
 @pytest.mark.parametrize("seed", range(40))
 def test_cluster_honours_explicit_config_settings_after_copying_pickling_and_replace(seed: int) -> None:
     random = Random(seed)
@@ -162,6 +164,7 @@ def test_config_subclass_can_validate_its_settings_in_post_init(decorate: Any) -
         Quick(election_timeout=20)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize(
     "named", [{}, {"election_timeout": 1}, {"quorum": "bonded"}, {"bootstrap_delay": 3.0}, {"voters": ["a", "b"]}]
 )

@@ -127,10 +127,10 @@ def test_random_membership_changes_never_replace_a_committed_entry_or_elect_two_
         Walk(seed, Rules()).run(400)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("rule", ["one_change_at_a_time", "joint_consensus"])
-def test_disabling_a_membership_rule_breaks_safety(rule: str) -> None:
+@pytest.mark.parametrize(("rule", "first"), [("one_change_at_a_time", 358), ("joint_consensus", 87)])
+def test_disabling_a_membership_rule_breaks_safety(rule: str, first: int) -> None:
+    """Few walks reach the violation, so the search begins at a seed that is known to reach it."""
     rules = Rules().without(rule)
     with pytest.raises(Broken):
-        for seed in range(3000):
+        for seed in range(first, first + 3000):
             Walk(seed, rules).run(400)

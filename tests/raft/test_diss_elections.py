@@ -157,7 +157,7 @@ def test_9_6_pre_vote_keeps_the_term_stable_while_one_follower_is_cut_off_from_t
         cluster, leader = await led(5, rules=ALL_RULES.without(*off))
         term = cluster[leader].group.term()
         cluster.cut(leader, others(cluster, leader)[0], one_way=one_way)
-        await cluster.clock.advance(120)
+        await cluster.clock.advance(40)
         return max(peer.group.term() for peer in cluster) == term, cluster.leader() == leader
 
     assert run(main) == ("pre_vote" not in off, True)

@@ -127,6 +127,7 @@ CACHES = [
 ]
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("in_condition", [False, True])
 @pytest.mark.parametrize("fill", CACHES)
 @virtual
@@ -177,6 +178,7 @@ class Memo(StateMachine):
         self.memo = self.total
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(12))
 @virtual
 async def test_state_machine_cache_that_outlives_a_new_leaders_noop_neither_fakes_nor_hides_divergence(

@@ -41,6 +41,7 @@ async def restart_all(cluster, commands):
         await cluster.clock.advance(10)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("machine", [Hall, partial(Hall, 5), lambda: Hall(6)])
 def test_state_machine_attributes_that_share_an_object_still_share_it_after_a_restart(machine):
     async def main():
@@ -81,6 +82,7 @@ class Tied(StateMachine):
         self.items[:] = data
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("tie", TIES)
 def test_restart_calls_the_state_machine_factory_again_only_if_a_copy_would_break_shared_references(tie):
     made = []

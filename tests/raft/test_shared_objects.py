@@ -61,9 +61,11 @@ class WithSnapshot(Audited):
         self.items = data
 
 
+@pytest.mark.slow(main=12)
+@pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("kind", [Audited, WithSnapshot])
 @pytest.mark.parametrize("place", range(len(PLACES)))
-def test_object_shared_by_all_state_machines_is_not_replaced_by_a_copy_at_a_restart(kind, place):
+def test_object_shared_by_all_state_machines_is_not_replaced_by_a_copy_at_a_restart(kind, place, seed):
     async def main(random):
         audit = Audit()
         pool = [kind(audit, place) for _ in range(3)]
@@ -80,8 +82,7 @@ def test_object_shared_by_all_state_machines_is_not_replaced_by_a_copy_at_a_rest
         assert audit.lines.count("last") == 3 and not cluster.violations
         assert [peer.node.machine.items for peer in cluster] == 3 * [[0, 1, 2, 3, "last"]]
 
-    for seed in range(3):
-        run(main, Random(seed), seed=seed)
+    run(main, Random(seed), seed=seed)
 
 
 class Collects(StateMachine):

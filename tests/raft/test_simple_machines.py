@@ -82,6 +82,7 @@ def compared(first, second):
     return expected.size, differences(second, expected)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("kind", KINDS)
 def test_state_machines_compare_equal_exactly_if_their_attribute_values_are_equivalent(kind):
     for row, other_row in product(ROWS, repeat=2):

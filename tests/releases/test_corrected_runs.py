@@ -17,7 +17,7 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data"
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     "path", sorted(DATA.glob("corrected-*/*.gz")), ids=lambda path: f"{path.parent.name}-{path.name}"
 )

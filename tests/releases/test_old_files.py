@@ -19,6 +19,7 @@ OLD = Path(__file__).parents[1] / "data" / "0.1.0"
 FACTS = json.loads((OLD / "facts.json").read_text(encoding="utf-8"))
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", FACTS)
 def test_run_saved_by_0_1_0_loads_with_the_recorded_dataframe_sizes(name: str) -> None:
     timeline, facts = Timeline.load(OLD / f"{name}.jsonl.gz"), FACTS[name]

@@ -38,7 +38,7 @@ def test_search_pickled_by_0_13_has_the_same_verdict_and_steps_as_a_new_search(n
     assert shown == step_rows.findall(repr(new)) and len(shown) == len(old.steps)
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.further
 @pytest.mark.parametrize("load", [stored, stored_again])
 @pytest.mark.parametrize("name", ["gave_up", "textbook"])
 def test_unfinished_model_check_pickled_by_an_old_release_continues_like_a_new_one(name, load):

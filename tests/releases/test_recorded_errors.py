@@ -14,6 +14,7 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data" / "errors-0.15.0"
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("name", BUGS)
 @virtual
 async def test_stored_run_with_a_groupkit_error_in_a_handler_replays_with_the_same_text(name):

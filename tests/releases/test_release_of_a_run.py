@@ -15,6 +15,7 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("folder", "release"), [("0.9.0", (0, 10)), ("0.11.0", (0, 11)), (None, CURRENT_RELEASE)])
 @virtual
 async def test_replays_and_forks_keep_the_groupkit_version_that_recorded_the_original_run(folder, release, tmp_path):

@@ -13,7 +13,7 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data"
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["register", "nodes"])
 @pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
 @virtual

@@ -17,6 +17,7 @@ def stored(name):
     return pickle.loads(lzma.decompress((FOLDER / f"{name}.pickle.xz").read_bytes()))
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("name", FACTS["stored"])
 def test_result_object_pickled_by_0_16_keeps_its_content_and_can_be_displayed(name):
     result = stored(name)

@@ -45,6 +45,7 @@ async def replay_to_the_end(timeline: Timeline, node: Any) -> None:
     replay(timeline, node=node).close()
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["forked.jsonl.gz", "forked.pickle.gz"])
 def test_fork_stored_by_0_5_keeps_its_origin_and_inputs_and_can_be_forked_again(name: str) -> None:
     timeline = opened("0.5.0", name)
@@ -61,6 +62,7 @@ def test_fork_stored_by_0_5_keeps_its_origin_and_inputs_and_can_be_forked_again(
     assert run(outcomes_without_the_kill) == ["committed", "unknown"]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["clients.jsonl.gz", "clients.pickle.gz"])
 def test_fork_of_a_run_stored_by_0_6_continues_its_clients_and_scheduled_faults(name: str) -> None:
     timeline = opened("0.6.0", name)
@@ -77,12 +79,13 @@ def test_fork_of_a_run_stored_by_0_6_continues_its_clients_and_scheduled_faults(
     assert len(longer.commands()) > len(timeline.commands())
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("release", RELEASES)
 def test_values_pickled_by_each_release_load_with_the_same_repr(release: str) -> None:
     assert [repr(value) for value in opened(release, "values.pickle.gz")] == facts(release)["values"]
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("release", RELEASES)
 def test_fault_storm_pickled_by_each_release_keeps_its_failure_text_and_code_to_reproduce_it(release: str) -> None:
     storm, known = opened(release, "storm.pickle.gz"), facts(release)["storm"]

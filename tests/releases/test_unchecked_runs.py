@@ -13,6 +13,7 @@ from tests.data.write_unchecked import FOLDER, SCRIPTS, facts_of, played, repeat
 from tests.helpers import virtual
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
 async def test_correctness_check_that_0_11_skipped_applies_to_new_runs_but_not_to_its_recordings(script):
@@ -21,6 +22,7 @@ async def test_correctness_check_that_0_11_skipped_applies_to_new_runs_but_not_t
     assert facts_of(await played(script)) != stored["replay"]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("script", write_compared.SCRIPTS)
 @virtual
 async def test_replay_of_a_0_12_run_keeps_its_safety_verdict_although_a_new_run_gets_the_opposite(script):

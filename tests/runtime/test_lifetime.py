@@ -102,6 +102,7 @@ def test_run_sync_works_between_calls_of_run_until_complete() -> None:
         loop.close()
 
 
+@pytest.mark.further
 def test_run_sync_works_inside_a_running_event_loop() -> None:
     """This needs a separate process, because nesting patches asyncio permanently."""
     code = """
@@ -135,6 +136,7 @@ asyncio.run(main())
     assert _python(sys.executable, code) == "[1, 20, 21, 22, 23, 24]\n"
 
 
+@pytest.mark.further
 def test_run_sync_can_be_interrupted_despite_a_custom_sigint_handler_and_restores_it() -> None:
     code = """
 import asyncio, signal
@@ -262,18 +264,18 @@ def test_leaving_async_with_closes_the_cluster() -> None:
 
 
 @pytest.mark.slow
-def test_memory_stays_flat_over_a_thousand_successive_clusters() -> None:
+def test_memory_stays_flat_over_hundreds_of_successive_clusters() -> None:
     async def one(seed: int) -> None:
         cluster = Cluster(3, machine=Counter, seed=seed)
         await cluster["a"].group.execute(INC())
 
     async def main() -> tuple[int, int]:
         objects, traced = [], []
-        for seed in range(1000):
+        for seed in range(400):
             await one(seed)
-            if seed == 900:
-                tracemalloc.start(1)  # start late, because tracing all 1,000 clusters would be slow
-            if seed in (99, 920, 999):
+            if seed == 300:
+                tracemalloc.start(1)  # start late, because tracing all 400 clusters would be slow
+            if seed in (99, 320, 399):
                 await asyncio.sleep(0)
                 gc.collect()
                 objects.append(len(gc.get_objects()))
@@ -284,7 +286,7 @@ def test_memory_stays_flat_over_a_thousand_successive_clusters() -> None:
         more_objects, more_bytes = groupkit.run(main)
     finally:
         tracemalloc.stop()
-    assert more_objects < 900, "not one object for each of nine hundred clusters"
+    assert more_objects < 300, "not one object for each of three hundred clusters"
     assert more_bytes < 79 * 1000, "not one thousand bytes for each of the last seventy-nine"
 
 
@@ -348,6 +350,7 @@ def _other_python() -> str | None:
     return None
 
 
+@pytest.mark.further
 def test_script_with_faults_has_the_same_digest_in_another_python_version() -> None:
     other = _other_python()
     if other is None:

@@ -22,6 +22,7 @@ WAITS = {  # a function that creates the wait, and whether its condition becomes
 }
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", WAITS)
 def test_timed_out_future_is_reported_as_forgotten_only_if_the_test_never_awaited_or_inspected_it(name):
     make, happens = WAITS[name]
@@ -48,6 +49,7 @@ def test_timed_out_future_is_reported_as_forgotten_only_if_the_test_never_awaite
         ), look
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("name", WAITS)
 @pytest.mark.parametrize("closes", [False, True])
 def test_unawaited_future_at_the_end_of_a_test_is_reported_unless_its_condition_is_met(name, closes):

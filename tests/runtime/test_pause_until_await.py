@@ -83,6 +83,7 @@ async def test_releasing_a_hold_does_not_end_the_pause():
     assert cluster.clock.paused
 
 
+@pytest.mark.further
 def test_autopause_does_not_stop_the_clock_of_a_script():
     async def main(loop):
         async with Cluster(3, pace=1, autopause=True) as cluster:

@@ -24,7 +24,7 @@ def test_generated_asyncio_programs_take_their_calculated_virtual_time(place):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("pace", [1, 50])
+@pytest.mark.parametrize("pace", [50, 1])
 def test_generated_asyncio_programs_end_on_time_at_a_finite_pace(pace):
     async def main(loop):
         assert await programs.late(range(100, 115), pace=pace) == []
@@ -161,6 +161,7 @@ async def spin(times=math.inf):
         await asyncio.sleep(0)
 
 
+@pytest.mark.further
 @virtual
 async def test_long_chain_of_yields_takes_no_virtual_time_after_a_busy_polling_task_has_ended():
     cluster = Cluster(1)
@@ -176,6 +177,7 @@ async def test_long_chain_of_yields_takes_no_virtual_time_after_a_busy_polling_t
     assert cluster.clock.now == began
 
 
+@pytest.mark.further
 @virtual
 async def test_virtual_clock_waits_again_for_a_task_that_has_stopped_busy_polling():
     cluster = Cluster(1)

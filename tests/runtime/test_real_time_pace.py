@@ -45,6 +45,7 @@ def test_virtual_time_follows_the_wall_clock_at_pace_1_without_awaiting_the_clus
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("pace", [0.1, 0.5, 2.0, 10.0])
 def test_clock_sleep_takes_its_duration_divided_by_the_pace_in_real_time(pace: float) -> None:
     async def main(loop: WallLoop) -> None:
@@ -59,6 +60,7 @@ def test_clock_sleep_takes_its_duration_divided_by_the_pace_in_real_time(pace: f
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("blocked", [0.2, 0.5, 1.0])
 def test_blocked_event_loop_is_recorded_as_a_simulation_stall_and_causes_no_election(blocked: float) -> None:
     async def main(loop: WallLoop) -> None:

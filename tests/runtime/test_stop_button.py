@@ -69,6 +69,7 @@ def counters(cluster):
     return [peer.node.machine.value for peer in cluster]
 
 
+@pytest.mark.further(main=1)
 @each_way
 def test_first_keyboard_interrupt_in_state_machine_apply_takes_effect_right_after_that_event(wait):
     cluster, handler = busy_cluster(1), signal.getsignal(signal.SIGINT)
@@ -82,6 +83,7 @@ def test_first_keyboard_interrupt_in_state_machine_apply_takes_effect_right_afte
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
 
 
+@pytest.mark.further(main=1)
 @each_way
 def test_second_interrupt_in_state_machine_apply_ends_the_cluster_but_its_recording_can_be_forked(
     wait, caplog, tmp_path
@@ -225,6 +227,7 @@ class PressingModel(check.CounterModel):
         return super().step(*arguments)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("wait", [WAYS["run_sync"], in_asyncio_run])
 def test_first_interrupt_in_a_linearizability_check_of_an_invariant_does_not_end_the_cluster(wait):
     def invariant(nodes, history):
@@ -266,7 +269,7 @@ def test_cluster_with_an_aborted_event_is_garbage_collected():
     assert pump() is None
 
 
-@pytest.mark.parametrize("way", [with_run_sync, with_own_loop])
+@pytest.mark.parametrize("way", [with_run_sync, pytest.param(with_own_loop, marks=pytest.mark.further)])
 def test_interrupt_at_any_point_of_execute_and_its_wait_leaves_the_run_intact(way):
     cluster = Cluster(1, machine=Counter)
 

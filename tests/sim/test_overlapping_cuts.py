@@ -69,7 +69,7 @@ def check_recording(cluster, random):
     assert RunState.after([*summary, *rows[kept:]], peers).links.cut.keys() == shown.keys()
 
 
-@pytest.mark.slow(main=8)
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_network_link_stays_cut_until_all_overlapping_faults_that_cut_it_have_ended(seed):
@@ -85,7 +85,7 @@ async def test_network_link_stays_cut_until_all_overlapping_faults_that_cut_it_h
     assert {time: lasting_in(frame, time) for time in expected} == expected
 
 
-@pytest.mark.slow(main=8)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_random_faults_heal_their_own_cuts_but_not_manual_cuts(seed, tmp_path):

@@ -38,6 +38,7 @@ def test_random_faults_repeat_for_the_same_seed_and_differ_for_another_seed() ->
     assert not one.violations
 
 
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(5))
 def test_end_random_faults_repairs_all_active_faults_and_causes_no_new_ones(seed: int) -> None:
     async def main() -> None:

@@ -72,7 +72,11 @@ def test_simulator_alarm_fires_after_simultaneous_events_and_does_not_affect_eve
     assert seen == ["event", "alarm"] and world.serial == serial + 1
 
 
-@given(st.integers(), st.text(max_size=20), st.integers(1, 20))
+# st.text() would first spend seconds on building its tables of Unicode.
+STREAM_NAMES = st.lists(st.integers(0, 0xD7FF).map(chr), max_size=20).map("".join)
+
+
+@given(st.integers(), STREAM_NAMES, st.integers(1, 20))
 def test_named_streams_are_repeatable_and_independent(seed: int, name: str, count: int) -> None:
     one, other = Seeds(seed), Seeds(seed)
     other.stream("something else").random()

@@ -238,6 +238,7 @@ async def test_peers_with_a_longer_election_timeout_are_elected_only_after_the_n
         assert await cluster.when().leader_changed(timeout=30) in "ac", "reluctant, not unable"
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(4))
 def test_commands_are_applied_once_and_in_order_despite_loss_duplication_and_reordering(seed: int) -> None:
     @virtual

@@ -30,6 +30,7 @@ async def elections_after_failover(count: int, pre_vote: bool, verb: str, **opti
     return cluster, held[held.term > term]
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("pre_vote", [False, True])
 @pytest.mark.parametrize("count", [4, 5])
@@ -54,6 +55,7 @@ def test_simultaneous_election_timeouts_split_the_vote_with_and_without_pre_vote
     test()
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("pre_vote", [False, True])
 @pytest.mark.parametrize("count", [4, 5])

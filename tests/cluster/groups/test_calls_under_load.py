@@ -63,6 +63,7 @@ def test_response_time_tests_under_load_cover_every_awaitable_group_method():
     assert {name for name in awaitable if not name.startswith("_")} == set(CALLS)
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("at_leader", [False, True], ids=["follower", "leader"])
 @pytest.mark.parametrize("load", LOADS)
@@ -84,6 +85,7 @@ async def test_each_group_call_completes_within_a_few_round_trips_under_load(loa
     await cluster.close()
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
 async def test_strong_query_sees_earlier_writes_and_is_not_starved_by_later_ones(seed):

@@ -27,7 +27,7 @@ async def led_by_a(random, **options):
     return cluster
 
 
-@pytest.mark.slow(main=4)
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_number_of_messages_per_read_write_and_voter_change_is_bounded(seed):
@@ -88,6 +88,7 @@ async def test_diss_3_10_requests_held_by_a_leadership_transfer_resume_when_it_f
     assert all(answer.result >= number for number, answer in enumerate(answers[1::2], 1))
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("release", ["0.9.0", "0.10.0", "0.11.0"])
 @virtual
 async def test_fork_of_an_old_run_with_pipelining_enabled_forwards_each_write_separately(release, tmp_path):
@@ -105,6 +106,7 @@ async def test_fork_of_an_old_run_with_pipelining_enabled_forwards_each_write_se
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
 
 
+@pytest.mark.further
 @virtual
 async def test_forks_that_enable_and_then_disable_pipelining_reproduce_the_original_run():
     stored = Timeline.load(DATA / "corrected-0.10.0" / "random_cuts.jsonl.gz")

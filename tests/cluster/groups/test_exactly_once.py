@@ -90,7 +90,7 @@ async def check_ledger(seed, **settings):
     return cluster
 
 
-@pytest.mark.slow(main=3)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("pipelining", [False, True])
 @pytest.mark.parametrize("seed", seeds(20))
 @virtual
@@ -107,7 +107,7 @@ async def test_diss_6_3_acknowledged_commands_are_applied_once_and_in_order_for_
         await (await check_ledger(seed, pipelining=pipelining)).close()
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_bonded_peers_that_join_or_return_under_steady_load_keep_each_acknowledged_write(seed):
@@ -227,6 +227,7 @@ async def test_timed_out_request_whose_forward_was_lost_does_not_delay_the_next_
     await getattr(group, method)(2, timeout=0.13)
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("kind", ["cluster", "network"])
 @pytest.mark.parametrize("seed", range(3))
 @virtual

@@ -188,6 +188,7 @@ async def test_raft_safety_finds_two_leaders_among_servers_without_logs_while_th
     assert ["a and b both lead in term 1" in violation.text for violation in cluster.violations] == [True]
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("roles", ROLES)
 @virtual
 async def test_waits_apps_and_timeline_find_the_same_leader_for_any_role_representation(roles):
@@ -232,6 +233,7 @@ def same_order(nodes):
     return all(x == y for one, other in combinations(nodes, 2) for x, y in zip(one.log, other.log))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)])
 @virtual
 async def test_invariants_on_busy_disks_see_all_peers_but_no_state_that_a_crash_would_undo(seeds):
@@ -272,6 +274,7 @@ class Record:
     items: list
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("entry", [list, Opaque])
 @pytest.mark.parametrize("holder", [None, Opaque, Record, lambda items: [items]])
 @pytest.mark.parametrize("on_disk", [False, True])
@@ -362,6 +365,7 @@ async def test_invariant_sees_only_the_persisted_log_of_each_built_in_raft_peer_
     assert len(cluster[leader].node.log) < unwritten and not cluster.violations
 
 
+@pytest.mark.further
 @virtual
 async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     rash = type("Rash", (textbook.Raft,), MISTAKES["commits alone"])

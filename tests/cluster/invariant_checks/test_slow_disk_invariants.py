@@ -86,6 +86,7 @@ class Declared:
         return guessed(nodes)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("check", [guessed, declared, Declared()])
 @virtual
 async def test_invariant_declared_stateless_finds_a_violation_while_peers_write_to_disk_continuously(check):

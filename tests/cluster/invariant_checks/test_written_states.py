@@ -170,6 +170,7 @@ async def test_invariant_never_sees_the_state_of_an_unfinished_disk_write_whatev
             assert seen[-1] == (7, 3), (holders, store)
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("order", list(permutations([1, [], Plain([])], 2)))
 @pytest.mark.parametrize("replaces", [False, True])
 @virtual
@@ -249,6 +250,7 @@ class Agree:
         agree(nodes, (), self.first)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize(
     "invariant", [agree, Agree(1), Agree(1).__call__, partial(agree, first=1), lambda nodes: agree(nodes, ())]
 )

@@ -28,4 +28,5 @@ def test_notebook_notes_once_and_in_a_wait_hint_that_a_group_belongs_to_a_replac
                 front.run(cell)
             assert (STALE in front.run(WRITE)) == stale, between
             assert not front.run(WRITE)
+        front.run("from groupkit.runtime.diagnostics import stuck_waits; stuck_waits.CHECKS_BEFORE_HINT = 2")
         front.wait_text(front.start("await group.when().leader_changed()"), STALE)

@@ -23,6 +23,7 @@ async def first_change(group):
         pass
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("has_failed_already", [False, True])
 @pytest.mark.parametrize(
     "call",
@@ -58,6 +59,7 @@ async def test_traceback_of_an_error_in_async_for_ends_at_the_loop():
     assert {frame.filename for frame in traceback.extract_tb(caught.tb)} == {__file__}
 
 
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("fault", ["isolate", "remove", "crash", "follow"])
 def test_step_down_is_explained_only_while_the_peer_knows_no_later_leader(fault, seed):
@@ -110,6 +112,7 @@ def stranded():
 ADVICE = {"execute(ADD)": "put both calls in one cell", "query(Counter.Value())": 'consistency="weak"'}
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("call", ADVICE)
 def test_request_to_a_stranded_leader_gets_its_advice_immediately_and_once_per_cell(stranded, call):
     for _ in range(2):
@@ -134,6 +137,7 @@ def test_advice_follows_the_error_of_an_earlier_cells_request(stranded, call):
     assert ADVICE[call] in stranded.notes[-1].texts[0]
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize(
     "cell",
     [

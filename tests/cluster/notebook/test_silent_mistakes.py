@@ -39,6 +39,7 @@ SLEEPS = {
 }
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("cell", SLEEPS)
 @virtual
 async def test_real_sleep_gets_a_note_only_if_it_affects_a_cluster_that_the_cell_uses(cell):
@@ -132,6 +133,7 @@ class Divider(StateMachine):
         return 1 / command
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("timeout", [None, 1])
 @pytest.mark.parametrize("peer", "abcde")
 def test_bug_in_apply_is_the_cause_of_a_scripts_error_on_any_peer(peer, timeout):
@@ -206,6 +208,7 @@ def notebook():
         yield notebook
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("cell", NOTES)
 def test_silent_mistake_gets_one_note_and_an_error_that_the_cell_receives_gets_none(notebook, cell):
     notebook.run(cell)

@@ -74,7 +74,7 @@ async def stock_after_going_back(notebook, error):
     return (await shop["a"].group.query(None)).result
 
 
-@pytest.mark.slow(main=4)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(30))
 @virtual
 async def test_code_in_the_note_keeps_every_earlier_write_and_works_repeatedly(notebook, seed):

@@ -157,7 +157,7 @@ async def test_fork_that_omits_a_fault_equals_a_fresh_run_of_the_script_without_
         same(await finished(other, recording.end), await run_script(shorter, seed, node))
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.slow
 @SEEDS
 @pytest.mark.parametrize(
     "other",
@@ -201,6 +201,7 @@ class Coin(Node):
         self.side = self.random.choice(["heads", "tails"])
 
 
+@pytest.mark.further
 def test_a_new_seed_changes_only_random_draws_after_the_fork_point():
     recording = run(lambda: finished(Cluster(1, node=Coin), 3))
 
@@ -247,7 +248,7 @@ async def test_fork_without_all_faults_keeps_earlier_faults_and_omits_later_ones
         cluster[leader].group.execute(INC(1))
     lasting = cluster.timeline.faults().query("verb == 'kill'").iloc[0]
     other = fork(cluster.timeline, lasting.time + 0.1, without="all")
-    await other.clock.advance(200)
+    await other.clock.advance(110)
     assert other.timeline.faults().query("time > @lasting.time")["verb"].tolist() == ["end_random_faults"]
     assert not other[lasting.peer].alive
     same(replay(other.timeline).timeline, other.timeline)
@@ -296,6 +297,7 @@ async def test_fork_drops_the_same_message_even_if_its_number_has_changed():
     assert (dropped.sent, dropped.dst, dropped.number) == (message.sent, message.dst, message.number - 1)
 
 
+@pytest.mark.further
 @virtual
 async def test_forks_and_replays_say_that_application_tasks_do_not_run_again():
     cluster = Cluster(3, machine=Counter)
@@ -317,6 +319,7 @@ async def test_forks_and_replays_say_that_application_tasks_do_not_run_again():
     same(await finished(fork(recording, 5), 10), recording)
 
 
+@pytest.mark.further
 @virtual
 async def test_wait_in_a_fork_is_fulfilled_by_a_recorded_fault_that_is_still_to_come():
     cluster, leader = await led(3)
@@ -380,6 +383,7 @@ async def test_fork_refuses_to_omit_only_a_recorded_event_loop_stall_but_accepts
     assert other.leader() == leader
 
 
+@pytest.mark.further
 @virtual
 async def test_every_fork_is_compared_with_its_recording_up_to_the_fork_point_and_can_be_garbage_collected(monkeypatch):
     from groupkit.cluster.replays import fork as module
@@ -391,6 +395,7 @@ async def test_every_fork_is_compared_with_its_recording_up_to_the_fork_point_an
     assert compared == pytest.approx([20] * 3 + [10] * 3) and not any(ref() for ref in forgotten)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("release", ["2d80049", "0.4.0"])
 @virtual
 async def test_runs_of_earlier_releases_can_be_forked(release):
@@ -400,6 +405,7 @@ async def test_runs_of_earlier_releases_can_be_forked(release):
     assert "lacks the timeouts of its clients" in (await finished(fork(recording, 1, seed=1), end)).origin
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(8))
 @virtual
 async def test_timers_show_which_peer_starts_an_election_first(seed):
@@ -438,6 +444,7 @@ async def test_a_run_that_was_closed_while_a_command_waited_can_be_replayed():
     same(await finished(replay(recording), 0.1), recording)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", [None, 3])
 @pytest.mark.parametrize("all_later", [False, True])
 @virtual

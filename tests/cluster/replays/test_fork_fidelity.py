@@ -198,7 +198,7 @@ async def run_write_loop(write, fault, peer="b"):
     return timeline
 
 
-@pytest.mark.further(main=4)
+@pytest.mark.slow(ci=14)
 @pytest.mark.parametrize(("fault", "peer"), [("kill", "b"), ("kill", "a"), ("freeze", "a")])
 @pytest.mark.parametrize(
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]
@@ -218,6 +218,7 @@ async def test_fork_matches_a_live_run_or_says_once_that_it_may_differ_if_the_sc
     assert caplog.text.count("keep their old times") == (0 if write is blind else 2)
 
 
+@pytest.mark.further
 @virtual
 async def test_forks_accuracy_caveat_and_time_of_its_last_recorded_call_survive_save_replay_and_fork(tmp_path):
     (await run_write_loop(awaits, "kill")).save(tmp_path / "run")
@@ -231,6 +232,7 @@ async def test_forks_accuracy_caveat_and_time_of_its_last_recorded_call_survive_
         assert timeline.meta["calls_end"] == recording.commands().submitted.max()
 
 
+@pytest.mark.further
 @virtual
 async def test_fork_with_a_new_seed_of_a_run_saved_by_an_old_release_says_it_may_differ_from_a_live_run():
     recording = Timeline.load(Path(__file__).parents[2] / "data" / "0.4.0" / "faults.jsonl.gz")
@@ -251,6 +253,7 @@ async def test_fork_reruns_a_recorded_load_client_and_needs_no_caveat_about_diff
     assert other.clients == [own] and not recorded.running
 
 
+@pytest.mark.further
 @virtual
 async def test_fork_of_a_fork_that_has_not_run_yet_keeps_the_recorded_calls_after_the_fork_point(tmp_path):
     recording = await run_write_loop(blind, "kill")
@@ -265,6 +268,7 @@ async def test_fork_of_a_fork_that_has_not_run_yet_keeps_the_recorded_calls_afte
     assert (await finished(fork(fork(recording, 3.5).timeline, without="all"), END)).faults().empty
 
 
+@pytest.mark.further
 @virtual
 async def test_fork_description_lists_its_omitted_faults_and_changed_settings(caplog):
     cluster = Cluster(3, seed=7, config=ConsensusConfig(heartbeat_interval=0.25), rules=Rules().without("pre_vote"))
@@ -301,6 +305,7 @@ async def test_fork_description_says_that_faults_injected_after_a_wait_keep_thei
     assert "old times" not in fork(cluster.timeline, without=faults.iloc[1]).timeline.origin
 
 
+@pytest.mark.further
 @virtual
 async def test_timeline_save_writes_html_for_an_html_name_and_refuses_png(tmp_path):
     timeline = await finished(Cluster(1), 1)

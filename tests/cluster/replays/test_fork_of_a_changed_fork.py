@@ -6,6 +6,7 @@ from groupkit import Cluster, fork
 from tests.helpers import virtual
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(3))
 @virtual
 async def test_fork_of_a_reseeded_fork_also_skips_a_recorded_message_delay_that_has_become_impossible(seed):

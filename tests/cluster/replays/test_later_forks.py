@@ -32,6 +32,7 @@ async def test_second_fork_raises_replay_diverged_if_a_global_variable_changes_t
         fork(cluster.timeline, 5.5, without=without)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("changed_first", [True, False])
 @virtual
 async def test_fork_of_a_fork_that_has_not_run_yet_repeats_the_recorded_message_drops(changed_first, tmp_path):

@@ -26,6 +26,7 @@ def long_run(keep_rows=100, keep_messages=100, **arguments):
     return cluster
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("again", [replay, fork])
 def test_a_replay_of_a_trimmed_recording_still_detects_changed_code(again):
     class Slower(textbook.Raft):
@@ -79,6 +80,7 @@ def test_history_of_a_trimmed_recording_warns_and_its_linearizability_is_undecid
         bool(check.linearizable(history, check.CounterModel))
 
 
+@pytest.mark.further
 def test_linearizability_check_has_no_false_alarm_if_the_recording_is_trimmed_during_an_outage():
     cluster = Cluster(3, machine=Counter, seed=1, invariants=[check.Linearizable(check.CounterModel)])
     cluster.recorder.keep_rows = 40

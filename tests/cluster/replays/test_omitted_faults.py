@@ -9,7 +9,7 @@ from groupkit import Cluster, Counter, fork, replay
 from tests.helpers import INC, led, virtual
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("verb", ["kill", "isolate"])
 @virtual
 async def test_fork_omits_exactly_the_selected_ones_of_simultaneous_faults(verb):
@@ -71,6 +71,7 @@ async def test_fork_that_omits_a_fault_also_omits_redundant_repeats_of_that_faul
     assert await verbs_without(timeline, timeline.faults().loc[0]) == ["kill", "freeze"]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("count", [1, 5, 6, 8])
 @virtual
 async def test_fork_description_lists_each_skipped_recorded_call_once_and_at_most_five_of_them(count):

@@ -26,6 +26,7 @@ def reported():
     return found
 
 
+@pytest.mark.further
 @virtual
 async def test_fork_reports_violations_before_the_fork_point_only_if_its_changed_rules_caused_them():
     broken = 0
@@ -40,6 +41,7 @@ async def test_fork_reports_violations_before_the_fork_point_only_if_its_changed
     assert broken
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("times", list(product([1.5, 2.5, 3.5], repeat=2)), ids=str)
 @virtual
 async def test_fork_raises_replay_diverged_exactly_if_the_run_differs_before_the_fork_point_in_any_fork_order(times):

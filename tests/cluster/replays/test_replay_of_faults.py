@@ -43,7 +43,7 @@ async def run_with_random_faults(seed: int, **options: Any) -> Cluster:
     return cluster
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_run_with_faults_replays_to_any_time_with_the_same_result(seed: int, tmp_path: Path) -> None:
     @virtual

@@ -42,6 +42,7 @@ async def recorded_until(cluster, end):
     return cluster.timeline
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("repeat", [replay, fork])
 @virtual
 async def test_replay_and_fork_allow_only_the_message_of_a_handler_error_to_differ(repeat):
@@ -58,6 +59,7 @@ async def test_replay_and_fork_allow_only_the_message_of_a_handler_error_to_diff
             repeat(run, node=failing_node(*other, message))
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("repeat", [replay, fork, partial(fork, at=5, config=ConsensusConfig(election_timeout=9))])
 @virtual
 async def test_replay_and_fork_allow_only_the_message_of_a_state_machine_error_to_differ(repeat):

@@ -98,6 +98,15 @@ def notebook(kernel):
     return kernel
 
 
+@pytest.fixture
+def early_hints(notebook):
+    """Shortens the wall time after which a cell that still waits gets a hint."""
+    notebook.run("from unittest.mock import patch")
+    notebook.run("early = patch('groupkit.runtime.diagnostics.stuck_waits.CHECKS_BEFORE_HINT', 2); early.start()")
+    yield
+    notebook.run("early.stop()")
+
+
 def generated_cells(seed):
     """Returns cells that cause a failover and wait for it, followed by a wait that must time out."""
     chance = random.Random(seed)
@@ -205,6 +214,7 @@ group = next(group for name, group in groups.items() if name != old)""")
     assert kernel.run("await group.when().leader_changed(timeout=1) == group.leader() != old").endswith("True")
 
 
+@pytest.mark.usefixtures("early_hints")
 def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_put_both_calls_in_one_cell(notebook):
     notebook.run("group = cluster[peer].group; group.execute(Counter.Increment(1))")
     notebook.pause()
@@ -214,6 +224,7 @@ def test_cell_that_waits_for_a_missed_commit_gets_a_hint_to_put_both_calls_in_on
     assert "only a command or a fault" not in notebook.front.text(notebook.front.finish(cell))
 
 
+@pytest.mark.usefixtures("early_hints")
 def test_cell_that_waits_for_a_leader_change_gets_a_hint_even_while_a_client_writes(notebook):
     notebook.run("group = cluster[peer].group; cluster.client(every=0.01); cluster.clock.pace = 1")
     cell = notebook.front.start("await group.when().leader_changed()")

@@ -119,6 +119,7 @@ async def test_peers_that_follow_one_leader_in_different_terms_have_not_converge
     assert cluster[late].group.status().term == 3
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("node", [None, pytest.param(textbook.Raft, marks=pytest.mark.slow)], ids=["Raft", "nodes"])
 @pytest.mark.parametrize("seed", range(3))
 @virtual

@@ -37,6 +37,7 @@ def protocol(first, then):
     return Replica
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("role", ["leader", "primary", "Primary", "MASTER", "coordinator"])
 @virtual
 async def test_waits_status_apps_forks_and_timeline_recognise_other_names_for_the_leader_role(role):

@@ -69,6 +69,7 @@ async def scenario(seed: int, early: list[str]) -> tuple[dict[str, Any], dict[st
     return names, in_time
 
 
+@pytest.mark.slow(main=7)
 @pytest.mark.parametrize("seed", range(18))
 @virtual
 async def test_timeout_of_a_wait_reports_a_missed_change_exactly_if_an_earlier_wait_would_have_resolved(

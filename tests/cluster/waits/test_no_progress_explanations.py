@@ -50,6 +50,7 @@ async def test_lack_of_progress_is_explained_while_an_isolated_peer_still_leads(
     assert why_no_progress(cluster) == ""
 
 
+@pytest.mark.slow(main=7)
 @pytest.mark.parametrize("seed", range(20))
 @virtual
 async def test_lack_of_progress_is_explained_exactly_when_no_write_succeeds(seed: int) -> None:
@@ -79,6 +80,7 @@ async def test_lack_of_progress_is_not_explained_for_a_custom_protocol() -> None
     assert why_no_progress(cluster) == ""
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(20))
 @virtual
 async def test_leader_is_described_as_not_yet_followed_only_just_after_its_election(seed: int) -> None:
@@ -134,6 +136,7 @@ async def test_network_is_not_reported_as_split_if_one_link_works_in_one_directi
     assert "split" not in converged.stuck()
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(12))
 @virtual
 async def test_peers_reported_as_cut_off_are_those_whose_writes_fail(seed: int) -> None:

@@ -18,6 +18,7 @@ from tests.seeds import seeds
 FED, OTHER = Counter.Increment(1000), Counter.Increment(1)
 
 
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", seeds(12))
 def test_wait_for_a_commit_index_logs_a_hint_exactly_if_a_new_leader_replaced_the_submitted_commands(seed, caplog):
     random = Random(seed)

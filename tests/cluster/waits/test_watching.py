@@ -115,6 +115,7 @@ async def test_invariant_detects_a_transient_violation_in_a_cluster_of_one_peer(
     assert len(cluster.violations) == 1
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("again", [copy.copy, copy.deepcopy, lambda value: pickle.loads(pickle.dumps(value))])
 @virtual
 async def test_a_status_can_be_copied_and_pickled(again):

@@ -130,11 +130,14 @@ async def test_restarted_leader_sends_the_snapshot_from_its_disk_to_a_wiped_peer
     await assert_all_have_keys(cluster, 40)
 
 
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 6), marks=pytest.mark.slow)], ids=str)
 @pytest.mark.parametrize("every", [1, 2, 5])
-def test_losing_side_of_a_bonded_partition_adopts_the_other_history_despite_log_compaction(every: int) -> None:
+def test_losing_side_of_a_bonded_partition_adopts_the_other_history_despite_log_compaction(
+    every: int, seeds: range
+) -> None:
     @virtual
     async def check() -> None:
-        for seed in range(6):
+        for seed in seeds:
             cluster = Cluster(
                 5, machine=KeyValue, quorum="bonded", seed=seed, config=ConsensusConfig(snapshot_every=every)
             )

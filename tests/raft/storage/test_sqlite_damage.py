@@ -168,6 +168,7 @@ def test_sqlite_file_in_use_cannot_be_opened_by_the_same_or_another_process(writ
     again.close()
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("page_size", [512, 4096, 32768, 65536])
 def test_a_file_opens_after_sqlite_maintenance_unless_it_is_truncated(page_size, written):
     with closing(sqlite3.connect(written)) as database:

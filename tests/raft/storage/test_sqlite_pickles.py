@@ -109,11 +109,13 @@ def read(path: Path, trusted: bool | None = False) -> tuple[Any, Any]:
     return opened(entries[0][1]), from_bytes(kept.data)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("command", COMMANDS)
 def test_untrusted_sqlite_log_reads_commands_that_are_plain_data(command: Any, tmp_path: Path) -> None:
     assert read(written(tmp_path, checked(command)))[0] == command
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("state", STATES)
 def test_untrusted_sqlite_log_reads_snapshots_of_common_types(state: Any, tmp_path: Path) -> None:
     assert repr(read(written(tmp_path, data=to_bytes(state)))[1]) == repr(state)
@@ -195,6 +197,7 @@ OF_LIBRARIES = [
 ]
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("state", OF_LIBRARIES)
 def test_sqlite_log_reads_objects_of_imported_packages_by_default_but_not_with_trusted_false(
     state: Any, tmp_path: Path
@@ -208,6 +211,7 @@ def test_sqlite_log_reads_objects_of_imported_packages_by_default_but_not_with_t
 RUNNING = [os.system, os.popen, os.remove, eval, exec, open, __import__, subprocess.Popen, shutil.rmtree, pickle.loads]
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize(
     "data",
     [

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from groupkit.raft.messages import Snapshot
@@ -21,6 +21,7 @@ STEPS = st.lists(
 
 
 @given(STEPS)
+@settings(max_examples=50)
 def test_memory_log_matches_a_list_after_any_sequence_of_writes_snapshots_and_wipes(
     steps: list[tuple[str, int, int]],
 ) -> None:

@@ -165,6 +165,7 @@ def test_strict_cluster_raises_a_safety_violation_even_if_a_client_catches_every
         run(main)
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("start", RAISING)
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @virtual
@@ -182,6 +183,7 @@ async def test_task_exception_that_a_peer_app_catches_does_not_fail_the_simulati
     assert handled == [1]
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("wait", RAISING)
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual

@@ -195,7 +195,7 @@ async def test_tiny_sleep_in_an_app_advances_virtual_time_by_the_minimum_delay(d
     assert len(set(times)) == 10 and times[-1] == pytest.approx(1 + 10 * timers.MIN_DELAY, abs=1e-9)
 
 
-def run_in_app(body, seed=0, peers=1):
+def run_in_app(body, seed=0, peers=1, seconds=1000):
     """Run ``body()`` in an app on each peer, and return the results."""
 
     async def main():
@@ -205,12 +205,13 @@ def run_in_app(body, seed=0, peers=1):
         async def app(group):
             results.append(await body())
 
-        await cluster.clock.sleep(1000)
+        await cluster.clock.sleep(seconds)
         return results
 
     return run(main, seed=seed)
 
 
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize(("name", "second"), [("time", 1), ("monotonic", 1), ("time_ns", 1e9), ("monotonic_ns", 1e9)])
 @pytest.mark.parametrize("seed", range(3))
 @virtual
@@ -240,8 +241,8 @@ def test_random_module_in_an_app_depends_only_on_the_seed_and_the_peer():
         return random.random(), random.choice(range(10**6)), time.time() % 1
 
     functions, state = (dict(vars(random)), dict(vars(time))), random.getstate()
-    first = run_in_app(draws, 1, peers=2)
-    assert first == run_in_app(draws, 1, peers=2) != run_in_app(draws, 2, peers=2) and first[0] != first[1]
+    first, again, other = (run_in_app(draws, seed, peers=2, seconds=2) for seed in (1, 1, 2))
+    assert first == again != other and first[0] != first[1]
     assert (vars(random), vars(time)) == functions and random.getstate() == state
 
 

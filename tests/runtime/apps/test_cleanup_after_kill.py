@@ -85,6 +85,7 @@ def workers(cleanup):
     return setup
 
 
+@pytest.mark.further
 def test_fault_storm_finds_a_lock_left_by_a_crash_only_if_killed_peer_apps_skip_their_cleanup():
     given = {"peers": 1, "seconds": 5, "faults": ["crash"], "shrink": False}
     assert all(storm(seed, setup=workers(True), **given) for seed in range(3))

@@ -18,6 +18,7 @@ def grouped(errors, random):
     return errors[0]
 
 
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", range(12))
 def test_unretrieved_exception_group_fails_the_app_of_a_killed_peer_only_if_it_contains_an_assert(seed):
     random = Random(seed)

@@ -151,6 +151,7 @@ def test_awaiting_custom_nodes_raises_a_deadlock_error_only_if_progress_is_impos
     run(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("pace", [1.0, 0.1, 20.0])
 def test_await_that_cannot_end_logs_one_hint_after_a_few_real_seconds_at_a_finite_clock_speed(
     pace: float, caplog: pytest.LogCaptureFixture
@@ -276,6 +277,7 @@ class _WindowsLoop(asyncio.BaseEventLoop):
     def _write_to_self(self) -> None: ...
 
 
+@pytest.mark.further
 def test_await_that_cannot_end_is_detected_on_the_windows_event_loop() -> None:
     async def main() -> None:
         cluster, _ = await led()

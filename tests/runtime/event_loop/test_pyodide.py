@@ -46,6 +46,7 @@ def in_a_cell(call: object) -> object:
         return runner.run(cell())
 
 
+@pytest.mark.further
 def test_run_and_storm_give_the_same_results_in_a_pyodide_cell() -> None:
     assert in_a_cell(lambda: run(election, seed=3)) == run(election, seed=3)
     assert in_a_cell(lambda: storm(1)) == storm(1)

@@ -6,6 +6,8 @@ import asyncio
 import subprocess
 import sys
 
+import pytest
+
 import groupkit
 from groupkit import Cluster, Counter
 
@@ -65,11 +67,13 @@ def _python(code: str) -> str:
     return subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
 
 
+@pytest.mark.further
 def test_run_sync_in_a_callback_returns_at_the_same_virtual_time_as_await() -> None:
     """This also holds for the call that first enables nesting, and while another task waits for a later time."""
     assert _python(NESTED) == "[True, True, True]\n"
 
 
+@pytest.mark.further
 def test_outer_run_sync_returns_only_after_a_nested_run_sync_has_finished() -> None:
     assert _python(DOUBLY_NESTED) == "[('inner', 3.0), ('outer', 3.0)]\n"
 

@@ -77,7 +77,8 @@ def check_same_run(notebook, seed):
     assert result_of(notebook, cells, seed, "math.inf", is_patient=False) == patient, cells
 
 
-@pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize("seed", seeds(6, first=1))
 def test_same_cells_give_the_same_digest_with_and_without_delays(kernel, seed):
     check_same_run(kernel, seed)
 
@@ -90,7 +91,7 @@ def test_same_cells_give_the_same_digest_on_ipykernel_6(tmp_path):
             check_same_run(notebook, seed)
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 def test_queued_cell_finds_the_play_out_finished_and_tasks_have_had_their_turns(kernel):
     kernel.begin(pace=0.0001)
     kernel.run("task = asyncio.create_task(write(cluster, 'b'))")

@@ -39,7 +39,7 @@ def notebook(request):
     """A notebook whose cluster has elected ``a``, and is waiting."""
     with simulated_notebook(is_adapted=getattr(request, "param", True)) as notebook:
         notebook.run(CREATE)
-        notebook.read()
+        notebook.read_at_high_pace()
         yield notebook
 
 
@@ -219,6 +219,7 @@ WRAPPERS = [
 ]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("outer", WRAPPERS)
 def test_earlier_cells_combination_of_waits_ends_a_pause_and_plays_out_only_once_it_is_awaited(notebook, outer):
     notebook.run(HELPERS)
@@ -286,6 +287,7 @@ CELLS = [
 ]
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(3))
 def test_same_cells_give_the_same_run_with_any_reading_times_and_a_variable_inspector(seed):
     chance = random.Random(seed)
@@ -300,6 +302,7 @@ def test_same_cells_give_the_same_run_with_any_reading_times_and_a_variable_insp
     assert runs[0] == runs[1], cells
 
 
+@pytest.mark.further(main=1)
 @on_both_kernels
 def test_every_request_skips_a_play_out_except_a_silent_one_and_an_inspectors_during_the_users(notebook):
     requests = {

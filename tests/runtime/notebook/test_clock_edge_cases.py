@@ -35,7 +35,7 @@ def notebook(request):
     """A notebook whose cluster has elected a leader, and is waiting."""
     with simulated_notebook(is_adapted=request.param) as notebook:
         notebook.run(CREATE)
-        notebook.read()
+        notebook.read_at_high_pace()
         yield notebook
 
 
@@ -326,6 +326,7 @@ def test_request_that_does_not_mention_the_history_is_a_cell_and_skips_a_play_ou
     assert autopause_of(notebook).skipped_seconds == approx(3, abs=0.01)
 
 
+@pytest.mark.further
 @adapted_only
 def test_skip_of_thousands_of_events_runs_to_its_end_at_an_infinite_pace(notebook):
     notebook.run("cluster.clock.pace = math.inf; cluster.client(every=0.01); cluster.at(9, 'heal')")

@@ -23,7 +23,8 @@ NEW_VOTERS = "b.when().voters_changed"
 def notebook():
     """A notebook whose cluster has elected ``a``."""
     with simulated_notebook() as notebook:
-        play(notebook, CREATE)
+        notebook.run(CREATE)
+        notebook.read_at_high_pace()
         yield notebook
 
 
@@ -45,6 +46,7 @@ def received(notebook, condition):
 # -- leaders
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("autopause", [True, False])
 def test_each_peer_and_the_cluster_receive_a_new_leader_once(notebook, autopause):
     notebook.run(f"cluster.clock.autopause = {autopause}")
@@ -64,6 +66,7 @@ def test_cell_prints_when_the_leader_was_elected(notebook, capsys):
     assert capsys.readouterr().out == f"leader_changed() on b: {leader} became the leader at {when}\n"
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize(
     ("cells", "is_kept"),
     [
@@ -141,6 +144,7 @@ groups = {name: network.peer(name).groups().with_key(key).join() for name in "xy
 # -- voters and reverted entries
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     ("cells", "expected"),
     [

@@ -28,6 +28,7 @@ MISTAKES = {  # each with the functions that remain in its traceback, after the 
 BUGS = ["{}[1]", "assert False", "cluster.nothing", "cluster.link()", "cluster.client(evry=1)", "json.loads('')"]
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("cell", MISTAKES)
 @virtual
 async def test_mistake_keeps_only_the_users_frames(cell):
