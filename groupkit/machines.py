@@ -61,16 +61,20 @@ class Counter(StateMachine):
 
     def apply(self, command: Any, ctx: Context) -> float:
         """Applies a command, and returns the counter's new value."""
-        if isinstance(command, Counter.Increment | Counter.Decrement):
-            change = command.n if isinstance(command, Counter.Increment) else -command.n
-            try:
-                self.value += change
-            except OverflowError:
-                self.value = _sum_of_large(self.value, change)
+        if isinstance(command, Counter.Increment):
+            change = command.n
+        elif isinstance(command, Counter.Decrement):
+            change = -command.n
         elif isinstance(command, Counter.Reset):
             self.value = 0
+            return self.value
         else:
             raise _unknown(self, "command", command, "Increment(n), Decrement(n) and Reset()")
+
+        try:
+            self.value += change
+        except OverflowError:
+            self.value = _sum_of_large(self.value, change)
         return self.value
 
     def query(self, query: Any) -> float:

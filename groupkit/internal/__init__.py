@@ -17,7 +17,7 @@
 - ``report_layout.py``: wraps the paragraphs and aligns the tables of printed reports.
 - ``wording.py``: joins names into a list, and pluralises nouns.
 - ``formulas.py``: stops MathJax from rendering user text as a formula.
-- ``garbage.py``: pauses the garbage collector.
+- ``garbage.py``: pauses the garbage collector, or runs it less often.
 - ``whole_files.py``: writes files atomically.
 - ``old_pickles.py``: keeps old module paths importable. Read it before you move a module or a class.
 """

@@ -170,3 +170,17 @@ async def test_diff_adds_the_time_or_the_values_if_two_different_events_have_the
     assert plain.diff(await sending(at=1.0000001)).theirs == "a was killed (at 1.0000001 s)"
     long = (await sending("x" * 900 + "one")).diff(await sending("x" * 900 + "two"))
     assert "xone" in long.ours and "xtwo" in long.theirs and len(long.ours) < 400
+
+
+@pytest.mark.parametrize("lookalike", [True, 1.0])
+@virtual
+async def test_replay_diverges_if_a_recorded_index_is_equal_to_the_real_one_but_has_another_type(lookalike):
+    planted = await recorded("raft")
+    rows = planted.recorder.rows
+    position, (time, kind, peer, _) = next(
+        (position, row) for position, row in enumerate(rows) if row[1] == "committed" and row[3] == 1
+    )
+    rows[position] = (time, kind, peer, lookalike)
+    with pytest.raises(ReplayDiverged) as error:
+        replay(planted)
+    assert error.value.difference.time == time

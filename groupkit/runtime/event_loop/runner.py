@@ -8,13 +8,12 @@ A thread can run only one loop at a time. If a loop is already running, as in a 
 from __future__ import annotations
 
 import asyncio
-import gc
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Coroutine
 from contextvars import Context, copy_context
 from functools import partial
 from typing import Any, TypeVar
 
+from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
@@ -70,7 +69,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
         raise TypeError(f"run takes a function defined with 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
     nesting.show_tasks()
-    with _less_garbage_collection(), pending_errors() as errors:
+    with less_garbage_collection(), pending_errors() as errors:
         context = copy_context()
         context.run(run_seed.set, default_seed() if seed is None else seed)
         result = _run_on_thread(main, context) if needs_thread() else run_here(main, context)
@@ -128,19 +127,3 @@ def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context)
     if thread.failure is not None:
         raise thread.failure
     return results[0]
-
-
-@contextmanager
-def _less_garbage_collection() -> Iterator[None]:
-    """Raises the garbage collector's first threshold to at least 10,000 objects for the duration of the block.
-
-    Frequent collections would achieve little: a run keeps most of its objects alive, and few are in reference cycles.
-    """
-    before = gc.get_threshold()
-    youngest, *older = before
-    if youngest:  # 0 means that the user has disabled garbage collection.
-        gc.set_threshold(max(youngest, 10_000), *older)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*before)
