@@ -7,6 +7,7 @@ minimal reference implementation in ``benchmarks/floor.py``.
 import json
 from functools import partial
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
@@ -21,6 +22,16 @@ SMALL = [case for case in cases.every_case() if case.peers <= 7]
 PAIRS = [
     pytest.param(case, name, id=f"{case.name}, {case.peers}: {name}") for case in SMALL for name in case.contenders
 ]
+
+
+@pytest.fixture(autouse=True)
+def no_collection_between_measurements(monkeypatch):
+    """Skips the full garbage collections, which are slow in a process that has loaded the whole test suite.
+
+    ``Meter`` would also undo the ``gc.freeze()`` of ``conftest.py``, and so slow down the tests that follow.
+    """
+    for module in (measure, long_run):
+        monkeypatch.setattr(module, "gc", Mock())
 
 
 @pytest.mark.slow(ci=34)
@@ -73,9 +84,10 @@ def test_benchmark_ratios_are_computed_per_round_and_above_one_means_better():
 
 
 @pytest.mark.slow
-def test_election_benchmark_table_reports_runs_and_events_per_second():
+def test_election_benchmark_table_reports_runs_and_events_per_second(monkeypatch):
     figures = {cases.RECORDED: Series([500.0]), cases.FLOOR: Series([40.0])}
-    events = cases.trial_events(2)
+    monkeypatch.setattr(cases, "trial_events", partial(cases.trial_events, 2))
+    events = cases.trial_events()
     assert 30 < events[cases.FLOOR] < events[cases.RECORDED] < 150
     table = tables.trial_table([Result(Case(cases.TRIAL, 5, {}), figures)])
     assert [line.split()[0] for line in table.splitlines()[2:4]] == ["recorded", "floor"]
@@ -116,6 +128,7 @@ def test_benchmark_command_prints_its_tables_and_writes_a_json_file(monkeypatch,
     monkeypatch.setattr(command, "every_case", lambda: few)
     monkeypatch.setattr(command, "QUICK", (1, 0.0))
     monkeypatch.setattr(search, "table", lambda quick, note: "beside TLC")  # it would download and run TLC
+    monkeypatch.setattr(cases, "trial_events", partial(cases.trial_events, 2))
     file = tmp_path / "figures.json"
     assert command.main(["--quick", "--json", str(file)]) == 0
     printed = capsys.readouterr().out
@@ -142,7 +155,6 @@ def test_import_benchmark_fails_if_the_import_loads_numpy(monkeypatch):
 def test_benchmark_ratio_stays_accurate_while_the_cpu_speed_fluctuates(monkeypatch):
     now, draw = [0.0], Random(1)
     monkeypatch.setattr(measure, "clock", lambda: now[0])
-    monkeypatch.setattr(measure.gc, "collect", lambda: None)
 
     def contender(price, amount):
         slow = 2 if now[0] % 0.7 < 0.3 else 1
