@@ -1,4 +1,42 @@
-"""All cases, and what is compared in each."""
+"""Defines the cases of ``python3 dev.py bench``, and the implementations that are compared in each.
+
+The commands are integers, and the state machine has no state. These are the cases:
+
+- *one at a time* executes a command on the leader, and awaits it before sending the next.
+- *100 in flight* calls ``execute`` a hundred times, and awaits the results with ``asyncio.gather`` before sending the
+  next hundred.
+- *1,000 at once* sends 1,000 commands with ``execute_many``, and awaits them before sending the next batch. The floor
+  also uses a single future for the whole batch.
+- *idle group* measures how many virtual seconds are simulated per second, in a cluster that has a leader, heartbeats
+  every 50 ms, and no commands.
+- *election trial* repeats the crash experiment of the Raft paper, with election timeouts of 150 to 300 ms. It creates
+  five peers, elects a leader, crashes it, and elects another.
+- *six ranges* estimates the time for 1,000 such trials in each of the timeout ranges in ``RANGES``, by extrapolating
+  from fewer trials. An election is stopped after 10 virtual seconds.
+- *memory of a peer* uses ``tracemalloc`` to measure idle five-peer clusters that have a leader, and divides by the
+  number of peers.
+- *import* times the import in a new process, not counting Python's start-up. It fails if pandas, numpy or matplotlib is
+  imported.
+
+The output uses these names for the implementations:
+
+- *recorded* is groupkit as users normally run it, with recording and safety checks switched on.
+- *record=False* is groupkit without recording. The safety checks are still on.
+- *PySyncObj* has an in-memory transport (``pysyncobj_group.py``). It is measured without ``appendEntriesUseBatch``, and
+  with it (*PySyncObj, batched*). The ratio compares groupkit with the faster of the two.
+- *PySyncObj, tuned* is the same with batching, and with more optimisations than a user would make.
+- *floor* is the lowest cost of a simulated Raft exchange in plain Python (``floor.py``).
+
+The implementations do not do exactly the same work:
+
+- PySyncObj passes its messages by reference through a single queue, with no latency. groupkit and the floor simulate
+  latency, using a heap of events.
+- PySyncObj reports a result through a callback, whereas groupkit's callers await a future.
+- PySyncObj's 100 ms timer would delay every command that is sent on its own, so the benchmark does not wait for that
+  timer.
+- PySyncObj pickles every command, and every peer unpickles it. This is part of its design.
+- Elections, heartbeats and log compaction are not measured for PySyncObj.
+"""
 
 from __future__ import annotations
 

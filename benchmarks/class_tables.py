@@ -2,6 +2,8 @@
 
 After each cell, groupkit checks whether commands have changed a container in the class body. The table is inside a dict
 with one item, so the length of that dict does not reveal its size.
+
+The check runs outside a kernel, for six kinds of table. The results are medians of 21 checks, in processor time.
 """
 
 from __future__ import annotations

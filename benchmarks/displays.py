@@ -2,6 +2,10 @@
 
 Five peers at pace ``inf`` have 100 or 1,000 entries, and are idle or commit one command after the other. Each figure
 lasts long enough for several updates of the display. The run may take at most 1.25 times as long.
+
+The peers run outside a kernel, with groupkit's Raft or ``textbook.Raft``, which makes eight cases for each kind of
+display. The display's creation is not timed. Individual rounds vary so much that the differences between the cases mean
+little.
 """
 
 from __future__ import annotations

@@ -1,4 +1,12 @@
-"""Three real members of etcd on 127.0.0.1 beside three simulated peers: how long do they need after a fault?"""
+"""``python3 dev.py bench --only etcd``: compares how fast etcd and groupkit react to a failure.
+
+The benchmark starts three etcd members on 127.0.0.1, measures them for about ten minutes, and then stops them. It asks
+the members who their leader is every 10 ms. Three simulated peers run with the same heartbeat interval and election
+timeout. You need ``etcd`` on your ``PATH``, from Debian's ``etcd-server`` package or conda-forge's ``etcd``.
+
+To repeat the trials with ``etcdctl`` that README.md lists, start three members with the options that the class
+``Members`` uses, and wait for a leader.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """``python -m benchmarks.explain``: the cost of ``explain()`` after an hour of random faults, compared with ``plot()``.
 
-Both methods cache what they have read, so each first call gets a fresh copy of the recording.
+Five peers run with ``client(every=0.2)``. Both methods cache what they have read, so each first call gets a fresh copy
+of the recording. The figure is not rendered. The results are medians of five rounds, in processor time. The time of a
+further card is the mean of 20 cards.
 """
 
 from __future__ import annotations

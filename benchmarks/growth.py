@@ -1,4 +1,9 @@
-"""``python -m benchmarks.growth``: how much longer ten times as many commands take. The goal is at most 15 times."""
+"""``python -m benchmarks.growth``: how much longer ten times as many commands take. The goal is at most 15 times.
+
+Each case runs again with ten times as many commands. The times are the best of three rounds, except that a slow case
+runs only once at the larger size. Mutable entries are expensive, because groupkit has to check all of them for changes
+after each handler.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""``python -m benchmarks.latency``: the latency of writes beside the arithmetic, and what pipelining costs."""
+"""``python -m benchmarks.latency``: the latency of writes compared with theory, and the cost of pipelining.
+
+For the latency, a client writes for 20 s at ``rate=100``, over links with a one-way latency of 50 ms. For the cost,
+three peers serve a client with ``rate=1000``, and the result is the processor time of the best of three runs.
+"""
 
 from __future__ import annotations
 

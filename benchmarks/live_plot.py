@@ -3,6 +3,11 @@
 Five peers run at pace 1 with a client, and their leader is killed again and again. The plot draws
 ``timeline.committed().plot``. The wall clock is simulated: it counts processor time and jumps over every wait, so other
 programs hardly change the figures. Each figure comes from a process of its own, which runs this file.
+
+To see the effect of a change, create the second checkout with ``git worktree add``. The benchmark takes about five
+minutes. Individual rounds vary with the speed of the processor, and the ``draw(ax)`` row of the output shows by how
+much. A *stall* is a delay that the virtual clock does not make up afterwards. Short delays, such as the time to draw
+one plot, are normally made up.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Five peers have a client that writes every 0.2 virtual seconds, and the leader crashes four times. The run is played
 again before each call. So the call gains nothing from an earlier one, and both meet the same load on the computer.
+
+The results are medians of several rounds. Forking a run that was loaded from a file takes longer than the fork that is
+measured here.
 """
 
 from __future__ import annotations

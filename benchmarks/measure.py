@@ -1,7 +1,10 @@
-"""Measures the contenders of a case in turn, in many short rounds.
+"""Measures the implementations of a case in turn, in many short rounds.
 
-A shared computer changes its speed by a factor of two, but seldom within a round. So each round gives one ratio, and
-the median of these ratios is steady although the figures are not.
+The speed of a shared computer can change by a factor of two, but seldom within a round. A ratio is therefore computed
+for each round, and the median of these ratios is steady although the absolute figures are not.
+
+Each implementation runs for about 20 ms per round, and the cases that count commands use a new cluster each time. The
+confidence intervals cover only the noise within one run of the benchmark.
 """
 
 from __future__ import annotations

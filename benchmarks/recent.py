@@ -1,6 +1,8 @@
 """``python -m benchmarks.recent``: what the last 30 seconds of a run cost after an hour, beside after a minute.
 
 Five peers commit five commands a second. As for a live plot, the run goes on for a second between two pictures.
+
+The results are medians of 15 calls. The first call of ``last`` has to read the whole run once.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
     python -m benchmarks.shows
 
 Each write is awaited, and changes the shown value. This is the worst case, because values are recorded once per batch.
+
+Three peers commit 2,000 writes. The results are medians of 21 rounds, in processor time.
 """
 
 from __future__ import annotations

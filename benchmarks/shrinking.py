@@ -2,6 +2,9 @@
 
 Each peer adds jobs to a replicated queue, and has a worker for each of its shards. The wrong queue removes a job again
 when its acknowledgement is repeated.
+
+The same storm runs on that queue and on the correct one. The time of the failed storm includes shrinking, which removes
+the actions that the failure does not need.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""``python -m benchmarks.situations``: the processor time of the questions about given logs, beside their goals."""
+"""``python -m benchmarks.situations``: the processor time of the questions about given logs, beside their goals.
+
+The benchmark calls ``past()`` on each set of logs, and ``overwrite()`` on each entry. The time includes replaying the
+events that were found.
+"""
 
 from __future__ import annotations
 

@@ -4,7 +4,8 @@ A real kernel runs the README's first plot. It then runs the cell ``1`` on a pau
 dashboard and a live plot, and stays idle for some seconds while the dashboard is in view. Finally, it plays an hour
 with a client and three faults a minute, and repeats the cell ``1``, rewinds the dashboard and replays the run.
 
-To compare two versions, run this file with the Python of each one, in turn.
+To compare two versions, run this file with the Python of each one. Start both at the same time, so that they meet the
+same load on the computer.
 """
 
 from __future__ import annotations
@@ -67,7 +68,7 @@ def _milliseconds(client: Any, code: str, repeats: int = 1) -> float:
 def measure(client: Any) -> Iterator[tuple[str, float]]:
     """Yields the name and the result of each measurement."""
     _run(client, SETUP)
-    yield "first plot, ms", _milliseconds(client, "cluster.timeline.plot();")
+    yield "first plot, ms", _milliseconds(client, "cluster.timeline.plot(figsize=(6, 3.5));")
     yield "cell 1 without widgets, ms", _milliseconds(client, "1", CELLS)
     _run(client, WIDGETS)
     yield "cell 1 with both widgets, ms", _milliseconds(client, "1", CELLS)

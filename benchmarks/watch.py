@@ -2,6 +2,8 @@
 
 Each workload runs with and without the checks, in turn, in one process. No public option turns them off, so a subclass
 of ``Cluster`` does. The share may be at most a quarter.
+
+Pass ``--bare`` to measure the workloads with ``record=False``.
 """
 
 from __future__ import annotations
