@@ -31,11 +31,14 @@ DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
     return /[\\r\\b]/.test(whole) || plain(drawn[place].innerText) === plain(whole);
   }});
 }})"""
+# `gc.freeze` excludes everything that remains, such as imported modules, from the next search and garbage collection.
 FORGET = """
-import gc, groupkit, ipywidgets
+import gc, groupkit, ipywidgets, unittest.mock
 for one in [one for one in gc.get_objects() if issubclass(type(one), groupkit.Network)]: one.close()
 ipywidgets.Widget.close_all()
+unittest.mock.patch.stopall()
 %reset -f
+__import__("gc").freeze()
 """
 
 
@@ -65,8 +68,14 @@ class Notebook:
             [source.strip("\n") for source in cells],
         )
 
+    def set_source(self, index: int, source: str) -> None:
+        """Replace the code of one cell."""
+        self.page.evaluate(
+            f"([i, source]) => {PANEL}.content.widgets[i].model.sharedModel.setSource(source)", [index, source]
+        )
+
     def empty(self) -> bool:
-        """Remove all cells, variables, widgets and clusters. False if the kernel is gone, or a cell still runs."""
+        """Remove all cells, variables, widgets, clusters and patches. False if the kernel is gone or still busy."""
         if not self.page.evaluate(f"() => !{PANEL}.running && !!{PANEL}.sessionContext.session?.kernel"):
             return False
         self.set_cells([FORGET])

@@ -28,7 +28,8 @@ def axe():
     source = (ROOT / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
     def findings(page, css):
-        page.evaluate(f"() => {{ {source} }}")
+        if not page.evaluate("'axe' in window"):
+            page.evaluate(f"() => {{ {source} }}")
         return page.evaluate(FINDINGS, css)
 
     return findings

@@ -48,18 +48,19 @@ def record(node, make_widget):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("seed", seeds(6))
 def test_widgets_draw_every_subset_of_the_standard_attributes(page, seed):
     errors = []
     page.on("pageerror", lambda error: errors.append(error.stack))
     page.evaluate(LOAD, record(odd_protocol((), 0), Dashboard)[0])
-    for names in SUBSETS:
-        for make_widget in WIDGETS:
-            for variant in (2 * seed, 2 * seed + 1):
-                _, state, updates = record(odd_protocol(names, variant), make_widget)
-                text = page.evaluate(SHOW, json.dumps([state, updates]))
-                wrong = [word for word in ("error occurred", "undefined", "NaN", "null") if word in text]
-                assert not errors and not wrong, (names, variant, text)
+    for number, names in enumerate(SUBSETS):
+        # The widgets take turns at two variants of the protocol. The seeds 0 and 1 together cover every pairing.
+        variants = (seed, seed ^ 1) if number % 2 else (seed ^ 1, seed)
+        for make_widget, variant in zip(WIDGETS, variants, strict=True):
+            _, state, updates = record(odd_protocol(names, variant), make_widget)
+            text = page.evaluate(SHOW, json.dumps([state, updates]))
+            wrong = [word for word in ("error occurred", "undefined", "NaN", "null") if word in text]
+            assert not errors and not wrong, (names, variant, text)
 
 
 def test_error_in_the_page_is_reported_without_blaming_the_kernel(page):

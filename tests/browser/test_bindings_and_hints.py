@@ -35,7 +35,8 @@ async def job(group):
 
 
 def test_bind_and_live_plot_update_while_a_cell_awaits_are_replaced_on_rerun_and_are_saved(notebook):
-    nb = notebook([SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(WidgetUpdater.active)", WRITE])
+    cells = [SETUP, WIDGETS, f"{WRITE} await cluster.clock.sleep(1e6)", "len(WidgetUpdater.active)", WRITE]
+    nb = notebook(cells, shared=True)
     for cell in (0, 1, 1, 3):
         nb.run_cell(cell)
     nb.wait_output(3, "^3")

@@ -43,9 +43,10 @@ def test_chart_of_the_whole_run_ends_at_the_present_and_zoom_lasts_until_dismiss
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
     nb.wait_text(".gk-heading strong", "^. elected in term 1")
     nb.run_cell(1)
-    for reload in (False, True):
-        if reload:
-            nb.reload()
+    for is_opened_late in (False, True):
+        if is_opened_late:  # This page gets only the end of the run and an outline of the rest, as after a reload.
+            nb.set_source(0, 'Dashboard(cluster, show="timeline")')
+            nb.run_cell(0)
         wait_attribute(nb, ".gk", "data-now", "600.000000")
         nb.click("Whole run")
         wait_window(nb, 0, 600)

@@ -6,18 +6,17 @@ The tests run in JupyterLab, and read the effects from the page and from the ker
 import pytest
 
 from tests.browser.dashboards import (
-    BUILD,
     LEADER,
     PLOTS,
     WAIT,
     copied,
     led_dashboard,
     open_drawer,
+    paused_dashboard,
     value,
     wait_attribute,
     wait_in_feed,
 )
-from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
@@ -142,13 +141,12 @@ def test_message_menu_offers_no_actions_in_the_past(notebook):
 
 
 def test_align_and_spread_buttons_reset_election_timers_and_aligning_causes_a_split_vote(notebook):
-    nb = led_dashboard(
+    nb = paused_dashboard(
         notebook,
         FAULTS,
         "dues = sorted({p['timer'][1] for p in cluster.view()['peers'].values() if p['timer']}); dues",
         "await cluster.clock.advance(dues[0] - cluster.clock.now - 0.001)",
-        build=BUILD.replace("await", "cluster.clock.pause()\nawait"),  # at a moment when no heartbeat is on its way
-    )
+    )  # It is paused at a moment when no heartbeat is on its way.
     open_drawer(nb)
     leader = value(nb, ".gk", "data-leader")
     wait_attribute(nb, ".gk", "data-state", "paused")
@@ -178,7 +176,7 @@ def test_align_and_spread_buttons_reset_election_timers_and_aligning_causes_a_sp
 
 
 def test_latency_controls_change_all_links_and_update_the_stability_note(notebook):
-    nb = led_dashboard(
+    nb = paused_dashboard(
         notebook, "cluster.link('a', 'c').latency, cluster.link('e', 'b').latency", "cluster.link('a', 'b').loss"
     )
     open_drawer(nb)
@@ -210,23 +208,20 @@ def test_latency_controls_change_all_links_and_update_the_stability_note(noteboo
 
 
 def test_dashboard_generates_setup_code_that_builds_a_cluster_with_edited_timings(notebook):
-    nb = led_dashboard(notebook, "", "cluster.seed, len(cluster), cluster['a'].group.config().heartbeat_interval")
+    nb = paused_dashboard(notebook, "", "cluster.seed, len(cluster), cluster['a'].group.config().heartbeat_interval")
     open_drawer(nb)
     nb.click("Cell with other timings")
     nb.locator(".gk-script").wait_for()
     text = nb.locator(".gk-script").input_value()
     assert "heartbeat_interval=0.5,\n" in text and "cluster = Cluster(5, machine=Counter, config=config, seed=7" in text
-    nb.page.evaluate(
-        "text => window.jupyterapp.shell.currentWidget.content.widgets[1].model.sharedModel.setSource(text)",
-        text.replace("heartbeat_interval=0.5", "heartbeat_interval=0.25"),
-    )
+    nb.set_source(1, text.replace("heartbeat_interval=0.5", "heartbeat_interval=0.25"))
     nb.run_cell(1)
     nb.run_cell(2)
     assert nb.outputs()[2] == "(7, 5, 0.25)"
 
 
 def test_random_faults_switch_injects_faults_until_it_is_turned_off(notebook):
-    nb = led_dashboard(
+    nb = paused_dashboard(
         notebook,
         "cluster.view()['random_faults'], all(p.alive and not p.frozen for p in cluster), cluster.view()['wires']",
         "await cluster.clock.advance(20)",
@@ -289,7 +284,7 @@ def test_dashboard_can_write_and_kill_the_leader_with_3_and_25_peers(notebook):
     build += "Dashboard(cluster, show='commits')"
     nb = notebook([build.format(3)], shared=True)
     for peers in (3, 25):
-        nb.page.evaluate(f"text => {PANEL}.content.widgets[0].model.sharedModel.setSource(text)", build.format(peers))
+        nb.set_source(0, build.format(peers))
         nb.run_cell(0)
         nb.page.wait_for_function("count => document.querySelectorAll('.gk-peer').length === count", arg=peers)
         nb.wait_text(LEADER, "term 1")
@@ -301,7 +296,7 @@ def test_dashboard_can_write_and_kill_the_leader_with_3_and_25_peers(notebook):
 
 
 def test_clicking_crossing_links_offers_a_choice_and_the_health_line_reports_a_waiting_write(notebook):
-    nb = led_dashboard(notebook, "cluster.heal()\nfor peer in 'abc': cluster.kill(peer)")
+    nb = paused_dashboard(notebook, "cluster.clock.resume()\ncluster.heal()\nfor peer in 'abc': cluster.kill(peer)")
     nb.page.mouse.move(*on_link(nb, "a", "c", CROSSING))
     nb.wait_text(".gk-hint", "links cross here")
     nb.page.mouse.click(*on_link(nb, "a", "c", CROSSING))

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.browser.dashboards import BUILD, PLOTS, led_dashboard, let_go, wait_attribute
+from tests.browser.dashboards import BUILD, PLOTS, led_dashboard, let_go, paused_dashboard, wait_attribute
 
 pytestmark = pytest.mark.browser
 
@@ -45,7 +45,7 @@ def ring_box_and_height(nb):
 
 
 def test_dashboard_layout_does_not_shift_when_buttons_appear_or_the_past_is_shown(notebook):
-    nb = led_dashboard(notebook, build=PLOTS)
+    nb = paused_dashboard(notebook, build=PLOTS)
     size = nb.page.viewport_size
     nb.command("application:toggle-left-area")
     try:
@@ -89,7 +89,7 @@ def test_rules_off_notice_and_all_peers_up_text_are_grey_while_no_leader_is_colo
 
 
 def test_long_peer_names_do_not_overflow_the_dashboard_and_a_standalone_plot_uses_the_full_width(notebook):
-    nb = led_dashboard(notebook, ALONE, build=LONG)
+    nb = paused_dashboard(notebook, ALONE, build=LONG)
     nb.wait_text(".gk-off", "^rules off: one_vote_a_term ")
     assert nb.locator(".gk").first.evaluate(OUTSIDE) == []
     for select in nb.locator(".gk-feed-panel select").all():
@@ -122,7 +122,7 @@ def test_dashboard_event_list_keeps_its_keyboard_focus_when_new_events_arrive(no
 
 
 def test_single_peer_is_centred_in_the_ring(notebook):
-    nb = led_dashboard(notebook, build=BUILD.replace("Cluster(5", "Cluster(1"))
+    nb = paused_dashboard(notebook, build=BUILD.replace("Cluster(5", "Cluster(1"))
     ring, peer = nb.locator(".gk-ring").first.bounding_box(), nb.locator("[data-peer='a']").first.bounding_box()
     for start, size in (("x", "width"), ("y", "height")):
         assert abs(ring[start] + ring[size] / 2 - peer[start] - peer[size] / 2) < 20
@@ -134,7 +134,8 @@ def test_dashboard_event_list_groups_client_writes_so_that_the_election_stays_li
         "cluster = Cluster(3, machine=Counter, seed=7)\n"
         "cluster.client()\nawait cluster.clock.advance(30)\nDashboard(cluster, show='feed')"
     )
-    nb = notebook([build, "cluster.clock.pace = 20\nawait cluster.clock.sleep(100)\ncluster.clock.pause()"])
+    later = "cluster.clock.pace = 20\nawait cluster.clock.sleep(100)\ncluster.clock.pause()"
+    nb = notebook([build, later], shared=True)
     for cell, seconds in enumerate([r"3\d", r"1\d\d"]):
         nb.run_cell(cell)
         nb.wait_text(".gk-sentences b", rf"^×\d+ until {seconds}\b")

@@ -13,7 +13,6 @@ from tests.browser.dashboards import (
     value,
     wait_attribute,
 )
-from tests.browser.notebook import PANEL
 from tests.page import modules
 
 pytestmark = pytest.mark.browser
@@ -53,12 +52,13 @@ def test_rewound_dashboard_requests_old_events_again_after_a_full_update_and_for
 
 
 @pytest.mark.slow
-def test_reloaded_dashboard_rewinds_to_the_start_once_the_busy_kernel_is_free(notebook):
+def test_dashboard_opened_after_a_long_run_rewinds_to_the_start_once_the_busy_kernel_is_free(notebook):
     nb = led_dashboard(notebook, LONG, BUSY, build=PLOTS)
     nb.run_cell(1)
     nb.locator(".gk-timeline").press("Home")
     wait_attribute(nb, ".gk", "data-now", "0.000000")
-    nb.reload()
+    nb.set_source(0, PLOTS.splitlines()[-1])
+    nb.run_cell(0)
     nb.wait_text(LEADER, "term [0-9]+")
     keep_busy(nb, 2)
     nb.locator(".gk-timeline").press("Home")
@@ -67,7 +67,7 @@ def test_reloaded_dashboard_rewinds_to_the_start_once_the_busy_kernel_is_free(no
     wait_attribute(nb, ".gk", "data-now", "0.000000")
     assert nb.text(LEADER) == "No leader yet"
     for _ in range(30):
-        nb.locator(".gk-timeline").press("ArrowRight")
+        nb.page.keyboard.press("ArrowRight")
     nb.wait_text(LEADER, "term 1")
     nb.locator(".gk-timeline").press("End")
     wait_attribute(nb, ".gk", "data-state", "live")
@@ -108,7 +108,7 @@ def test_clicking_a_peer_in_the_past_kills_nothing_and_offers_to_return_or_fork(
     assert "other = fork(group.timeline.until(" in text
     nb.click("Back to the original")  # the text loses the focus, and the button stays below the mouse
     nb.wait_text(".gk-origin", "This is the original")
-    nb.page.evaluate(f"text => {PANEL}.content.widgets[1].model.sharedModel.setSource(text)", text)
+    nb.set_source(1, text)
     nb.run_cell(1)
     nb.locator(".gk").last.scroll_into_view_if_needed()
     nb.wait_text(".gk[data-state=paused] .gk-origin", "A fork at")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import choose, led_dashboard, open_drawer, wait_attribute
+from tests.browser.dashboards import choose, open_drawer, paused_dashboard, wait_attribute
 
 pytestmark = pytest.mark.browser
 
@@ -18,7 +18,7 @@ Dashboard(cluster)
 
 
 def test_ring_groups_peers_by_place_and_labels_links_with_their_latency(notebook):
-    nb = led_dashboard(notebook, "cluster.partition(set('abe'), set('cdf'))", build=BUILD)
+    nb = paused_dashboard(notebook, "cluster.partition(set('abe'), set('cdf'))", build=BUILD)
     wait_attribute(nb, ".gk-ring", "data-places", "a b | c d | e")
     nb.locator("[data-peer=a][aria-label*='in east']").wait_for()
     for link, latency in {"a-b": "up, 10–15 ms.", "a-c": "up, 40 ms.", "d-e": "up, 50–60 ms."}.items():

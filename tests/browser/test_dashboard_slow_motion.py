@@ -29,13 +29,15 @@ KEEP_SENTENCES = """(band) => {
   new MutationObserver(() => (window.said += band.textContent)).observe(band, { childList: true });
 }"""
 HURRY = """
+from unittest.mock import patch
 from groupkit_widgets.dashboard import slow_motion
 from groupkit_widgets.dashboard.scenes import countdown, reading, scene
-scene.FLIGHT_WALL_SECONDS /= {0}
-countdown.COUNTDOWN_WALL_SECONDS /= {0}
-reading.WORDS_PER_SECOND *= {0}
-reading.MARGIN_SECONDS /= {0}
-slow_motion.TICK_WALL_SECONDS /= {0}
+def scale(module, name, factor): patch.object(module, name, getattr(module, name) * factor).start()
+scale(scene, "FLIGHT_WALL_SECONDS", 1 / {0})
+scale(countdown, "COUNTDOWN_WALL_SECONDS", 1 / {0})
+scale(reading, "WORDS_PER_SECOND", {0})
+scale(reading, "MARGIN_SECONDS", 1 / {0})
+scale(slow_motion, "TICK_WALL_SECONDS", 1 / {0})
 """
 # A hurried caption lasts for about half a second, and a busy page can go for longer without drawing. With this code,
 # the clock nearly stops at each caption until REPORT_CAPTIONS tells the kernel that the page has drawn it.
@@ -97,7 +99,7 @@ def test_slow_motion_captions_are_visible_while_the_pointer_rests_on_the_killed_
 
 def test_final_caption_of_a_retried_write_stays_visible_after_the_leader_is_killed(notebook):
     write = 'cluster["b"].group.execute(Counter.Increment(3))\ncluster.kill("d")'
-    nb = notebook([HURRY.format(20) + BUILD.replace('show="feed"', "slow_motion=True"), write])
+    nb = notebook([HURRY.format(20) + BUILD.replace('show="feed"', "slow_motion=True"), write], shared=True)
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")
     nb.run_cell(1)
@@ -166,17 +168,14 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
     at("d", "Write a command here")
     hear("Only d and e have", "d cannot commit")
     nb.wait_text(".gk-cause", "A request is stuck")  # With a wide font, the health line has no room for that.
-    nb.screenshot("lecture-side", ".gk-side")
 
     toggle_full_screen(nb)
     at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
     at("d", "Weak read")
     hear("answered 1 immediately. That was stale: . would have answered 2")
-    nb.screenshot("lecture-weak", ".gk")
     at("d", "Strong read")
     hear("Am I still your leader", "d counts the answers", "so the read waits. d would answer 1, but . already has 2")
-    nb.screenshot("lecture-waits", ".gk")
 
     rows = value(nb, ".gk-logs", "style")
     nb.click("Recover")
@@ -185,7 +184,6 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
     hear("The network has healed", "d saw term", "d and e dropped the uncommitted .1 of term 1", "write failed")
     assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
     assert not nb.locator(".gk-cause").is_visible()
-    nb.screenshot("lecture-full", ".gk")
 
     toggle_full_screen(nb)
     reads = [line for line in copied(nb).splitlines() if ".query(" in line]

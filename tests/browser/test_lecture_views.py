@@ -112,7 +112,7 @@ def lose_packets_and_add_a_client(lecture):
 
 
 def test_each_experiment_of_a_lecture_is_readable_without_touching_the_view(notebook):
-    lecture = Lecture(notebook(CELLS))
+    lecture = Lecture(notebook(CELLS, shared=True))
     ring = lecture.dashboard.locator(".gk-ring")
     expect(lecture.dashboard.locator(".gk-leader")).to_contain_text("leads", timeout=PATIENCE)
     expect(lecture.dashboard.locator(".gk-view-bar")).to_be_hidden()

@@ -152,14 +152,15 @@ def act(rng, root, used):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("steps", [40, pytest.param(120, marks=pytest.mark.long)])
 @pytest.mark.parametrize("seed", seeds(1))
-def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label_promises(notebook, seed):
+def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label_promises(notebook, seed, steps):
     nb = notebook([BUILD.format(seed=seed)], shared=True)
     nb.run_cell(0)
     root, rng, used, done = nb.locator(".gk"), random.Random(seed), [], []
     nb.locator(".gk[data-state=paused]").wait_for()
     nb.page.evaluate(LISTEN)
-    for _ in range(120):
+    for _ in range(steps):
         what, expected = act(rng, root, used)
         done.append(what)
         wait_for_card(root)
@@ -179,7 +180,8 @@ def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label
         assert not re.search(r"undefined|NaN|\[object|TypeError|KeyError|AttributeError", root.inner_text()), done[-5:]
 
 
-def test_random_clicks_and_keys_cause_no_errors_in_a_saved_page(page, tmp_path):
+@pytest.mark.parametrize("steps", [15, pytest.param(40, marks=pytest.mark.long)])
+def test_random_clicks_and_keys_cause_no_errors_in_a_saved_page(page, tmp_path, steps):
     async def main():
         cluster = Cluster(4, machine=Counter)
         cluster.client(every=0.5)
@@ -198,7 +200,7 @@ def test_random_clicks_and_keys_cause_no_errors_in_a_saved_page(page, tmp_path):
     root.locator(".gk-logs").press("ArrowLeft")
     page.evaluate(DRAWN)
     assert float(root.get_attribute("data-now")) == 10, "that key only scrolls the logs"
-    for _ in range(40):
+    for _ in range(steps):
         root.evaluate(CLICK, [rng.random(), []])
         any_of(rng, root, ".gk-ring, [tabindex='0']").press(rng.choice(KEYS))
         page.mouse.move(rng.uniform(0, 1100), rng.uniform(0, 800))

@@ -25,7 +25,7 @@ CLIPPED = "outputs => outputs.filter(one => one.scrollWidth > one.clientWidth).m
 
 
 def test_tables_and_the_default_figure_fit_beside_the_dashboard(notebook):
-    nb = notebook([SETUP, TABLES, "timeline.plot();"])
+    nb = notebook([SETUP, TABLES, "timeline.plot();"], shared=True)
     nb.page.set_viewport_size({"width": 1366, "height": 768})
     nb.page.evaluate("localStorage.clear()")  # On a first visit, the dashboard opens beside the cells.
     nb.run_cell(0)

@@ -31,6 +31,7 @@ class NotebookServer(Server):
         command = [sys.executable, "-m", "notebook", "--no-browser", "--allow-root"]
         command += ["--ServerApp.ip=127.0.0.1", f"--ServerApp.port={self.port}", "--ServerApp.port_retries=0"]
         command += [f"--ServerApp.root_dir={self.root}", "--LabApp.news_url=None"]
+        command += ["--LanguageServerManager.autodetect=False"]
         return [*command, "--JupyterNotebookApp.expose_app_in_browser=True"]
 
     def _read_log(self):

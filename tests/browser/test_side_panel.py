@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, PLOTS, from_menu, value, wait_attribute
+from tests.browser.dashboards import BUILD, LEADER, PLOTS, from_menu, paused, value, wait_attribute
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
 
-PICTURES = BUILD.replace('"feed"', '"logs"').replace("import Dashboard", "import Dashboard, Logs, Replay")
+PICTURES = paused(BUILD).replace('"feed"', '"logs"').replace("import Dashboard", "import Dashboard, Logs, Replay")
 # The location and state of each dashboard, such as "side live".
 PLACES = """() => [...document.querySelectorAll(".gk")].map((one) =>
   `${one.closest(".gk-side") ? "side" : "cell"} ${one.dataset.state}`).join(", ")"""
@@ -32,10 +32,10 @@ def active_cell(nb):
 
 
 def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_its_cluster(notebook):
-    nb = first_visit(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()", build=PLOTS)
-    wait_for_placement(nb, "side live")
+    nb = first_visit(notebook, "Dashboard(cluster, show='ring')", "await cluster.close()", build=paused(PLOTS))
+    wait_for_placement(nb, "side paused")
     nb.run_cell(0)
-    wait_for_placement(nb, "side live")
+    wait_for_placement(nb, "side paused")
 
     side, edge = nb.page.locator(".gk-side"), nb.page.locator(".gk-edge")
     before = side.bounding_box()
@@ -50,24 +50,24 @@ def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_it
     assert side.bounding_box()["width"] == before["width"]
 
     from_menu(nb, "Show in its cell")
-    wait_for_placement(nb, "cell live")
+    wait_for_placement(nb, "cell paused")
     nb.run_cell(0)
-    wait_for_placement(nb, "cell live")
+    wait_for_placement(nb, "cell paused")
     nb.click_on("[data-do=to-side]")
-    wait_for_placement(nb, "side live")
+    wait_for_placement(nb, "side paused")
 
     nb.run_cell(1)  # the newest dashboard takes the panel, and the other one is reduced to a button
-    wait_for_placement(nb, "side live")
+    wait_for_placement(nb, "side paused")
     nb.click_on("[data-do=to-side] >> visible=true")
     nb.locator(".gk-logs-panel").first.wait_for()
 
     size = nb.page.viewport_size
     try:
         nb.page.set_viewport_size({"width": 900, "height": 700})  # with the file browser, 572 pixels are left
-        wait_for_placement(nb, "cell live", "cell live")
+        wait_for_placement(nb, "cell paused", "cell paused")
     finally:
         nb.page.set_viewport_size(size)
-    wait_for_placement(nb, "side live")
+    wait_for_placement(nb, "side paused")
 
     nb.run_cell(2)
     wait_for_placement(nb, "cell ended")
@@ -75,7 +75,8 @@ def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_it
 
 
 def test_notebook_shortcuts_reach_the_selected_cell_after_a_click_in_a_widget(notebook):
-    nb = first_visit(notebook, "display(Logs(cluster), Replay(cluster.timeline))", COUNTING, "", build=PICTURES)
+    others = "display(Logs(cluster), Replay(cluster.timeline))"
+    nb = first_visit(notebook, others, COUNTING, "cluster.clock.resume()", build=PICTURES)
     nb.run_cell(1)
     nb.page.wait_for_function(  # a picture has its size once it was in view
         "() => { const e = document.querySelector('.jp-Cell .gk-logs'); e?.scrollIntoView(); return e?.clientHeight; }"
@@ -95,6 +96,8 @@ def test_notebook_shortcuts_reach_the_selected_cell_after_a_click_in_a_widget(no
 
     # Space pauses, unless the focus was moved with Tab.
     state = lambda wanted: nb.page.locator(f".gk-side .gk[data-state={wanted}]").wait_for()  # noqa: E731
+    nb.run_cell(3)
+    state("live")
     follower = nb.locator("button[data-role=follower]").first.get_attribute("data-peer")
     peer = f"button[data-peer={follower}]"
     nb.click_on(peer)

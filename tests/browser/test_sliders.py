@@ -93,7 +93,7 @@ def test_slider_moves_reach_the_cluster_between_cells_and_while_a_cell_awaits(no
 
 
 LABORATORY = """
-lab = Cluster(5, machine=Counter, seed=7)
+lab = Cluster(5, machine=Counter, seed=7, pace=2)
 for peer in lab:
     lab.client(every=0.2, peer=peer)
 Dashboard(lab, show=("ring",))
@@ -120,7 +120,7 @@ print(await lab.when().leader_elected(), "leads now")
 def test_packet_loss_slider_makes_the_cluster_lose_and_regain_its_leader(notebook):
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"
-    nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER])
+    nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER], shared=True)
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("localStorage.removeItem('groupkit.side')")
     nb.run_all(wait=False)
@@ -134,7 +134,7 @@ def test_packet_loss_slider_makes_the_cluster_lose_and_regain_its_leader(noteboo
     nb.wait_output(4, "Now lower the loss")
     nb.drag("loss", 0)
     nb.wait_output(4, "leads now")
-    nb.screenshot("laboratory", ".jp-NotebookPanel")
+    nb.wait_done()
 
 
 TASK = """
@@ -176,7 +176,7 @@ def show(end=5):
 
 
 def test_a_timeline_plot_inside_interact_is_saved_once(notebook):
-    nb = notebook([INTERACT_WITH_PLOT])
+    nb = notebook([INTERACT_WITH_PLOT], shared=True)
     nb.run_all()
     outputs = f"{PANEL}.content.model.cells.get(0).outputs.toJSON()"
     for end in 5, 8:

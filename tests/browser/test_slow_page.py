@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, wait_attribute
+from tests.browser.dashboards import BUILD, LEADER, paused, wait_attribute
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -16,7 +16,7 @@ SLOW = """() => {
   };
 }"""
 CELLS = [
-    BUILD,
+    paused(BUILD),
     "from groupkit_widgets import LivePlot\nplot = LivePlot(cluster, lambda ax: ax.plot([1, 2]), figsize=(2, 1))\nplot",
     "plot.error = 'a changed trait'",
     "from groupkit_widgets import Replay\nReplay(cluster.timeline)",
@@ -25,7 +25,7 @@ CELLS = [
 
 
 def test_widgets_recover_when_their_modules_load_too_slowly_for_anywidget(notebook):
-    nb = notebook(CELLS)
+    nb = notebook(CELLS, shared=True)
     nb.page.evaluate("() => localStorage.setItem('groupkit.side', true)")
     nb.page.evaluate(SLOW)
     try:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD
+from tests.browser.dashboards import BUILD, paused
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -27,7 +27,7 @@ Object.defineProperty(WebSocket.prototype, "onmessage", { set(handler) {
 
 
 def test_undisplayed_dashboard_has_a_small_widget_state_and_can_be_displayed_again(notebook):
-    nb = notebook([BUILD + "shown = []", AGAIN, SIZES, "shown[0]"])
+    nb = notebook([paused(BUILD) + "shown = []", AGAIN, SIZES, "shown[0]"], shared=True)
     nb.run_cell(0)
     for _ in range(3):
         nb.run_cell(1)
@@ -44,7 +44,7 @@ def test_undisplayed_dashboard_has_a_small_widget_state_and_can_be_displayed_aga
 
 
 def test_dashboard_is_restored_after_a_reload_if_the_page_is_busy_when_its_model_arrives(notebook):
-    nb = notebook([BUILD])
+    nb = notebook([BUILD], shared=True)
     nb.run_cell(0)
     nb.locator(LIVE).wait_for()
     nb.page.add_init_script(BLOCK)

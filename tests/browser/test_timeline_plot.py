@@ -288,7 +288,7 @@ def test_timeline_plot_stays_linked_to_a_slider_while_a_cell_awaits_across_views
     (slider,) = code_of("docs/widgets.md", "Link it to other widgets")
     waits = "import asyncio\nprint('waiting')\nwhile live_plot.window[0] < 12: await asyncio.sleep(0.05)"
     advance = "cluster.clock.pause()\nawait cluster.clock.advance(15)"
-    nb = on_laptop(notebook, [watch, advance, slider, waits, "live_plot"], shared=False)
+    nb = on_laptop(notebook, [watch, advance, slider, waits, "live_plot"])
     for index in range(3):
         nb.run_cell(index)
     plot = Plot(nb)

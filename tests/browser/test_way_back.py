@@ -9,14 +9,15 @@ pytestmark = pytest.mark.browser
 
 # The page gets only the newest rows, and the kernel never sends older ones.
 WITHOUT_OLDER_ROWS = """
+from unittest.mock import patch
 from groupkit_widgets.dashboard import queries, updates
-updates.ROWS_AT_START = 5
-queries.QUERIES["past"] = lambda query: iter([])
+patch.object(updates, "ROWS_AT_START", 5).start()
+patch.dict(queries.QUERIES, past=lambda query: iter([])).start()
 """
 
 
 def test_strip_and_way_back_stay_in_place_and_the_ring_is_covered_while_the_past_loads(notebook):
-    lecture = Lecture(notebook([WITHOUT_OLDER_ROWS + CELLS[0], CELLS[1]]))
+    lecture = Lecture(notebook([WITHOUT_OLDER_ROWS + CELLS[0], CELLS[1]], shared=True))
     lecture.talk(70)
     dashboard, plot = lecture.both
 

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.dashboards import led_dashboard, open_drawer, wait_attribute
+from tests.browser.dashboards import led_dashboard, open_drawer, paused_dashboard, wait_attribute
 from tests.browser.notebook import PANEL
 from tests.browser.sent_actions import ANSWERED, DRAWN, LISTEN, actions_sent
 
@@ -58,7 +58,7 @@ def test_dashboard_event_list_keeps_full_commands_repeated_lines_and_its_filter_
 
 
 def test_cause_of_an_outage_stays_visible_when_the_logs_tab_is_selected(notebook):
-    nb = led_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
+    nb = paused_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
     nb.run_cell(1)
     nb.click_on("[data-panel=timeline]")
     nb.wait_text(".gk-heading strong", "^Leader . killed: .+ elected after")
@@ -69,7 +69,7 @@ def test_cause_of_an_outage_stays_visible_when_the_logs_tab_is_selected(notebook
 
 
 def test_empty_or_negative_latency_field_is_reset_and_sends_no_request(notebook):
-    nb = led_dashboard(notebook)
+    nb = paused_dashboard(notebook)
     open_drawer(nb)
     nb.page.evaluate(LISTEN)
     for name, text, before in (("low", "", "10"), ("high", "", "15"), ("high", "-3", "15")):
