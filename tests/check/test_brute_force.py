@@ -9,7 +9,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from groupkit.check import CounterModel, KeyValueModel, LinearizabilityResult, Operation, RegisterModel, linearizable
+from groupkit.check import (
+    CounterModel,
+    KeyValueModel,
+    LinearizabilityResult,
+    Operation,
+    RegisterModel,
+    checker,
+    linearizable,
+)
 from tests.check.histories import answered, by_permutation, explains, prefixes
 
 pytestmark = pytest.mark.further
@@ -85,13 +93,35 @@ def agree(history: list[Operation], model: Any) -> LinearizabilityResult:
     return result
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("model", [RegisterModel, KeyValueModel, CounterModel])
-def test_linearizable_agrees_with_brute_force_for_the_built_in_models(model: type[Any]) -> None:
-    @settings(max_examples=400)
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize(
+    "model, examples",
+    [
+        (RegisterModel, 40),
+        (KeyValueModel, 100),
+        (CounterModel, 100),
+        *(pytest.param(model, 400, marks=pytest.mark.slow) for model in questions),
+    ],
+)
+def test_linearizable_agrees_with_brute_force_for_the_built_in_models(model: type[Any], examples: int) -> None:
+    @settings(max_examples=examples)
     @given(histories(model))
     def run(history: list[Operation]) -> None:
         agree(history, model())
+
+    run()
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("model", [RegisterModel, KeyValueModel, CounterModel])
+def test_order_of_a_log_is_accepted_exactly_if_it_is_a_linearization(model: type[Any]) -> None:
+    @settings(max_examples=25)
+    @given(histories(model))
+    def run(history: list[Operation]) -> None:
+        history = history[:3]
+        for length in range(len(history) + 1):
+            for order in itertools.permutations(history, length):
+                assert checker.explains(order, history, model()) == explains(order, history, model())
 
     run()
 

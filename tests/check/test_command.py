@@ -19,8 +19,6 @@ import pytest
 from groupkit.check import KeyValueModel, linearizable, read_history
 from groupkit.check import __main__ as command
 
-pytestmark = pytest.mark.further
-
 Check = Callable[..., tuple[int, str]]
 HEADER = "client,call,start,end,result\n"
 
@@ -84,6 +82,7 @@ CASES = [
     (table("get x>" + "a" * 200_000), 2, "more than 131,072 characters"),
     (table("get x>1,5"), 2, "line 2 has 6 columns"),
     (table("get x>\udce9"), 2, "line 2: '?' is not UTF-8"),
+    (table("read>", "get x>"), 2, "to the key-value model, not to the register model"),
     (table("get x>", "read>"), 2, "to the register model, not to the key-value model"),
     ("a,read,0,1,5\n" + table("read>"), 2, "line 1 is a call above the header"),
     (HEADER + "a,read,0,,5", 2, "but end is empty"),

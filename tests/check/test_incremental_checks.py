@@ -44,10 +44,11 @@ class Calls:
         return self.before
 
 
-@pytest.mark.slow
-def test_incremental_linearizability_check_has_the_same_verdict_as_a_full_check():
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("count", [6, 60])
+def test_incremental_linearizability_check_has_the_same_verdict_as_a_full_check(count):
     broken = 0
-    for seed in range(60):
+    for seed in range(count):
         calls = Calls(seed)
         continued = ContinuedCheck(check.Linearizable(check.KeyValueModel), calls)
         for _ in range(40):
@@ -59,7 +60,7 @@ def test_incremental_linearizability_check_has_the_same_verdict_as_a_full_check(
                 broken += 1
                 break
             continued(None)
-    assert 10 < broken < 50
+    assert count / 6 < broken < count * 5 / 6
 
 
 class Counting(check.CounterModel):

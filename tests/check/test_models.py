@@ -193,3 +193,15 @@ def test_model_state_may_be_unhashable_and_unpicklable() -> None:
 def test_repr_of_a_model_evaluates_to_a_model_with_the_same_long_initial_value(model: Any, init: Any) -> None:
     """The generated cell that repeats a storm contains this repr, so the value must not be abbreviated."""
     assert eval(repr(model(init))).init == init
+
+
+@pytest.mark.parametrize("base, read", [(RegisterModel, ("read",)), (CounterModel, ("value",))])
+def test_subclass_of_a_built_in_model_keeps_its_own_init(base: Any, read: Any) -> None:
+    model = type("Own", (base,), {"init": 5})()
+    verdicts = [linearizable([Operation("a", 0, 1, read, value)], model).linearizable for value in (5, 0)]
+    assert verdicts == [True, False]
+
+
+@pytest.mark.parametrize("init, text", [(0, "CounterModel()"), (-2, "CounterModel(-2)"), (2, "CounterModel(2)")])
+def test_repr_of_a_counter_model_omits_only_the_default_init(init: int, text: str) -> None:
+    assert repr(CounterModel(init)) == text
