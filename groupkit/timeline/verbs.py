@@ -61,7 +61,10 @@ LINK_VERBS: Final = CUTTING | {verb for verb, described in DESCRIPTIONS.items() 
 PEER_VERBS: Final = tuple(verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "peer")
 # The verbs that make one peer unavailable to the others, such as "kill" and "isolate".
 DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].halts or verb in CUTTING)
-PAUSING: Final = DISABLING - CUTTING - {"kill"}  # The peer keeps its state, and is shown as frozen.
+# The verbs that pause a peer, such as "freeze". Whichever of them is used, the state of the peer is called "frozen".
+PAUSING: Final = tuple(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].halts and verb != "kill")
+# The verbs after which a paused peer continues, such as "thaw".
+RESUMING: Final = frozenset(repair for verb in PAUSING for repair in DESCRIPTIONS[verb].ended_by) - {"kill"}
 LOSING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "loses")
 DELAYING: Final = frozenset(kind for kind, described in KINDS.items() if described.effect == "delays")
 # The kinds of fault that can start or prolong an outage.

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from groupkit.pictures.figure.canvas import NO_LEADER, OFF, Canvas, Place, names_of
 from groupkit.pictures.shapes import Area, Label, Shape
-from groupkit.timeline.content.bars.bar import DOWN, FROZEN, Bar
+from groupkit.timeline.content.bars.bar import DOWN, PAUSED, Bar
 
 # Pixels
 MIN_LENGTH: Final = 60
@@ -108,10 +108,11 @@ def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]
 def _why_behind(peers: set[str], time: float, faults: Sequence[Bar]) -> tuple[str, list[Bar]]:
     """Returns the word that describes these peers at ``time``, and the faults that justify it.
 
-    The word is "down" or "frozen" if that applies to all of the peers. Otherwise it is "behind", with no faults.
+    The word is "down", or that of a pause such as "frozen", if it applies to all of the peers. Otherwise it is
+    "behind", with no faults.
     """
     lasting = [bar for bar in faults if bar.start <= time < bar.end and not peers.isdisjoint(bar.members)]
-    for kind in DOWN, FROZEN:
+    for kind in DOWN, *PAUSED:
         of_kind = [bar for bar in lasting if bar.subject == kind]
         if peers <= {peer for bar in of_kind for peer in bar.members}:
             return kind, of_kind

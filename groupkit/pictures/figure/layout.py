@@ -26,7 +26,7 @@ from groupkit.pictures.figure.rows import (
 )
 from groupkit.pictures.figure.styles import BAR_HEIGHT, DOT_WIDTH, MIN_WIDTH, Span, ends
 from groupkit.pictures.shapes import TEXT, Area, Label, Measure, Scale, Shape, rectangle
-from groupkit.timeline.content.bars.bar import DISCARD, FROZEN, MINORITY, NOTE, VIOLATION, Bar
+from groupkit.timeline.content.bars.bar import DISCARD, MINORITY, NOTE, PAUSED, VIOLATION, Bar
 from groupkit.timeline.content.bars.bursts import discards_among, without_discards
 from groupkit.timeline.content.chart import LANES, Content
 from groupkit.timeline.content.findings import Rate
@@ -94,9 +94,9 @@ class Layout:
         """
         for fault in self.content.faults if bar.style == MINORITY else ():
             overlap = min(bar.end, fault.end) - max(bar.start, fault.start)
-            if fault.subject == FROZEN and bar.leader in fault.members and overlap > 0.9 * (bar.end - bar.start):
+            if fault.subject in PAUSED and bar.leader in fault.members and overlap > 0.9 * (bar.end - bar.start):
                 name = short_name(bar.leader)
-                return bar._replace(labels=[f"leader {name} frozen", f"{name} frozen"])
+                return bar._replace(labels=[f"leader {name} {fault.subject}", f"{name} {fault.subject}"])
         return bar
 
     def _lower_rows(self) -> list[Row]:

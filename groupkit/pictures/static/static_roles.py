@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from groupkit.internal.colours import colour_of_leader
 from groupkit.pictures.shapes import TEXT, Area, Label, Line, Scale, Shape, fitting, rectangle
 from groupkit.pictures.svg import text_width
-from groupkit.timeline.content.bars.bar import DOWN, FROZEN, Bar
+from groupkit.timeline.content.bars.bar import DOWN, PAUSED, Bar
 from groupkit.timeline.content.names import short_name
 from groupkit.timeline.content.role_rows import PeerRow, Spell, role_texts
 from groupkit.timeline.content.roles import Role
@@ -61,7 +61,7 @@ def row_name(row: PeerRow) -> str:
 
 def other_faults(faults: Iterable[Bar]) -> list[Bar]:
     """Returns the faults that need a lane, because the rows do not show them."""
-    return [fault for fault in faults if fault.subject not in (DOWN, FROZEN)]
+    return [fault for fault in faults if fault.subject not in (DOWN, *PAUSED)]
 
 
 def row_shapes(

@@ -14,6 +14,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.timeline.schema import KIND, SENT_AT, TIME
+from groupkit.timeline.verbs import PAUSING, RESUMING
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
@@ -79,11 +80,11 @@ class _BallotCount:
                 yield time, "ballot", peer, ballot.as_list()
             case (_, "state", peer, role, _, _) if role != "candidate":
                 self._open.pop(peer, None)
-            case (_, "fault", peer, "freeze", _):
+            case (_, "fault", peer, verb, _) if verb in PAUSING:
                 self._frozen[peer] = []
             case (_, "fault", peer, "kill", _):
                 self._frozen.pop(peer, None)
-            case (time, "fault", peer, "thaw", _):
+            case (time, "fault", peer, verb, _) if verb in RESUMING:
                 for voter, reply in self._frozen.pop(peer, ()):
                     yield from self._receive(time, voter, peer, reply)
 

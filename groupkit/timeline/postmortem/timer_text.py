@@ -9,9 +9,10 @@ from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import timeouts
 from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms, drift_of
 from groupkit.timeline.analysis.elections import WITHOUT_PRE_VOTE
-from groupkit.timeline.postmortem import mechanism_text
+from groupkit.timeline.postmortem import fault_text, mechanism_text
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text
 from groupkit.timeline.sentences import reason_code
+from groupkit.timeline.verbs import PAUSING, word_of
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -20,13 +21,15 @@ if TYPE_CHECKING:
 NOTABLE_OFFSET_IN_TIMEOUTS: Final = 0.25  # A timer's start is mentioned if it is this far from the start of the phase.
 RESETS: Final[dict[timeouts.Reset | None, str]] = {
     "restart": "{peer} restarted at {time}",
-    "thaw": "{peer} thawed at {time} and handled its queued messages",
+    "resume": "{resumed} at {time} and handled its queued messages",
     "step_down": "{peer} stepped down at {time}",
     "attempt": "{peer}'s failed attempt at {time}",
     "vote": "{peer} voted at {time}",
     "leader": "a message from the old leader at {time}",
     None: "{time}",
 }
+# The state in which each kind of fault keeps a peer from acting on its timer.
+HELD_STATES: Final = {**{kind: word_of(kind) for kind in ("kill", *PAUSING)}, "slow_disk": "blocked by a slow disk"}
 
 
 def setting(evidence: Evidence) -> str:
@@ -68,11 +71,14 @@ def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
 
 
 def _reset(analysis: Analysis, timer: Timer) -> str:
-    return RESETS[timeouts.reset_cause(analysis, timer)].format(peer=code(timer.peer), time=time_text(timer.start))
+    pause = timeouts.ended_at_reset(analysis.evidence, timer, PAUSING)
+    resumed = fault_text.repair([pause], analysis.evidence.peers) if pause else ""
+    template = RESETS[timeouts.reset_cause(analysis, timer)]
+    return template.format(peer=code(timer.peer), time=time_text(timer.start), resumed=resumed)
 
 
 def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
-    """Describes the clocks, settings, freezes and disks that changed when a timer took effect."""
+    """Describes the clocks, settings, pauses and disks that changed when a timer took effect."""
     evidence = analysis.evidence
     if timer := timeouts.awaited_timer(analysis, phase):
         drift = drift_of(evidence, timer)
@@ -83,7 +89,7 @@ def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
             yield f"{code(timer.peer)}'s timer had been set to {time_text(length)}"
 
     all_held = timeouts.held_timers(analysis, phase)
-    for kind, state in ("kill", "down"), ("freeze", "frozen"), ("slow_disk", "blocked by a slow disk"):
+    for kind, state in HELD_STATES.items():
         held = [one for one in all_held if one.fault.kind == kind]
         if len(held) == 1:
             peer = code(held[0].timer.peer)

@@ -14,6 +14,7 @@ from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import fault_text
 from groupkit.timeline.postmortem.mechanism_text import rule_off
 from groupkit.timeline.postmortem.words import code, names, size_text, time_text, were
+from groupkit.timeline.verbs import KINDS, PAUSING, word_of
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.connectivity import View
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.leaderships import LeaderSpan
 
 MAX_RIVALS: Final = 3  # With more rival candidates than this, they are not named.
+# The name of each kind of fault that can delay the messages from a leader.
+DELAYS: Final = {**{verb: KINDS[verb].words.event for verb in PAUSING}, "slow_disk": "a slow disk"}
 MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the special cases in ``_case_of``.
     "split_vote": "{who} had voted for {detail}",
     "other_candidates": "{who} had voted for other candidates",
@@ -30,13 +33,15 @@ MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the spe
     "stale_log": "{who} refused because {peer}'s log was behind",
     "stale_term": "{who} had already reached that term or a later one",
     "leader_alive": "{who} refused, having heard from the leader {detail} within the election timeout",
-    "after_freeze": "{who} refused, because a freeze had delayed the last messages from the leader {detail}",
-    "after_slow_disk": "{who} refused, because a slow disk had delayed the last messages from the leader {detail}",
+    **{
+        f"after_{kind}": f"{{who}} refused, because {cause} had delayed the last messages from the leader {{detail}}"
+        for kind, cause in DELAYS.items()
+    },
     "leader": "{who} still considered {themselves} the leader",
     "catching_up": "{who} abstained while catching up",
     "down": "{who} {were} down",
     "left": "{who} {were} not in the group",
-    "frozen": "{who} {were} frozen",
+    "frozen": "{who} {were} {detail}",
     "isolated": "{who} {were} isolated",
     "cut_off": "{who} {were} separated from {peer} by {detail}",
     "unreachable": "{who} had no connection to {peer}",
@@ -73,12 +78,23 @@ def _case_of(evidence: Evidence, peer: str, voter: str, vote: Vote, rivals: Sequ
         case "leader_alive" if vote.rival == voter:
             return "leader", ""
         case "leader_alive" if fault := delayed_heartbeats(evidence, voter, vote):
-            return "after_freeze" if fault.kind == "freeze" else "after_slow_disk", code(vote.rival)
+            return f"after_{fault.kind}", code(vote.rival)
+        case "frozen":
+            return "frozen", _pause_word(evidence, {voter: vote})
         case "unreachable" if cut := evidence.faults.cutting(peer, voter, vote.time):
             if (cut.kind, cut.peer) == ("isolate", voter) and cut.pairs_at(vote.time) == cut.pairs:
                 return "isolated", ""
             return "cut_off", fault_text.cut_name(cut, evidence.peers)
     return vote.outcome, code(vote.rival)
+
+
+def _pause_word(evidence: Evidence, votes: Mapping[str, Vote]) -> str:
+    """Returns the word for the fault that had paused these voters, or the name of their state if no one word fits."""
+    words = set()
+    for voter, vote in votes.items():
+        spans = evidence.faults.touching(vote.time, vote.time)
+        words |= {word_of(span.kind) for span in spans if span.peer == voter and span.kind in PAUSING}
+    return words.pop() if len(words) == 1 else "frozen"
 
 
 def missing_voters(evidence: Evidence, view: View, peer: str) -> str:
@@ -149,7 +165,8 @@ def frozen_voters(analysis: Analysis, one: Round) -> Iterator[str]:
         thawed = {voter for voter in others if analysis.views.before(tally.votes[voter].time).roles[voter] == "frozen"}
         if thawed and not tally.electorate.is_majority(granted - thawed):
             until = time_text(max(tally.votes[voter].time for voter in thawed))
-            yield f"{code(one.candidate)} had to wait until {until} for {names(thawed)}, which {were(thawed)} frozen"
+            paused = _pause_word(analysis.evidence, {voter: tally.votes[voter] for voter in thawed})
+            yield f"{code(one.candidate)} had to wait until {until} for {names(thawed)}, which {were(thawed)} {paused}"
             if missing := missing_votes(analysis.evidence, one.candidate, tally.votes):
                 yield f"when it asked for votes at {time_text(tally.election.start)}, {missing}"
 

@@ -23,6 +23,12 @@ export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;
 export const MIN_PERIOD_TIMEOUTS = 10;
 export const NOW_TIMEOUTS = 15;
+export const PAUSED_SUBJECTS = [
+  "frozen"
+];
+export const PAUSE_NAMES = {
+  "freeze": "freeze"
+};
 export const PHASE_COLOURS = {
   "no_majority": "#eba7a0",
   "reconnecting": "#acd674",

@@ -5,6 +5,7 @@
 // would need too many lanes, each kind of fault gets one lane instead (lanes.js).
 
 import { faultLanes, faultPiece, laneName } from "./lanes.js";
+import { PAUSED_SUBJECTS } from "../base/constants.js";
 import { listNames } from "../base/drawing.js";
 import { SIZE } from "../base/shapes.js";
 
@@ -14,13 +15,16 @@ import { SIZE } from "../base/shapes.js";
 /** @import {Rows} from "./peer_rows.js" */
 /** @import {View} from "./view.js" */
 
+/** @type {<T>(value: T) => Record<string, T>} Maps the `subject` of each fault that pauses a peer to `value`. */
+const forPauses = (value) => Object.fromEntries(PAUSED_SUBJECTS.map((subject) => [subject, value]));
+
 /**
- * Colours, keyed by the `subject` of a fault. "down" and "frozen" look the same as in the rows of the peers.
+ * Colours, keyed by the `subject` of a fault. Crashes and pauses look the same as in the rows of the peers.
  * @type {Record<string, Tone>}
  */
 const TONES = {
   down: ["amber", 0.8, "on_term", "amber_text"],
-  frozen: ["amber", 0.3, "ink", "amber_text"],
+  ...forPauses(["amber", 0.3, "ink", "amber_text"]),
   cut: ["accent", 0.2, "ink", "ink"], // Pale amber would suggest that a peer is cut off from the majority.
 };
 /** @type {Tone} */
@@ -28,8 +32,8 @@ const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
 /** @type {Tone} */
 const LOSS = ["red", 1, "paper", "red"];
 /** @type {Record<string, string>} The noun for a fault's `members`, keyed by its `subject`. */
-const NOUNS = { down: "peer", frozen: "peer", isolated: "peer", cut: "link" };
-const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers already show these.
+const NOUNS = { down: "peer", ...forPauses("peer"), isolated: "peer", cut: "link" };
+const FAULTS_IN_ROWS = new Set(["down", ...PAUSED_SUBJECTS]); // The rows of the peers already show these.
 const MOST_LANES = 5;
 const MOST_NAMES = 4; // A label lists up to this many peers per side of a partition. Above that, they are counted.
 const PADDING = 8; // The total padding around a label on a bar.
@@ -204,5 +208,5 @@ function textsOfSplit(sides, leader) {
 function coloured(piece) {
   const [first, ...others] = new Set(piece.bars.map((bar) => bar.subject));
   const subject = others.length ? "" : first; // In a shared lane, a piece can stand for faults of several kinds.
-  return { ...piece, tone: TONES[subject] ?? OTHER_FAULT, isStriped: subject === "frozen" };
+  return { ...piece, tone: TONES[subject] ?? OTHER_FAULT, isStriped: PAUSED_SUBJECTS.includes(subject) };
 }

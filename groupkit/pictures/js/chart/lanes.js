@@ -7,7 +7,7 @@
 // that overlap in one lane are split into pieces, so that each piece represents all the faults that are active during
 // it.
 
-import { FAULT_LANES } from "../base/constants.js";
+import { FAULT_LANES, PAUSED_SUBJECTS } from "../base/constants.js";
 import {
   SIZE,
   area,
@@ -63,7 +63,7 @@ const MOST_BESIDE = 6;
 
 // The subjects of the faults whose lane (see FAULT_LANES) says what kind of fault it is. A piece then only needs to say
 // who is affected (BY_MEMBERS) or by how much (BY_VALUE). Pieces in the other lanes keep their full labels.
-const BY_MEMBERS = new Set(["down", "frozen", "isolated", "cut"]);
+const BY_MEMBERS = new Set(["down", ...PAUSED_SUBJECTS, "isolated", "cut"]);
 const BY_VALUE = new Set(["split", "loss", "latency", "duplicate", "reorder"]);
 const LANE_ORDER = [...Object.values(FAULT_LANES), "Events"];
 export const OLD_LEADER = "Old leader"; // the name, and also the key, of the lane for leaders without a majority

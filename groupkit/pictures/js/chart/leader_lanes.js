@@ -2,6 +2,7 @@
 // and with the same colours as in the rows of the peers.
 
 import { leaderLane } from "./lanes.js";
+import { PAUSED_SUBJECTS } from "../base/constants.js";
 import { durationText } from "../base/shapes.js";
 
 /** @import {Lane, Piece} from "./lanes.js" */
@@ -28,7 +29,9 @@ export function leaderLanes(view) {
 function withoutHarmless(bars, { faults, outages, time }) {
   return bars.filter((bar) => {
     if (bar.look !== "minority") return true;
-    const freezes = faults.filter(({ subject, members }) => subject === "frozen" && members.includes(bar.leader));
+    const freezes = faults.filter(
+      ({ subject, members }) => PAUSED_SUBJECTS.includes(subject) && members.includes(bar.leader),
+    );
     /** @type {(period: {start: number, end: number}) => boolean} */
     const covers = ({ start, end }) =>
       time.apart(bar.start, start) < LEAST_RIVALRY && time.apart(end, bar.end) < LEAST_RIVALRY;

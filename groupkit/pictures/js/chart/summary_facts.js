@@ -1,12 +1,14 @@
 // Computes the statistics and sentences for the summary of a crowded run. summary.js draws them.
 
+import { PAUSE_NAMES } from "../base/constants.js";
+
 /** @import {Lane, Piece} from "./lanes.js" */
 /** @import {Band} from "./geometry.js" */
 /** @import {Period, Scale} from "../base/shapes.js" */
 /** @import {View} from "./view.js" */
 
 /** @type {Record<string, string>} Lane names, keyed by the `reason` of an outage. */
-const CAUSES = { kill: "crash", freeze: "freeze", isolate: "isolation", partition: "split", cut: "cut link" };
+const CAUSES = { kill: "crash", ...PAUSE_NAMES, isolate: "isolation", partition: "split", cut: "cut link" };
 const OTHER_CAUSE = "other";
 
 /** @type {(view: View) => string[]} */

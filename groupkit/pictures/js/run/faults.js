@@ -1,17 +1,25 @@
 // Provides the labels and menu items for a peer's ongoing faults. A *verb* is the name of a fault or a repair, such as
 // "freeze". The verbs are described in groupkit/sim/verbs.py.
 
+import { PAUSE_NAMES } from "../base/constants.js";
+
 /** @typedef {{name: string, faults?: Record<string, string>}} Peer `faults` maps each verb to its label. */
 /** @typedef {[text: string, verb: string, ...args: unknown[]]} Call */
 
+/** @type {(verb: string) => boolean} */
+const pauses = (verb) => verb in PAUSE_NAMES;
+
 /** @param {Peer} peer */
-export const isFrozen = ({ faults = {} }) => "freeze" in faults;
+export const isFrozen = ({ faults = {} }) => Object.keys(faults).some(pauses);
 
 /**
- * Returns the labels of a peer's faults, except for "freeze", which has its own symbol in the ring.
+ * Returns the labels of a peer's faults, except for a pause, which has its own symbol in the ring.
  * @param {Peer} peer
  */
-export const faultLabels = ({ faults = {} }) => Object.values({ ...faults, freeze: "" }).filter(Boolean);
+export const faultLabels = ({ faults = {} }) =>
+  Object.keys(faults)
+    .filter((verb) => faults[verb] && !pauses(verb))
+    .map((verb) => faults[verb]);
 
 /**
  * Returns the items for a peer's menu, as [text, callback]. Each fault has an item that causes it or, while the fault

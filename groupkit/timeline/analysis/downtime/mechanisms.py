@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime.timeouts import awaited_timer
 from groupkit.timeline.analysis.downtime.votes import ABSENT, Vote
-from groupkit.timeline.verbs import DELAYING, KINDS, LOSING
+from groupkit.timeline.verbs import DELAYING, KINDS, LOSING, PAUSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -138,13 +138,13 @@ def backlog(evidence: Evidence, one: Round) -> FaultSpan | None:
 
 
 def delayed_heartbeats(evidence: Evidence, voter: str, refusal: Vote) -> FaultSpan | None:
-    """Returns the freeze or slow disk that made ``voter`` stay loyal to a leader whose messages had long since stopped.
+    """Returns the pause or slow disk that made ``voter`` stay loyal to a leader whose messages had long since stopped.
 
     A peer counts its election timeout from when it handles a message, which can be much later than the arrival.
     """
     since = refusal.time - evidence.timeout
     faults = {span.kind: span for span in evidence.faults.during(since, refusal.time) if span.peer == voter}
-    fault = faults.get("freeze") or faults.get("slow_disk")
+    fault = next((faults[kind] for kind in (*PAUSING, "slow_disk") if kind in faults), None)
     if fault is None or "drift" in faults or not evidence.has_messages(since):  # A slow clock has the same effect.
         return None
     messages = evidence.messages(refusal.rival, since - MAX_BACKLOG_IN_TIMEOUTS * evidence.timeout, refusal.time)

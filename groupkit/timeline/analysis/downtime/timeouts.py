@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Collection
 from itertools import takewhile
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.verbs import PAUSING
 
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
@@ -15,13 +17,14 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
     from groupkit.timeline.analysis.downtime.rounds import Round
 
-HELD_ROLES: Final = {"kill": ("down",), "freeze": ("frozen",), "slow_disk": ("follower", "candidate")}
+HELD_ROLES: Final = {"kill": ("down",), **dict.fromkeys(PAUSING, ("frozen",)), "slow_disk": ("follower", "candidate")}
 
-Reset = Literal["restart", "thaw", "step_down", "attempt", "vote", "leader"]  # "leader" is a message from the leader.
+# "resume" is the end of a pause, and "leader" is a message from the leader.
+Reset = Literal["restart", "resume", "step_down", "attempt", "vote", "leader"]
 
 
 class HeldTimer(NamedTuple):
-    """A ``timer`` that was due, but could not start an election because of a kill, a freeze or a slow disk."""
+    """A ``timer`` that was due, but could not start an election because of a kill, a pause or a slow disk."""
 
     timer: Timer
     fault: FaultSpan
@@ -50,10 +53,7 @@ def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
     peer, time = timer.peer, timer.start
     if time < analysis.outage.start - TIME_TOLERANCE:
         return None
-    repaired = {
-        span.kind for span in analysis.evidence.faults.touching(time, time) if (span.peer, span.end) == (peer, time)
-    }
-    if "kill" in repaired:
+    if ended_at_reset(analysis.evidence, timer, ["kill"]):
         return "restart"
     if any((span.leader, span.end) == (peer, time) for span in analysis.evidence.leaderships):
         return "step_down"
@@ -63,13 +63,19 @@ def reset_cause(analysis: Analysis, timer: Timer) -> Reset | None:
         decisions = () if one.election.pre else analysis.evidence.decisions(one.election, peer)
         if any(decision.is_granted and decision.time == time for decision in decisions):
             return "vote"
-    if "freeze" in repaired:
-        return "thaw"
+    if ended_at_reset(analysis.evidence, timer, PAUSING):
+        return "resume"
     if analysis.old_leader:
         messages = analysis.evidence.messages(analysis.old_leader.leader, analysis.outage.start, time)
         if any((message.destination, message.arrival) == (peer, time) for message in messages):
             return "leader"
     return None
+
+
+def ended_at_reset(evidence: Evidence, timer: Timer, kinds: Collection[str]) -> FaultSpan | None:
+    """Returns the fault of one of these kinds that ended on the timer's peer just as the timer was set, if any."""
+    spans = (span for span in evidence.faults.touching(timer.start, timer.start) if span.kind in kinds)
+    return next((span for span in spans if (span.peer, span.end) == (timer.peer, timer.start)), None)
 
 
 def alignment(evidence: Evidence, one: Round) -> FaultSpan | None:
@@ -83,7 +89,7 @@ def held_timers(analysis: Analysis, phase: Phase) -> list[HeldTimer]:
     """Returns the timers that were overdue at the end of ``phase``, or when their peer recovered during it."""
     evidence, held = analysis.evidence, {}
     # During a failed election, a slow disk delays every timer, which the votes already show.
-    kinds = {"timeout": ("kill", "freeze", "slow_disk"), "failed_election": ("kill", "freeze")}.get(phase.kind, ())
+    kinds = {"timeout": ("kill", *PAUSING, "slow_disk"), "failed_election": ("kill", *PAUSING)}.get(phase.kind, ())
     for fault in evidence.faults.during(phase.start, phase.end):
         if fault.kind not in kinds:
             continue

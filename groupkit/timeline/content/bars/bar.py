@@ -24,6 +24,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from groupkit.timeline.content.times import duration_text
+from groupkit.timeline.verbs import PAUSING, word_of
 
 # Bar styles. The style determines which lane (horizontal strip of the figure) a bar is in, and how it is drawn.
 LEADS: Final = "leads"  # A peer leads, and has a majority.
@@ -40,7 +41,7 @@ WAITS: Final = "waits"  # Several ``STUCK`` bars that were merged during layout.
 NOTE: Final = "note"  # A remark about the whole figure. Only its label is drawn.
 
 # The subjects that get special treatment.
-FROZEN: Final = "frozen"  # Peers are frozen.
+PAUSED: Final = tuple(map(word_of, PAUSING))  # Peers are paused. Each verb has its own subject, such as "frozen".
 SPLIT: Final = "split"  # The network is partitioned.
 DISCARD: Final = "discard"  # Peers have discarded uncommitted entries.
 WIPE: Final = "fault"  # A peer restarted with an empty disk. This is the only "fault" row that gets a mark.

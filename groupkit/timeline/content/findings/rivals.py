@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.stored_outages import whole_run_end
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.content.bars.bar import FAULT, FROZEN, LEADS, Bar
+from groupkit.timeline.content.bars.bar import FAULT, LEADS, PAUSED, Bar
 from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
@@ -60,7 +60,7 @@ def rivalries(run: Recording, start: float, end: float) -> list[Rivalry]:
         return []  # The usual case. Return early, so that a live update does not have to read old faults.
 
     faults = bars_between(run, suspected[0].start, run.end, FAULT)
-    freezes = sorted((fault for fault in faults if fault.subject == FROZEN), key=attrgetter("start"))
+    freezes = sorted((fault for fault in faults if fault.subject in PAUSED), key=attrgetter("start"))
     awake: list[_Leadership] = []
     for leadership in leaderships:
         if leadership.term:

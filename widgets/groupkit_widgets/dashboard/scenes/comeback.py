@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from groupkit.timeline.verbs import RESUMING
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.words import by_number, named
 
-COMEBACK_VERBS = frozenset({"heal", "restart", "thaw"})
+COMEBACK_VERBS = frozenset({"heal", "restart", *RESUMING})
 
 
 class Comeback(NamedTuple):
@@ -30,7 +31,7 @@ def comeback_since(facts: Facts, time: float) -> Comeback | None:
                 restarted.add(peer)
                 if "wipe" in arguments:
                     wiped.add(peer)
-            case (_, "fault", peer, "thaw", _) if peer in running:
+            case (_, "fault", peer, verb, _) if verb in RESUMING and peer in running:
                 thawed.add(peer)
             case (_, "fault", _, "heal", _):
                 has_healed = True
