@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Counter, KeyValue, Node, Rules, StateMachine, textbook
+from groupkit import ApplyFailed, Cluster, Counter, KeyValue, Node, Rules, StateMachine, textbook
 from groupkit.pictures.page.outage_data import outages_as_json
 from tests.helpers import virtual
 from tests.timeline.content.heading_scenarios import Highest, patiently
@@ -39,7 +39,7 @@ class Faulty(StateMachine):
         raise KeyError("typo")
 
 
-async def last_headline(script, **options):
+async def cluster_after(script, **options):
     """Runs a script such as "kill d; 1; restart d | write a". A number is a pause, and "|" settles. Peer d leads."""
     cluster = Cluster(5, seed=11, **(options or {"machine": Counter}))
     await cluster.clock.settle()
@@ -51,7 +51,25 @@ async def last_headline(script, **options):
                 arguments = [float(word) if word[0].isdigit() else word for word in words]
                 (getattr(STEPS, verb, None) or getattr(Cluster, verb))(cluster, *arguments)
         await patiently(cluster.clock.settle)
+    return cluster
+
+
+def latest_headline(cluster):
     return outages_as_json(cluster.timeline, 100)["incidents"][-1]["headline"]
+
+
+async def last_headline(script, **options):
+    return latest_headline(await cluster_after(script, **options))
+
+
+async def headline_of_faulty_machine(script):
+    """Also checks that the machine's exception has stopped a peer. A script may have killed d instead."""
+    cluster = await cluster_after(script, machine=Faulty)
+    headline = latest_headline(cluster)
+    stopped = next(peer for peer in cluster if not peer.alive and peer.id != "d")
+    with pytest.raises(ApplyFailed, match="typo"):
+        await stopped.group.execute(ADD)
+    return headline
 
 
 def assert_reads(headline, expected):
@@ -203,7 +221,7 @@ async def test_several_lost_writes_are_counted_instead_of_quoted():
 )
 @virtual
 async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outage(script, opening):
-    headline = await last_headline(script, machine=Faulty)
+    headline = await headline_of_faulty_machine(script)
     reason = "The same log entry stops each new leader: its machine raised KeyError('typo')."
     assert_reads(headline, f"{opening}, outage for * so far / {reason}")
     assert all("write" in text.lower() for text in headline["texts"])
@@ -213,7 +231,7 @@ async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outag
 @pytest.mark.parametrize("script", ["kill d; 3; write b; write a", "write a | recover; write e"])
 @virtual
 async def test_write_that_stopped_peers_is_not_quoted_if_it_may_have_been_another(script):
-    assert_reads(await last_headline(script, machine=Faulty), "*: a write stopped * / * raised KeyError('typo').")
+    assert_reads(await headline_of_faulty_machine(script), "*: a write stopped * / * raised KeyError('typo').")
 
 
 @pytest.mark.parametrize(
