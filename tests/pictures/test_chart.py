@@ -39,7 +39,7 @@ def stormy(seed):
     return run(main, seed=seed)
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_labels_of_a_static_chart_do_not_overlap(seed):
     timeline = stormy(seed)
@@ -102,7 +102,7 @@ def test_short_leadership_transfer_is_drawn_as_an_outage_only_if_a_write_failed(
     assert (line == "No outage so far, apart from 1 planned transfer in which no write failed") != loses_a_write
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_outage_bands_match_the_outages_dataframe_and_the_longest_is_labelled(seed):
     timeline = stormy(seed)
@@ -133,6 +133,7 @@ def test_static_image_labels_the_peers_that_are_behind():
     assert ">a, b behind<" in still(run(main))
 
 
+@pytest.mark.further
 def test_chart_of_a_fork_draws_the_original_commits_but_not_the_original_outage(monkeypatch):
     monkeypatch.setattr(content, "EXACT_STEPS", (10, 30))
     monkeypatch.setattr(content, "ORIGINAL_SAMPLES", 10)

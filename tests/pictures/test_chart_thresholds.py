@@ -16,6 +16,7 @@ def drifts(*spans, end=60):
     return story(*steps, end=end)
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     ("last", "is_burst"),
     [
@@ -41,6 +42,7 @@ def test_only_an_ongoing_fault_has_an_arrowhead_and_a_since_label():
         assert (right > 3000, text.endswith(" since 50 s"), text.endswith(" for 10 s")) == (lasts, lasts, not lasts)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("count", "labelled"), [(6, 6), (7, 1)])
 def test_only_the_longest_outage_is_labelled_if_there_are_more_than_six(count, labelled):
     steps = []

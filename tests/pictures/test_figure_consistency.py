@@ -22,6 +22,7 @@ def recorded(scenario, peers=3, seed=1, **options):
     return run(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_figure_header_counts_each_term_once_and_excludes_lost_entries(kind, seed):
     timeline = played(kind, seed).timeline
@@ -101,6 +102,7 @@ def test_summary_reports_the_whole_wait_of_a_client_that_stays_stuck_after_an_ou
     assert first.text.startswith(f"A client is stuck for {seconds:.1f} s, since 12 s: ")
 
 
+@pytest.mark.further
 def test_split_brain_plot_labels_each_commit_history_once_although_one_side_overtakes_the_other():
     async def scenario(cluster):
         await cluster.clock.advance(4)

@@ -94,6 +94,17 @@ def minute() -> Timeline:
     return a_minute()
 
 
+@pytest.fixture(scope="module")
+def text(minute: Timeline) -> str:
+    return html_page.page(minute)
+
+
+@pytest.fixture(scope="module")
+def reported(minute: Timeline) -> Any:
+    return json.loads(html_page.data(minute))
+
+
+@pytest.mark.further
 def test_to_html_writes_one_file_under_300_kb_for_a_minute_of_five_peers(minute: Timeline, tmp_path: Path) -> None:
     minute.to_html(tmp_path / "run.html")
     assert [path.name for path in tmp_path.iterdir()] == ["run.html"]
@@ -101,8 +112,7 @@ def test_to_html_writes_one_file_under_300_kb_for_a_minute_of_five_peers(minute:
     assert (tmp_path / "run.html").stat().st_size < 300_000
 
 
-def test_html_page_loads_no_resources_and_allows_only_its_own_scripts(minute: Timeline) -> None:
-    text = html_page.page(minute)
+def test_html_page_loads_no_resources_and_allows_only_its_own_scripts(text: str) -> None:
     found = Page(text)
     addresses = set(re.findall(r"https?://[^\s\"'<)]*", text)) - {"http://www.w3.org/2000/svg"}
     assert not addresses
@@ -116,8 +126,7 @@ def test_html_page_loads_no_resources_and_allows_only_its_own_scripts(minute: Ti
     assert found.policy.startswith("default-src 'none';")
 
 
-def test_html_page_contains_a_static_commit_plot_before_its_scripts(minute: Timeline) -> None:
-    text = html_page.page(minute)
+def test_html_page_contains_a_static_commit_plot_before_its_scripts(minute: Timeline, text: str) -> None:
     before_scripts = text[: text.index("<script")]
     assert static.still(minute) in before_scripts
     drawn = ET.fromstring(static.still(minute))
@@ -184,6 +193,7 @@ def test_to_html_accepts_a_peer_name_with_a_lone_surrogate(story: Make, tmp_path
     assert (tmp_path / "p.html").read_text(encoding="utf-8").endswith("</html>\n")
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("settings", [{}, {"quorum": "bonded"}])
 def test_saved_and_loaded_run_produces_the_same_html_page(settings: dict[str, Any], tmp_path: Path) -> None:
     async def main() -> Timeline:
@@ -200,8 +210,7 @@ def test_saved_and_loaded_run_produces_the_same_html_page(settings: dict[str, An
     assert (", bonded quorum" in html_page.page(timeline)) == bool(settings)
 
 
-def test_html_page_data_has_the_recorded_rows_rounded_to_microseconds(minute: Timeline) -> None:
-    reported = json.loads(html_page.data(minute))
+def test_html_page_data_has_the_recorded_rows_rounded_to_microseconds(minute: Timeline, reported: Any) -> None:
     for kind in ("state", "committed"):
         there = [[round(row[0], 6), *row[1:]] for row in minute.recorder.rows if row[1] == kind]
         assert [row for row in reported["rows"] if row[1] == kind] == there
@@ -209,8 +218,7 @@ def test_html_page_data_has_the_recorded_rows_rounded_to_microseconds(minute: Ti
     assert reported["line"] in repr(minute)
 
 
-def test_html_page_data_shows_a_majority_of_votes_for_each_elected_leader(minute: Timeline) -> None:
-    reported = json.loads(html_page.data(minute))
+def test_html_page_data_shows_a_majority_of_votes_for_each_elected_leader(minute: Timeline, reported: Any) -> None:
     heard: dict[int, list[Any]] = {}
     wins = 0
     for _, kind, peer, *details in reported["rows"]:
@@ -253,6 +261,7 @@ def test_html_page_can_be_built_for_a_run_without_events_or_peers(story: Make) -
     assert Page(html_page.page(story([]).timeline)).run["meta"]["peers"] == []
 
 
+@pytest.mark.further
 def test_building_an_html_page_imports_no_widgets_pandas_or_matplotlib() -> None:
     code = (
         "import sys; from groupkit.pictures.page import html_page; from groupkit.sim.recorder import Recorder; "

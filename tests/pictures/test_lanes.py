@@ -67,6 +67,7 @@ def test_chart_lanes_match_the_outages_and_kills_and_their_labels_do_not_overlap
         assert chart_of(timeline, height=height).curve_height >= 80
 
 
+@pytest.mark.further
 def test_chart_lanes_have_one_order_whichever_fault_came_first():
     faults = [lambda c: c.freeze("a"), lambda c: c.kill("c")]
     for first, second in faults, faults[::-1]:
@@ -75,6 +76,7 @@ def test_chart_lanes_have_one_order_whichever_fault_came_first():
         assert list(names) == ["Leader", "Down", "Frozen"]
 
 
+@pytest.mark.further
 def test_held_chart_draws_its_total_large_only_if_the_ring_shows_the_same_number():
     data = whole_run(story(1, lambda c: c.client(every=1), end=30))
     for ring_time, is_large in (5, False), (20, True), (30, False):
@@ -82,6 +84,7 @@ def test_held_chart_draws_its_total_large_only_if_the_ring_shows_the_same_number
         assert any(shape.get("size", 0) > 11 for shape in page.shapes) == is_large
 
 
+@pytest.mark.further
 def test_chart_draws_simultaneous_faults_in_one_row_only_if_its_height_is_small():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (
@@ -92,6 +95,7 @@ def test_chart_draws_simultaneous_faults_in_one_row_only_if_its_height_is_small(
     assert low == [["c frozen", "c frozen; c isolated"]]
 
 
+@pytest.mark.further
 def test_rolling_restart_stays_in_one_row_and_the_current_fault_is_labelled():
     steps = []
     for number, name in enumerate("abcabcab"):
@@ -101,6 +105,7 @@ def test_rolling_restart_stays_in_one_row_and_the_current_fault_is_labelled():
     assert any(shape.get("text") == "c down" and shape["x"] > 400 for shape in page.shapes)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("height", "names"),
     [
@@ -137,6 +142,7 @@ def test_chart_of_a_protocol_without_commits_has_only_its_lanes():
     assert [text for text in texts if not text.endswith(" s")] == ["Faults", "peer a down"]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("shown_time", [6, 12, 25])
 def test_number_of_commits_of_a_rewound_chart_does_not_cross_an_outage(shown_time):
     timeline = story(1, lambda c: c.client(every=1), 5, lambda c: c.kill(c.leader()), end=30)
@@ -146,6 +152,7 @@ def test_number_of_commits_of_a_rewound_chart_does_not_cross_an_outage(shown_tim
     assert total["x"] > 74 + 14 * timeline.outages().end.max()
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("pause, counts", [(0.25, ["7 faults"]), (0.5, [])])
 def test_narrow_fault_bars_are_merged_if_they_touch(pause, counts):
     steps = []

@@ -77,7 +77,7 @@ def ranges(shown):
     return [(column["first"], column["last"]) for column in shown["columns"]]
 
 
-@pytest.mark.slow(main=12)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(60))
 def test_logs_panel_fits_whole_logs_and_starts_columns_where_they_differ_or_end(seed, monkeypatch):
     logs, rng = Logs(seed), Random(seed)
@@ -168,6 +168,7 @@ def test_logs_differ_where_entries_of_one_term_have_different_commands():
     assert page_of(story, ([], 400, None))[0]["difference"] == 2
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
 def test_terms_in_the_page_data_match_the_live_logs(kind, seed, monkeypatch):
     timeline, live = played(kind, seed)
@@ -182,6 +183,7 @@ def test_terms_in_the_page_data_match_the_live_logs(kind, seed, monkeypatch):
                 assert (known, "".join(filter(None, more))) == (term, leader)
 
 
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(12))
 def test_equal_logs_share_a_row_in_groups_of_more_than_nine_peers(seed):
     rng = Random(seed)

@@ -201,8 +201,8 @@ class Pictures:
                     assert any(abs(kills.duration - seconds_in(said[2])) <= 0.5)
 
 
-@pytest.mark.further
-@pytest.mark.parametrize("seed", seeds(6))  # Each of the three protocols twice.
+@pytest.mark.slow(ci=3)
+@pytest.mark.parametrize("seed", seeds(6))  # Each of the three protocols twice, and once in CI.
 def test_plots_of_a_random_run_agree_with_each_other_and_with_the_dataframes(seed):
     async def main():
         story = RandomRun(seed)

@@ -52,6 +52,7 @@ HARMS = [
 ]
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("chosen", range(1, 32))
 def test_run_summary_and_close_up_plots_start_with_the_worst_problem_whenever_it_happened(chosen):
     harms = [harm for place, harm in enumerate(HARMS) if chosen >> place & 1]

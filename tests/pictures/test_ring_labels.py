@@ -21,6 +21,7 @@ def test_cluster_diagram_shows_the_newest_state_only_without_a_state_tab_and_lab
     assert words_of({**frame, "pace": 0.01, "has_state_tab": has_state_tab}) == {**below, **beside}
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("size, dead", [(2, ""), (5, "ad"), (9, "a")])
 def test_cluster_diagram_shows_no_labels_for_peers_that_are_down(size, dead):
     async def main():

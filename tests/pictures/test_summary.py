@@ -57,10 +57,11 @@ def test_timeline_html_repr_escapes_peer_names(story: Make) -> None:
     assert '"><b>' not in hurt
 
 
-@pytest.mark.slow
-def test_timeline_html_repr_stays_under_120_kb_for_60_peers_and_300_terms(story: Make) -> None:
-    names = [f"n{i:03}" for i in range(1, 61)]
+@pytest.mark.further
+@pytest.mark.parametrize(("peers", "terms"), [(60, 15), (15, 300), pytest.param(60, 300, marks=pytest.mark.long)])
+def test_timeline_html_repr_stays_under_120_kb_for_many_peers_and_terms(story: Make, peers: int, terms: int) -> None:
+    names = [f"n{i:03}" for i in range(1, peers + 1)]
     s = story(names)
-    for turn in range(300):
+    for turn in range(terms):
         s.at(turn + 1.0).everybody(turn, names[turn % 7])
     assert len(s.timeline._repr_html_()) < 120_000

@@ -84,6 +84,7 @@ async def split_bank():
     return cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 @virtual
 async def test_all_lines_equal_the_dataframe_under_random_faults(seed):

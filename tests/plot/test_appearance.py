@@ -71,7 +71,7 @@ def colours_at(ax, *points):
     return [to_hex(image[int(y), int(x), :3] / 255) for x, y in ax.transData.transform(points)]
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize(
     ("restyle", "index", "colours"),
     [
@@ -109,7 +109,7 @@ def test_headline_can_be_disabled_and_does_not_overlap_axes_titles(draw, figsize
         assert all(ax.figure.bbox.count_contains(box.corners()) == 4 for box in boxes)
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
 def test_plot_of_a_time_window_outside_the_run_has_no_outage_headline(start, end, has_one):
     ax = two_terms().plot(start=start, end=end)
@@ -122,6 +122,7 @@ def test_plot_rejects_a_string_as_headline_and_suggests_set_title():
         two_terms().plot(headline="Mine")
 
 
+@pytest.mark.further
 def test_commit_line_is_grey_and_flat_during_an_outage():
     timeline, _ = long_run(1)
     shapes = figure_shapes(timeline)
@@ -158,6 +159,7 @@ async def test_consecutive_client_delays_are_merged_into_one_bar_with_a_count():
     assert len(spans(shapes, "slate")) == 1
 
 
+@pytest.mark.further
 @virtual
 async def test_split_brain_plot_names_all_peers_of_each_side_even_if_one_changes_sides_at_the_end():
     async with Cluster(5, machine=Counter, seed=31, quorum="bonded") as cluster:

@@ -96,7 +96,7 @@ async def test_close_up_plot_of_lost_writes_is_captioned_with_the_time_when_the_
     assert f"Close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outages_including_the_latest(seed):
     luck = random.Random(seed)
@@ -110,6 +110,7 @@ def test_close_up_plots_show_safety_violations_first_and_then_the_longest_outage
     assert len(ax.artists[0].pane.content.outages) == len(gaps)
 
 
+@pytest.mark.further
 def test_outage_gets_no_close_up_plot_if_it_is_already_readable_or_would_still_be_too_narrow():
     gaps = {100: 2, 200: 40, 400: 30, 600: 200}
     timeline = with_gaps(gaps).timeline
@@ -133,6 +134,7 @@ def test_outage_without_nearby_commits_gets_a_close_up_plot_only_if_close_ups_ar
     )
 
 
+@pytest.mark.further
 def test_latest_outage_displaces_a_longer_one_but_not_a_violation():
     story = with_gaps({200: 40, 800: 2}, end=950)
     assert times_in_close_ups(story.timeline.plot(), [200, 800]) == [800]

@@ -11,6 +11,7 @@ from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.content.chart import Commits, Content, Fall
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("seed", range(10))
 def test_index_axis_includes_the_group_line_and_both_ends_of_each_drop(seed):
     random, falls = Random(seed), []

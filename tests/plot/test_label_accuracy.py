@@ -339,6 +339,7 @@ def test_each_figure_mark_is_drawn_at_the_time_of_its_event(seed):
             assert any(tip + 5 == pytest.approx(max(top + 7, drawing.index.pixel(index))) for index in reached)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_crash_bar_spans_its_interval_and_has_an_arrowhead_where_the_window_cuts_it(seed):
     timeline, _ = generated(seed)

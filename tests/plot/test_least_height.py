@@ -52,6 +52,7 @@ def test_minimum_pane_heights_equal_those_of_version_0_13(seed):
     assert list(heights(with_faults(seed))) == HEIGHTS[seed]
 
 
+@pytest.mark.further
 def test_minimum_plot_height_does_not_count_the_words_network_and_packet_in_fault_labels():
     timeline = with_faults(4)
     faults = content_of(timeline, 0, timeline.end).faults

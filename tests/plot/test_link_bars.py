@@ -10,6 +10,7 @@ from groupkit.timeline.content.chart import content_of
 from tests.helpers import virtual
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("fault", ["cut", "loss"])
 @virtual
 async def test_label_of_a_link_fault_names_exactly_the_affected_directions(fault):

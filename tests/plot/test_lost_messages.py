@@ -23,6 +23,7 @@ class Sender(Node):
         pass
 
 
+@pytest.mark.slow(ci=5)
 @pytest.mark.parametrize("size, distance", [(2, 1), (3, 2), (5, 4), (7, 3), (26, 25)])
 @pytest.mark.parametrize("fault", ["cut", "kill"])
 @virtual

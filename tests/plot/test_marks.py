@@ -74,6 +74,7 @@ def test_violation_is_marked_in_the_figure_and_in_its_alt_text():
     assert alternative(figure) == ""
 
 
+@pytest.mark.further
 def test_alt_text_of_a_window_says_if_a_duration_includes_time_outside_the_window():
     story, figure = Story("abc", rules={"pre_vote": False}).everybody(1, "a"), Figure()
     story.at(1.0).state("a", "follower", 1).at(6.0).everybody(2, "a").at(9.0)

@@ -111,6 +111,7 @@ def test_leadership_plots_with_a_shared_y_axis_draw_each_bar_in_the_row_of_its_p
     assert len(bars) == 7 and all(rows[round(y)] == leader for leader, _, _, y in bars)
 
 
+@pytest.mark.further
 def test_default_legend_is_hidden_and_a_users_legend_lists_only_their_lines():
     ax = long_run(1)[0].plot()
     assert not ax.get_legend().get_visible()

@@ -41,7 +41,7 @@ def facts_of(figure):
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 1)) for seed in seeds(4)])
 def test_narrow_copy_has_the_headings_and_the_lagging_peers_of_the_wide_figure(seed):
     figure = run_with_faults(seed).plot().figure
     words, lags, height = facts_of(figure)

@@ -158,7 +158,7 @@ async def test_outage_and_fault_that_have_just_begun_are_labelled_without_a_dura
     assert not [text for text in texts if "0 ms" in text]
 
 
-@pytest.mark.further(main=5)
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", range(10))
 def test_burst_of_short_faults_is_drawn_as_one_bar_and_no_fault_is_omitted(seed):
     luck, names = random.Random(seed), "abcdefghijkl"
@@ -178,6 +178,7 @@ def test_burst_of_short_faults_is_drawn_as_one_bar_and_no_fault_is_omitted(seed)
     assert sum(counted) + len(re.findall(r"\b[b-j] down", " ".join(texts))) == long
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_figure_counts_the_same_reverted_writes_as_commands(seed):
     timeline = generated(seed)
@@ -187,6 +188,7 @@ def test_figure_counts_the_same_reverted_writes_as_commands(seed):
     assert [fall.lost for fall in falls if fall.lost] == counts and sum(counts) == len(reverted)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_peers_share_a_fault_bar_only_if_their_faults_start_and_end_together(seed):
     timeline = generated(seed)

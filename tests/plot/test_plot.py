@@ -51,6 +51,7 @@ def test_each_plot_renders_with_25_peers_and_on_a_dark_background(run: Make, nam
         assert set(ax.get_yticklabels()[0].get_text().split()[0]) <= set("abcdefghijklmnopqrstuvwxyz")
 
 
+@pytest.mark.further
 def test_spacetime_puts_the_peers_of_one_datacentre_in_adjacent_lanes() -> None:
     async def main() -> None:
         cluster = Cluster(4, seed=1, places={"west": ["a", "d"], "east": ["b"]})
@@ -118,7 +119,7 @@ def test_plots_reject_a_time_that_is_not_a_finite_number(run: Make, name: str) -
     assert plt.get_fignums() == []
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "spacetime", "elections"])
 def test_plot_around_a_crash_shows_the_next_election_even_in_a_long_run(name: str) -> None:
     async def main() -> None:
@@ -413,6 +414,7 @@ def test_spacetime_labels_snapshots_and_client_requests(tmp_path: Any) -> None:
         assert {"vote request", "vote"} <= {text.get_text() for text in ax.get_legend().get_texts()}
 
 
+@pytest.mark.further
 def test_spacetime_draws_a_message_whose_kind_starts_with_lost_as_delivered() -> None:
     class Lock(Node):
         def on_start(self) -> None:
@@ -448,6 +450,7 @@ def test_logs_plot_accepts_the_end_time_of_a_run_despite_rounding_errors() -> No
     assert plot.logs(play(main), at=1).get_title("left") == "Logs at 1 s"
 
 
+@pytest.mark.further
 def test_logs_plot_clips_indexes_that_are_beyond_the_end_of_the_logs() -> None:
     class Eight(Node):
         def __init__(self) -> None:
@@ -471,6 +474,7 @@ def test_plot_around_a_time_has_a_non_empty_window_if_the_latency_is_zero() -> N
     assert start < 1 < end
 
 
+@pytest.mark.further
 def test_logs_plot_accepts_an_index_taken_from_a_dataframe() -> None:
     async def main() -> Timeline:
         cluster = Cluster(1)
@@ -482,6 +486,7 @@ def test_logs_plot_accepts_an_index_taken_from_a_dataframe() -> None:
     assert plot.logs(timeline, indexes=(2, last)).get_title("left").endswith("indexes 2 to 3 of 3")
 
 
+@pytest.mark.further
 def test_logs_plot_has_no_row_for_a_peer_that_has_left(story: Make) -> None:
     timeline = story("abc").everybody(1, "a").at(2.0).row("leave", "c").at(4.0).timeline
     for at, rows in (1.0, ["a leads", "b", "c"]), (2.0, ["a leads", "b"]):

@@ -38,6 +38,7 @@ def test_spacetime_obeys_the_message_limit_and_draws_a_third_before_the_around_t
     assert sum(time < 1.5 for time in sent) == most // 3
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("latency", "seconds"), [(0.01, 0), (0, 1)])
 def test_spacetime_draws_messages_that_were_all_sent_at_the_same_time(latency, seconds):
     class Hello(Node):

@@ -114,10 +114,12 @@ async def test_spacetime_labels_do_not_overlap(seed):
     ax = plot.spacetime(cluster.timeline)
     ax.figure.canvas.draw()
     assert len(ax.texts) > len(cluster.timeline.peers)
+    boxes = {text: text.get_window_extent() for text in ax.texts}
     for one, other in combinations(ax.texts, 2):
-        assert not one.get_window_extent().overlaps(other.get_window_extent()), (one, other)
+        assert not boxes[one].overlaps(boxes[other]), (one, other)
 
 
+@pytest.mark.further
 @virtual
 async def test_spacetime_labels_requests_and_their_responses_with_the_request_key():
     class Asking(Node):

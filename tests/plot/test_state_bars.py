@@ -49,6 +49,7 @@ def views(count, seconds, status="normal"):
     return run(main)
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_state_bars_match_the_live_nodes_and_equal_states_have_the_same_colour(seed):
     random, seen = Random(seed), []
@@ -77,7 +78,7 @@ def test_state_bars_match_the_live_nodes_and_equal_states_have_the_same_colour(s
         assert one.term != other.term or (one.subject, one.end) != (other.subject, other.start)
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.further
 @pytest.mark.parametrize(
     ("count", "window", "label"),
     [

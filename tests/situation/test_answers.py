@@ -89,6 +89,7 @@ def test_reachability_check_explains_which_raft_rule_makes_the_given_logs_imposs
     assert not answer and why in answer.why and answer.assumptions
 
 
+@pytest.mark.further
 def test_analysis_of_given_logs_considers_terms_and_elections_that_left_no_entries():
     assert Situation(["1 1", "1 1", "2"]).past().why.endswith("here by term 3.")
     assert len(Situation("1 2 8 / 1 4 7 / 1 2 8 / 5 / (empty)").overwrite(1, 1).story) == 2

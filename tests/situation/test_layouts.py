@@ -146,6 +146,7 @@ def test_unambiguous_situation_text_is_parsed_without_a_warning(text):
     assert len(Situation(text).logs) == 3
 
 
+@pytest.mark.slow(ci=11)
 @pytest.mark.parametrize("names", ["a b c d e", "A B C D E", "S1 S2 S3 S4 S5", "n08 n09 n10 n11 n12"])
 @pytest.mark.parametrize("between", [", ", ",", "/", " and ", " & ", " ", "-", "–", "..", " to "])
 def test_log_parser_suggests_one_log_per_peer_for_a_row_that_names_several_peers(names, between):

@@ -118,6 +118,7 @@ def test_log_analysis_methods_refuse_invalid_arguments_with_an_explanation(ask, 
         ask()
 
 
+@pytest.mark.further
 def test_hand_written_raft_state_keeps_its_details_in_repr_pickle_and_plot_and_escapes_peer_names():
     given = Situation({"$x$": [12], "<b>": [12], "c": ""}, term={"c": 3}, leader="$x$", down="c", committed=1)
     assert eval(repr(given)) == pickle.loads(pickle.dumps(given)) == given != Situation(given.logs)

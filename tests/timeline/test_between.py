@@ -58,6 +58,7 @@ def test_dataframes_of_timeline_between_equal_those_of_the_whole_run_cut_to_the_
             assert cut(getattr(part, name)(), 0, inf, columns) == cut(getattr(whole, name)(), start, end, columns)
 
 
+@pytest.mark.further
 def test_timeline_between_includes_events_at_both_ends_of_the_window():
     whole = whole_run("members")
     kill = whole.faults().query("verb == 'kill'")["time"].iloc[0]
@@ -65,6 +66,7 @@ def test_timeline_between_includes_events_at_both_ends_of_the_window():
         assert kill in whole.between(*window).faults().query("verb == 'kill'")["time"].tolist()
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     ("window", "expected"),
     [
@@ -107,6 +109,7 @@ def test_timeline_between_rejects_invalid_arguments_with_a_hint():
         replay(whole.between(4, 9))
 
 
+@pytest.mark.further
 @virtual
 async def test_timeline_between_reads_few_recorded_events_for_a_late_window_of_a_long_run():
     cluster = Cluster(3)

@@ -76,7 +76,7 @@ def seconds_without_majority(timeline):
 
 
 @pytest.mark.further(main=1)
-@pytest.mark.parametrize("seed", seeds(8))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 2)) for seed in seeds(8)])
 def test_outage_explanation_opens_with_each_fault_without_which_the_majority_returns_sooner(seed):
     draw = random.Random(seed)
     stops = {}  # peer -> its fault and its repair
@@ -190,8 +190,9 @@ def test_explanation_of_a_power_cut_opens_with_its_lost_writes_failed_restart_an
     assert [step.start for step in card.steps[:2]] == [10, 22]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("crashes", [2, 4, 9])
-@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 0)) for seed in seeds(2)])
 def test_card_names_a_crash_loop_and_merges_its_steps(seed, crashes):
     followers = []
 
@@ -452,6 +453,7 @@ def test_card_says_that_a_write_without_a_result_was_committed_only_if_it_was(is
     assert f"1 write ended without a result, {ending}" in play(script, has_client=False).explain().to_markdown()
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(3))
 def test_card_of_a_textbook_raft_names_the_isolation_that_raised_the_term(seed):
     async def main():

@@ -66,6 +66,7 @@ def test_handwritten_text_wins_if_it_fits_and_does_not_raise(method: str) -> Non
     assert command_label(seat(3, "Erin")) == "Seat 3 Erin"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(2))
 def test_rivals_get_different_labels_that_fit(seed: int) -> None:
     draw = random.Random(seed)

@@ -17,6 +17,7 @@ async def busy_cluster(seed=7, **options):
     return cluster
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(4))
 @virtual
 async def test_index_is_the_highest_since_the_last_wipe_also_in_excerpts_and_files(seed, tmp_path):
@@ -46,6 +47,7 @@ async def test_index_is_the_highest_since_the_last_wipe_also_in_excerpts_and_fil
             assert time < timeline.start or table.loc[time, name] == index
 
 
+@pytest.mark.further
 @virtual
 async def test_rollback_of_committed_entries_is_still_shown():
     cluster = await busy_cluster(quorum="bonded")
@@ -60,6 +62,7 @@ async def test_rollback_of_committed_entries_is_still_shown():
     assert "resets=False" not in cluster.timeline.committed()._repr_html_()
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("restarts", [False, True])
 @virtual
 async def test_footer_explains_only_what_the_table_contains(restarts):

@@ -81,6 +81,7 @@ def test_html_of_a_protocol_without_terms_leaders_or_logs_does_not_mention_them(
     assert [row[3:] for row in rows if row[1] == "state"] == [["peer", None, None]] * 3 + [["down", None, None]]
 
 
+@pytest.mark.further
 def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: Any) -> None:
     figure, file = Figure(), io.StringIO()
     beats.timeline.plot(ax=figure).set_title("Beats")
@@ -140,6 +141,7 @@ def run_with_attributes(shows: tuple[str, ...] = (), **attributes: Any) -> Timel
     return run(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("attributes", [{}, {"term": 1}, {"role": "backup"}])
 def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
     timeline = run_with_attributes(**attributes)

@@ -52,6 +52,7 @@ def test_events_and_the_feed_report_the_entries_that_the_live_logs_discarded(kin
         assert not any(time == round(event.time, 6) and f"{event.peer}'s log" in text for time, text in feed)
 
 
+@pytest.mark.further
 def test_discarded_entries_appear_in_live_reloaded_rewound_and_exported_pages(monkeypatch):
     def discards(page):
         return {name: peer["discard"]["entries"] for name, peer in page.peers.items() if "discard" in peer}
@@ -107,6 +108,7 @@ def test_discard_marks_are_merged_if_they_are_close_in_time(story, times, texts)
     assert all(re.search("never committed|uncommitted", mark.labels[0]) for mark in marks)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("height", [160, 300])
 @pytest.mark.parametrize("times", [[10.0, 20.0, 30.0, 40.0, 100.0], [50.0, 52.0, 54.0]])
 def test_plot_marker_for_discarded_entries_is_not_red_and_does_not_displace_the_label_of_a_fault(story, times, height):

@@ -21,8 +21,12 @@ NAMES = r"\b([a-e](?:(?:, | and )[a-e]\b)*)"
 
 
 def on_random_runs(test):
-    cases = sorted({*seeds(2 * len(KINDS)), *RARE_CASES})
-    return pytest.mark.further(main=2)(pytest.mark.parametrize("seed", cases)(test))
+    """Runs a test on two runs of each kind. CI omits the second."""
+    cases = [
+        seed if seed < len(KINDS) or seed in RARE_CASES else pytest.param(seed, marks=pytest.mark.slow)
+        for seed in sorted({*seeds(2 * len(KINDS)), *RARE_CASES})
+    ]
+    return pytest.mark.further(main=1)(pytest.mark.parametrize("seed", cases)(test))
 
 
 def peers_in(text):
@@ -170,8 +174,13 @@ def test_explain_gives_the_same_text_for_a_running_cluster_as_for_a_copy_of_its_
     run(main)
 
 
+# The seeds with such a fault. In 147, a cut defeats one of several pre-votes that fail for the same reason.
+DECISIVE_SEEDS = [5, 11, 21, 28, 29, 32, 147]
+
+
 @pytest.mark.slow
-def test_outage_explanations_name_nearly_all_faults_without_which_a_rerun_recovers_much_sooner():
+@pytest.mark.parametrize("cases", [DECISIVE_SEEDS, sorted({*seeds(40), *DECISIVE_SEEDS})], ids=["selected", "all"])
+def test_outage_explanations_name_nearly_all_faults_without_which_a_rerun_recovers_much_sooner(cases):
     words = {"freeze": "frozen|thaw", "kill": "down|killed|restart", "isolate": "isolat", "cut": "cut"}
 
     async def decisive_faults(seed):
@@ -192,7 +201,6 @@ def test_outage_explanations_name_nearly_all_faults_without_which_a_rerun_recove
                     found.append((fault, old_leader, " ".join(timeline.explain(outage).phases.why)))
         return found
 
-    cases = sorted({*seeds(40), 147})  # In 147, a cut defeats one of several pre-votes that fail for the same reason.
     found = [one for seed in cases for one in run(lambda seed=seed: decisive_faults(seed))]
     assert len(found) >= 5
     unnamed = []

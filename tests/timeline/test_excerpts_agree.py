@@ -114,8 +114,10 @@ def assert_headline_agrees(part, whole):
         assert whole.outages().open.any() or whole.outages(clients=True).open.any() or part.end == whole.end
 
 
-@pytest.mark.slow(main=2)
-@pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed not in (0, 6))) for seed in seeds(12)]
+)
 def test_timeline_excerpt_has_the_same_outages_client_waits_and_events_as_the_whole_run(seed, tmp_path):
     whole = generated_run(seed)
     for start, end in windows_of(whole, seed, 3):
@@ -221,6 +223,7 @@ async def test_timeline_excerpt_counts_only_its_own_commits_and_cannot_be_cut_to
     assert nothing.committed(every=1).equals(part.committed(every=1).loc[[7]])
 
 
+@pytest.mark.further
 @virtual
 async def test_cost_of_timeline_between_for_an_early_window_does_not_grow_with_the_run():
     def count_calls(timeline):
@@ -250,6 +253,7 @@ def test_file_schema_validates_every_field_of_an_outage():
     assert set(schema.OUTAGE_FIELDS) == set(Outage._fields)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("key", "value", "problem"),
     [
@@ -274,6 +278,7 @@ async def test_load_rejects_an_excerpt_whose_window_metadata_is_invalid(key, val
         Timeline.load(tmp_path / "part.jsonl.gz")
 
 
+@pytest.mark.further
 @virtual
 async def test_an_excerpt_with_too_many_outages_for_the_header_is_saved_without_them(tmp_path, monkeypatch):
     part, path = (await leader_fails("isolate")).timeline.between(7, 12), tmp_path / "part.jsonl.gz"

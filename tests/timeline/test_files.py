@@ -99,6 +99,7 @@ class Listing(StateMachine):
         return [len(self.taken), [query]]
 
 
+@pytest.mark.further
 def test_commands_and_queries_made_of_nested_containers_survive_saving_and_loading_a_timeline(tmp_path: Path) -> None:
     """Covers commands, queries and results, in logs, in submissions and in the messages that carry them."""
     commands = [
@@ -233,6 +234,7 @@ def test_load_rejects_an_incomplete_header(story: Make, tmp_path: Path) -> None:
         Timeline.load(path)
 
 
+@pytest.mark.further
 def test_load_rejects_a_truncated_file_and_names_the_line(story: Make, tmp_path: Path) -> None:
     path = tmp_path / "run"
     full(story).timeline.save(path)

@@ -66,6 +66,7 @@ def test_faults_dataframe_keeps_its_stall_rows_but_displays_only_their_count_in_
     assert faults.query("verb == 'stall'")._repr_html_().count("<td>stall</td>") == 3
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("method", ["outages", "downtime", "elections", "faults"])
 def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(timeline, method):
     frame = getattr(timeline, method)()
@@ -77,6 +78,7 @@ def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(t
     assert frame._repr_html_() == frame.copy()._repr_html_()
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("method", ["committed", "outages", "downtime", "elections", "faults"])
 def test_dataframe_is_freed_without_the_garbage_collector_and_its_display_outlives_it(timeline, method):
     gc.disable()
@@ -95,6 +97,7 @@ def test_sampled_dataframe_without_a_reset_has_no_footer(timeline):
     assert "groupkit-note" not in timeline.committed(every=1)._repr_html_()
 
 
+@pytest.mark.further
 def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(timeline):
     faults = timeline.faults(stalls=False)
     pd.testing.assert_frame_equal(faults, timeline.faults().query("verb != 'stall'"))
@@ -108,6 +111,7 @@ def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(
     assert run(main) == faults.time.iloc[2]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("method", ["outages", "downtime", "elections"])
 @pytest.mark.parametrize("width", [20, 50, None])
 def test_all_columns_except_why_are_shortened_as_pandas_would(timeline, method, width):

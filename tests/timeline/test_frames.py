@@ -95,6 +95,7 @@ def test_committed_has_one_column_per_peer_and_is_forward_filled(story: Make) ->
     assert set(map(str, frame.dtypes)) == {"int64"}
 
 
+@pytest.mark.further
 def test_plotting_the_committed_dataframe_draws_vertical_steps(run: Make) -> None:
     timeline = run(list("abc"), 10.0).timeline
     frame = timeline.committed()
@@ -182,6 +183,7 @@ def test_votes_agrees_with_elections_and_gives_the_reason_for_a_refusal() -> Non
     assert re.fullmatch(r"its log \(term 0, index 0\) is behind mine \(term 1, index \d\)", refused["why"])
 
 
+@pytest.mark.further
 def test_messages_with_details_adds_a_column_for_each_raft_message_field(story: Make, tmp_path: Path) -> None:
     s = story("ab").at(1.0)
     s.send("a", "b", Append(1, 7, 1, ((1, "x", None),), 6, 1))

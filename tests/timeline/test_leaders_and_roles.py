@@ -154,6 +154,7 @@ def test_plots_show_the_live_role_of_each_member_and_no_role_for_other_peers(kin
         assert {label for label in labels if " " in label} == expected
 
 
+@pytest.mark.further(main=1)
 @RUNS
 def test_election_counts_as_won_only_if_its_candidate_leads_and_a_pre_vote_only_with_votes(kind, seed):
     timeline, ledger, _ = played(kind, seed)

@@ -104,7 +104,7 @@ def test_figure_headline_states_the_number_of_lost_writes_and_their_cause(cause)
     assert lost_counts(texts) == {sum(play.lost)}
 
 
-@pytest.mark.slow(main=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_saved_run_and_excerpts_report_the_same_lost_writes_as_the_whole_run(cause, seed, is_back, tmp_path):
     whole = played(cause, seed, is_back).timeline
@@ -137,6 +137,7 @@ def test_excerpt_of_a_run_with_disk_faults_has_the_same_lag_as_the_whole_run(see
         pd.testing.assert_frame_equal(lag.iloc[1:], whole.loc[lag.index[1:]])
 
 
+@pytest.mark.further
 def test_power_cut_with_unsynced_disks_is_reported_as_lost_writes_and_not_as_lag():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
@@ -160,6 +161,7 @@ def test_power_cut_with_unsynced_disks_is_reported_as_lost_writes_and_not_as_lag
     assert [line[3] for line in whole_run(timeline)["says"] if "writes are lost" in line[3]] != []
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("count", [1, 3])
 def test_reverted_writes_stop_counting_as_lost_if_a_restarted_leader_restores_them(count):
     async def main():
@@ -282,6 +284,7 @@ class AnswersRetries(textbook.Raft):
             super().on_client_request(request, command)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("node", [CommitsInGroups, AnswersRetries])
 def test_requests_that_share_a_log_entry_are_all_reported_as_lost_if_the_entry_is_lost(node):
     async def main():
@@ -376,6 +379,7 @@ class GivesNewTerms(KeepsTheEnd):
         self.log = [(term, command) for command in commands]
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("node", [KeepsTheEnd, GivesNewTerms])
 @pytest.mark.parametrize("commands", ["xxxxxx", "uvwxyz"])
 def test_node_that_compacts_or_rewrites_its_log_is_not_reported_as_losing_writes(node, commands):
@@ -392,7 +396,7 @@ def test_node_that_compacts_or_rewrites_its_log_is_not_reported_as_losing_writes
     assert calls.applied.isna().all(), "what is not known is missing"
 
 
-@pytest.mark.further(main=5)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(12))
 def test_writes_are_lost_if_a_wiped_majority_repeats_their_term_with_equal_commands(seed):
     async def main():

@@ -58,7 +58,7 @@ def note_of(timeline, name):
     return "".join(getattr(caught.value, "__notes__", ()))
 
 
-@pytest.mark.further
+@pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("seed", seeds(8))
 @virtual
 async def test_each_number_can_be_selected_by_its_name_in_the_state_tab(seed, tmp_path):

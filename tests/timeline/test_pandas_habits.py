@@ -68,12 +68,14 @@ def test_every_argument_samples_the_values_at_multiples_of_the_interval(story):
     assert timeline.committed(every=60).index.tolist() == [0.0]
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("every", [0, -1, float("nan"), float("inf"), "1", "-1s", "often", True, 1e-8])
 def test_every_argument_rejects_an_invalid_interval(timeline, every):
     with pytest.raises((TypeError, ValueError), match=f"every.*{every}"):
         timeline.committed(every=every)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("name", ["committed", "log", "status"])
 def test_every_argument_accepts_unambiguous_spellings_of_half_a_second_and_rejects_the_rest(timeline, name):
     frame = getattr(timeline, name)
@@ -97,6 +99,7 @@ def test_duration_passed_for_a_boolean_argument_is_rejected_with_a_hint_to_use_e
             call(length)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("switch", [1, 0, 0.0, None, np.True_, np.array(True), "yes", "1", "", ["a"], []])
 def test_boolean_arguments_of_dataframe_methods_use_the_truth_value_of_other_objects(timeline, switch):
     assert timeline.log(switch, switch).equals(timeline.log(bool(switch), bool(switch)))
@@ -109,6 +112,7 @@ def test_timeline_last_until_and_plot_reject_a_numpy_timedelta_instead_of_readin
             call(np.timedelta64(2, "ns"))
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     "melted",
     [
@@ -143,6 +147,7 @@ def test_peer_level_of_status_has_the_same_categorical_dtype_as_in_other_datafra
     assert set("peer " + lag.reset_index().melt("time")["peer"]) == {f"peer {name}" for name in timeline.peers}
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("name", TIME_AND_PEER)
 def test_every_dataframe_supports_merge_asof_and_resample(timeline, name):
     frame, (time, peer) = getattr(timeline, name)(), TIME_AND_PEER[name]

@@ -113,7 +113,7 @@ def test_diff_finds_a_planted_change_and_reports_its_time(protocol, form, tmp_pa
         assert found.ours != found.theirs
 
 
-@pytest.mark.further(main=3)
+@pytest.mark.further
 @pytest.mark.parametrize("keep", [None, 100], ids=["all messages", "dropped messages"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @virtual

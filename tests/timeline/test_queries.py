@@ -50,7 +50,8 @@ async def seen_by_callers(cluster, random):
     return sorted(seen, key=lambda read: read[2])
 
 
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 30))])
+@pytest.mark.slow(main=1)
+@pytest.mark.parametrize("seed", range(30))
 @virtual
 async def test_queries_lists_each_read_with_the_outcome_and_the_wait_that_its_caller_saw(seed, tmp_path):
     async with Cluster(3, machine=Counter, seed=seed) as cluster:
@@ -105,6 +106,7 @@ async def test_queries_omits_failed_reads_from_the_dropped_beginning_of_a_run():
         assert set(cluster.timeline.queries().origin) == {"a"}
 
 
+@pytest.mark.further
 def test_unanswered_read_has_an_unknown_outcome_in_an_old_file_that_lacks_failed_reads():
     timeline = Timeline.load(DATA / "reads-0.8.0" / "run.jsonl.gz")
     frame = timeline.queries()

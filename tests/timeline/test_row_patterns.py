@@ -314,6 +314,7 @@ def test_all_timeline_analyses_handle_the_recorded_events_of_a_stored_run(name: 
     check_readers(stored(name))
 
 
+@pytest.mark.further
 def test_all_timeline_analyses_handle_the_shorter_violation_record_of_early_file_formats(tmp_path: Path) -> None:
     """Such a row has only the property and the reason. No stored file contains one, so the test creates it."""
     early = live("violation").until(1.0)

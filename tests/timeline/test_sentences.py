@@ -117,6 +117,7 @@ def test_sentence_describes_each_kind_of_recorded_row(row: tuple[Any, ...], text
     assert sentence((1.0, *row)) == text
 
 
+@pytest.mark.further
 def test_every_recorded_reason_has_a_template_with_one_placeholder_per_value() -> None:
     async def main(quorum: str, seed: int) -> Any:
         async with Cluster(5, machine=Counter, quorum=quorum, seed=seed) as cluster:

@@ -13,6 +13,7 @@ from groupkit.sim.entries import SharedComparison, SharedEntries, shared_copy, s
 from tests.seeds import seeds
 
 
+@pytest.mark.further
 def test_log_copies_that_share_entries_in_memory_behave_like_plain_tuples():
     chance, log, shared, copies = random.Random(1), [], (), []
     for term in range(80):
@@ -27,6 +28,7 @@ def test_log_copies_that_share_entries_in_memory_behave_like_plain_tuples():
         assert shared_prefix(shared, abs(low)) == plain[: abs(low)]
 
 
+@pytest.mark.further
 def test_shared_copy_of_a_log_uses_little_memory_for_unchanged_entries():
     log = [(1, number, None) for number in range(10_000)]
     copies = [shared_copy(log, ())]
@@ -39,6 +41,7 @@ def test_shared_copy_of_a_log_uses_little_memory_for_unchanged_entries():
     assert used < 8 * len(log)
 
 
+@pytest.mark.further
 def test_shared_entries_do_not_change_the_digest_of_a_saved_or_pickled_run(tmp_path):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
@@ -58,6 +61,7 @@ def test_shared_entries_do_not_change_the_digest_of_a_saved_or_pickled_run(tmp_p
         assert plain.digest() == timeline.digest() and not plain.diff(timeline)
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(5))
 def test_comparison_that_skips_shared_entries_agrees_with_a_comparison_of_tuples(seed):
     """The logs grow, are truncated and differ now and then. Some pairs are skipped, as if they had been dropped."""

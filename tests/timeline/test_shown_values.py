@@ -54,7 +54,7 @@ def format_of(timeline, folder):
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 0)) for seed in seeds(3)])
 @pytest.mark.parametrize("is_raft", [True, False])
 @virtual
 async def test_values_equal_the_live_objects_under_random_faults(is_raft, seed, tmp_path):
@@ -177,6 +177,7 @@ async def test_fork_keeps_the_machine_as_it_was_passed_unless_the_past_needs_ano
             fork(old, machine=other)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("value", [Decimal("-0.10"), Fraction(-1, 3), {"ann": [Decimal(2)]}, 2**70 + 1, True, "42"])
 @virtual
 async def test_values_keep_their_types_in_a_saved_excerpt(value, tmp_path):
@@ -218,6 +219,7 @@ async def test_problem_with_shows_is_logged_once_and_stops_no_peer(names, member
     assert text in message and timeline.faults().empty
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("largest", "too_large"), [([0] * 100, [0] * 101), ({1: [0] * 99}, {1: [0] * 100}), ("x" * 1000, "x" * 1001)]
 )

@@ -75,6 +75,7 @@ def test_split_brain_plot_has_one_arrow_per_losing_side_and_its_commit_line_drop
         assert f"the log of {split.during.leadership().leader.iloc[-1]} won" in first_line(timeline)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("kind", "seed"), [case for case in CASES if "bonded" not in case.values])
 def test_plot_labels_the_losing_side_of_a_split_brain_as_a_separate_history_and_not_as_lagging(kind, seed):
     split = played(kind, seed)
@@ -86,6 +87,7 @@ def test_plot_labels_the_losing_side_of_a_split_brain_as_a_separate_history_and_
     assert named and named <= {", ".join(sorted(side)) for side in split.losers}
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_surviving_history_is_drawn_solid_and_lost_histories_are_dashed(kind, seed):
     lines = [shape for shape in figure_shapes(played(kind, seed).timeline) if isinstance(shape, Line)]
@@ -105,7 +107,7 @@ console.log(JSON.stringify(times.map((time) => describeCommit(store, time))));
 """
 
 
-@pytest.mark.slow(main=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_commit_tooltip_names_only_peers_that_have_the_entry_during_a_split_brain(seed):
     split = played("two copies", seed)
@@ -126,7 +128,7 @@ async def agrees_with_a_read(cluster, peer):
     return value
 
 
-@pytest.mark.slow(main=4)
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("fault", ["kill", "isolate", "freeze"])
 def test_write_that_a_strong_read_misses_counts_as_lost_even_if_a_copy_remains(fault, seed):
@@ -153,6 +155,7 @@ def test_write_that_a_strong_read_misses_counts_as_lost_even_if_a_copy_remains(f
     run(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("small", "large"), [(3, 0), (2, 4), (4, 2)])
 def test_read_under_bonded_quorum_marks_the_writes_of_a_crashed_side_as_lost(small, large):
     async def main():
@@ -274,8 +277,8 @@ def test_plot_draws_a_loss_of_writes_at_the_end_of_the_losing_branch_if_that_is_
     assert fall.time == bar.end == next(time for time in (branch.end, deposed, lost) if time - lost <= 1)
 
 
-@pytest.mark.slow(main=2)
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 1)) for seed in range(12)])
 def test_deposed_leader_that_commits_gets_its_own_line_even_if_the_other_side_writes_nothing(seed):
     async def main():
         async with Cluster(5, node=NeedsTwoCopies, seed=seed, strict=False) as cluster:
@@ -328,7 +331,7 @@ async def bonded_split(seed, turns):
         return polls, cluster.timeline
 
 
-@pytest.mark.slow(main=3)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("turns", ["ac", "ca", "aca", "cacac"])
 def test_sides_of_a_split_brain_keep_their_own_lines_when_they_overtake_each_other(turns, seed):
@@ -358,6 +361,7 @@ def test_main_commit_line_is_labelled_with_its_peers_if_it_follows_the_losing_si
     assert "history of a, b" in labels(figure_shapes(timeline)) and ">history of a, b<" in still(timeline)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])
 def test_term_is_drawn_as_one_bar_unless_its_interruption_is_long_enough_to_see(seconds, bars):
     async def main():
@@ -388,6 +392,7 @@ console.log(JSON.stringify(circles));
 """
 
 
+@pytest.mark.further
 def test_spacetime_panel_draws_no_restart_circle_for_a_peer_that_leaves_while_it_is_down(story):
     s = story("abc").everybody(1, "a").at(1).state("b", "down", 1).state("c", "down", 1)
     s.at(2).state("b", "follower", 1).at(3).row("leave", "c").at(10)

@@ -127,6 +127,7 @@ def timeline():
     return run(lambda: with_restart(wipe=False))
 
 
+@pytest.mark.further
 def test_status_shows_a_spike_in_lag_after_a_wipe_but_not_after_a_plain_restart(timeline):
     status = timeline.status()
     assert status.loc[8, ("committed", "b")] == 0
@@ -151,6 +152,7 @@ def test_status_dataframe_supports_attribute_access_loc_stack_and_pickle(timelin
     assert status.attrs["seed"] == 7
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["status", "committed", "log"])
 def test_every_argument_accepts_a_duration_with_a_unit(timeline, name):
     frame = getattr(timeline, name)
@@ -195,6 +197,7 @@ def test_status_of_a_custom_protocol_has_only_the_fields_that_its_nodes_provide(
         assert status.lag.loc[3].tolist() == [0, 3]
 
 
+@pytest.mark.further
 def test_status_of_a_trimmed_recording_equals_the_end_of_that_of_the_whole_run(monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
 

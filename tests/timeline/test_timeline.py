@@ -42,6 +42,7 @@ def eventful_run(seed: int, quorum: str = "members") -> Timeline:
     return groupkit.run(main, seed=seed)  # type: ignore[no-any-return]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_simulated_run_has_the_same_digest_and_dataframes_after_save_and_load(tmp_path: Path, quorum: str) -> None:
     before = eventful_run(3, quorum)
@@ -85,6 +86,7 @@ def test_dataframes_of_a_simulated_run_agree_with_each_other() -> None:
     assert timeline.events()["text"].str.len().min() > 3
 
 
+@pytest.mark.further
 def test_importing_the_timeline_does_not_import_pandas_numpy_matplotlib_or_asyncio() -> None:
     code = (
         "import sys, groupkit.timeline.timeline, groupkit.timeline.sentences, groupkit.timeline.analysis.spans, "

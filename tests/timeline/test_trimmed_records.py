@@ -67,6 +67,7 @@ def test_trimming_a_recording_preserves_the_remaining_cuts_of_a_partly_healed_pa
     assert sorted(after.cut) == [("a", "d"), ("b", "c"), ("c", "b"), ("d", "a"), ("d", "b")]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("share", [0.2, 0.4, 0.55, 0.7, 0.9])
 def test_dataframes_of_a_trimmed_recording_agree_with_those_of_the_whole_run(run: Make, share: float) -> None:
     s = run(list("abcde"), 20.0)

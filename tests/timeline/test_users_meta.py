@@ -17,7 +17,7 @@ def parts_of(run):
     return [run, run.until(5), run.between(0, 5), run.between(4.5, 7), run.last(3), run.last(3.5).between(5, 6)]
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.slow(ci=4)
 @pytest.mark.parametrize("value", VALUES)
 @pytest.mark.parametrize("key", ["window", "restated"])
 @virtual

@@ -31,18 +31,18 @@ def read_by_plots(timeline: Timeline) -> dict[str, Any]:
     return {"led": rounded(led), **{n: rounded(history.bands(k, end)) for n, k in (("down", DOWN), ("failed", FAILED))}}
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_fault_storm(quorum: str) -> None:
-    for seed in range(5):
-        cluster = storm(seed, quorum=quorum, seconds=10, shrink=False).cluster
-        assert cluster is not None
-        expected, end = read_by_plots(cluster.timeline), cluster.timeline.end
-        assert read_by_a_page(Page(whole_run(cluster.timeline)), end) == expected
-        assert read_by_a_page(Page(FrameWriter(cluster, says=True, messages=False).full(cluster)), end) == expected
+def test_exported_page_dashboard_and_plots_show_the_same_intervals_for_a_fault_storm(quorum: str, seed: int) -> None:
+    cluster = storm(seed, quorum=quorum, seconds=10, shrink=False).cluster
+    assert cluster is not None
+    expected, end = read_by_plots(cluster.timeline), cluster.timeline.end
+    assert read_by_a_page(Page(whole_run(cluster.timeline)), end) == expected
+    assert read_by_a_page(Page(FrameWriter(cluster, says=True, messages=False).full(cluster)), end) == expected
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_incrementally_updated_dashboard_shows_the_same_intervals_as_the_plots(quorum: str) -> None:
     async def main() -> None:

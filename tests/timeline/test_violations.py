@@ -39,6 +39,7 @@ def two_leaders(**options: Any) -> Cluster:
     return cluster
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("rule", WATCHED)
 def test_violation_lists_a_few_events_of_the_peers_involved_in_time_order(rule: str) -> None:
     async def main() -> None:

@@ -42,6 +42,7 @@ def selected(guess):
     return marked
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("multiple", [False, True])
 @pytest.mark.parametrize("seed", seeds(12))
 def test_result_marks_the_choice_after_random_clicks_and_reruns(seed, multiple, reveal):
@@ -64,6 +65,7 @@ def test_result_marks_the_choice_after_random_clicks_and_reruns(seed, multiple, 
     assert {button.disabled for copy in copies for button in buttons(copy).values()} == {bool(chosen)}
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("seed", seeds(12))
 def test_student_can_choose_none_and_a_question_without_a_tick_is_unanswered(seed, reveal):
     rng, none = random.Random(seed), "none of the choices"
@@ -95,6 +97,7 @@ def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):
     assert selected(Predict("Who?", PEERS, WHY)) == set()
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", seeds(6))
 def test_only_a_display_in_a_later_cell_clears_a_revealed_choice(seed, reveal, monkeypatch):
     shell = SimpleNamespace(execution_count=0)
@@ -120,6 +123,7 @@ def test_only_a_display_in_a_later_cell_clears_a_revealed_choice(seed, reveal, m
         assert (selected(guess), buttons(guess)["a"].disabled) == (chosen, state != "open")
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("result", ["a", "b", "not a choice"])
 @pytest.mark.parametrize("measured", ["weak 0, <strong> 10", 0, "a: 1\nb: 2"])
 def test_measurement_is_shown_as_text_whatever_the_result(result, measured, reveal):
@@ -149,6 +153,7 @@ def test_question_keeps_its_lines_without_the_indentation_of_the_source(reveal):
     assert repr(guess).startswith("Predict: Who?\na: 1  2\nb: 1\nChoose")
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     "choices, result, shown",
     [
@@ -184,6 +189,7 @@ def test_result_without_an_explanation_is_marked_but_claims_no_cause(reveal):
     assert reveal(guess, "c") == f"✗ You chose “b”; the result was “c”.\nWho?\n{predict.NOT_EXPLAINED}"
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize("multiple", [False, True])
 @pytest.mark.parametrize("result", [20, 20.0, "20", np.int64(20), np.float64(20)])
 def test_number_matches_its_choice_whatever_its_type(result, multiple, reveal):
@@ -210,6 +216,7 @@ def test_html_is_shown_as_text_and_only_the_teachers_texts_have_markup(reveal):
     assert f"the result was “{odd}”" in reveal(guess, odd)
 
 
+@pytest.mark.further(main=5)
 @pytest.mark.parametrize(
     "arguments, error, message",
     [

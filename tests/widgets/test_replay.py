@@ -46,6 +46,7 @@ def test_replay_styles_apply_only_to_groupkit_widgets_and_their_output_area():
     assert outside == [".cell-output-ipywidget-background:has(.gk):not(:has(.widget-container))"]
 
 
+@pytest.mark.further
 def test_replay_of_a_loaded_timeline_has_the_same_data_as_that_of_the_original(tmp_path):
     timeline = record_run()
     timeline.save(tmp_path / "run.jsonl")
@@ -78,6 +79,7 @@ def test_replay_output_includes_a_static_image_and_a_text_summary():
     assert lines[-1] == "(a replay: it moves only in a running notebook)"
 
 
+@pytest.mark.further
 def test_replay_text_summary_lists_only_12_of_15_leaderships():
     data, _ = Replay(record_run(3, leaderships=15))._repr_mimebundle_()
     lines = data["text/plain"].splitlines()

@@ -121,6 +121,7 @@ def test_static_image_shows_a_click_and_its_consequences_without_another_cell(sh
     asyncio.run(main())
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seconds_per_image", [0, 0.05, 0.5])
 def test_images_are_redrawn_equally_often_and_take_under_five_percent_of_the_time(
     shell, monkeypatch, seconds_per_image
@@ -163,6 +164,7 @@ def rewind(widget, time):
         widget._receive({"do": "look", "time": time})
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("kind", [Dashboard, TimelinePlot])
 def test_rewind_is_drawn_only_once_the_user_has_stayed_there_or_a_cell_ends(shell, monkeypatch, kind):
     monkeypatch.setattr(timeline_plot, "SETTLED", 0)
@@ -302,6 +304,7 @@ def test_widget_in_colab_publishes_no_separate_output_for_its_static_image(shell
     assert not shell.outputs
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("kind", [Dashboard, TimelinePlot])
 def test_static_image_is_redrawn_after_a_cell_only_if_it_may_have_changed(shell, kind):
     async def main(loop):

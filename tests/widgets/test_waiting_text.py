@@ -15,6 +15,7 @@ console.log(JSON.stringify([false, true].map((long) => kernels.map((kernel) => w
 """
 
 
+@pytest.mark.further
 @pytest.mark.skipif(shutil.which("node") is None, reason="it needs Node.js")
 def test_waiting_text_does_not_call_the_kernel_unresponsive_if_the_front_end_hides_its_status():
     printed = subprocess.check_output(["node", "--input-type=module", "-e", SCRIPT, REVIVE.as_uri()], timeout=60)

@@ -11,6 +11,7 @@ from groupkit import Cluster
 from tests.helpers import virtual
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("rate", [0.5, 1, 2])
 @pytest.mark.parametrize("drifting", ["abc", "bc"])
 @virtual
@@ -28,6 +29,7 @@ async def test_outage_of_a_silent_leader_starts_between_its_last_message_and_the
     assert last_sent <= cluster.timeline.outages()["start"][0] <= 10.02  # the last message arrives within 20 ms
 
 
+@pytest.mark.slow(main=4)
 @pytest.mark.parametrize("seed", range(16))
 @virtual
 async def test_outage_of_a_silent_leader_starts_at_the_fault_even_if_clock_rates_change_then(seed):

@@ -66,6 +66,7 @@ def timers_at(rows: list[Any], moments: list[Moment]) -> list[Moment]:
     return found
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_recorded_election_timers_equal_those_of_the_live_view(quorum: str) -> None:
     async def main() -> tuple[list[Moment], Recorder]:

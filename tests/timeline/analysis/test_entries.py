@@ -36,7 +36,7 @@ def discards(timeline):
     return [(time, peer, [(one.at, int(one.term)) for one in entries]) for (time, _, peer, *_), entries in found]
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_entries_matches_the_live_logs(kind, seed):
     timeline, live = played(kind, seed)

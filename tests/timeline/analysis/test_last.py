@@ -17,7 +17,7 @@ def intervals_after(frame, start, *names):
     return sorted(map(str, later.assign(start=later["start"].clip(lower=start))[[*names, "start", "end"]].to_numpy()))
 
 
-@pytest.mark.slow(main=3)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", [0, 1])
 @pytest.mark.parametrize("duration", [3.3, 12.1, 21.7])
 def test_dataframes_of_timeline_last_equal_the_end_of_those_of_the_whole_run(seed, duration, tmp_path):
@@ -79,6 +79,7 @@ def test_replay_rejects_a_timeline_excerpt_that_lacks_the_beginning_of_the_run()
         replay(whole.last(5))
 
 
+@pytest.mark.further
 def test_timeline_last_reads_only_a_fraction_of_the_recorded_events_of_a_long_run():
     async def main():
         async with Cluster(3, machine=Counter) as cluster:

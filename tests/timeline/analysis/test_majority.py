@@ -28,8 +28,8 @@ async def test_event_text_of_a_fault_says_if_it_lost_or_regained_the_majority(tm
         ]
 
 
-@pytest.mark.further(main=4)
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 3)) for seed in range(12)])
 @virtual
 async def test_recorded_majority_changes_agree_with_the_live_cluster(seed: int) -> None:
     chance = random.Random(seed)

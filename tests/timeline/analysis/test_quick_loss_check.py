@@ -70,7 +70,7 @@ def disturb(cluster, random):
             cluster.unsynced_disk(name, 1)
 
 
-@pytest.mark.slow(main=12)
+@pytest.mark.slow(main=5)
 @pytest.mark.parametrize("seed", range(30))
 @pytest.mark.parametrize("setting", SETTINGS)
 @virtual
@@ -89,6 +89,7 @@ async def test_quick_check_for_lost_writes_misses_no_loss_that_the_full_search_f
     compare_with_search(cluster.timeline.meta, cluster.timeline.recorder.rows)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("is_back", [False, True])
 @pytest.mark.parametrize("cause", [cause for cause in CAUSES if not cause.startswith(("node", "random"))])
 @virtual

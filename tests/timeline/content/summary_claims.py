@@ -2,6 +2,7 @@
 
 import math
 import re
+from functools import lru_cache
 from statistics import fmean
 
 from groupkit.timeline.analysis.timers import election_time
@@ -26,6 +27,15 @@ def names_in(text):
     return set(re.findall(r"\b[a-f]\b", text))
 
 
+@lru_cache(maxsize=1)
+def problems_of(ledger):
+    """Returns the outages, the unsuccessful writes and the unsuccessful reads of a finished run."""
+    timeline = ledger.timeline
+    calls = timeline.commands().query("outcome not in ('committed', 'answered', 'pending')")
+    reads = timeline.queries().query("outcome not in ('answered', 'pending')")
+    return timeline.outages(), calls, reads
+
+
 class Reader:
     """Checks the texts that describe a window. ``read`` removes each claim that it verifies, and nothing may remain."""
 
@@ -34,20 +44,19 @@ class Reader:
         self.election, self.rows_from = election_time(timeline.meta), timeline.start
         self.known_from = 0 if "window" in timeline.meta else timeline.start  # of outages and waits
         first_election, *outages = ledger.outages()
+        recorded, calls, reads = problems_of(ledger)
         if not is_exact:  # Polling cannot detect lost or late messages.
-            frame = ledger.timeline.outages().query("reason != 'start'")
+            frame = recorded[recorded.reason != "start"]
             frame = frame[(frame.reason != "transfer") | (frame.duration >= self.election / 2)]
             outages = [(row.start, math.inf if row.open else row.end) for row in frame.itertuples()]
         self.first_served = first_election[1]
-        if "start" in ledger.timeline.outages().reason.tolist():
+        if "start" in recorded.reason.tolist():
             outages.insert(0, first_election)
         self.outages = self.reaching(outages)
         self.over = [(first, last) for first, last in self.outages if last < math.inf]
         self.waits = self.reaching(ledger.waits())
-        calls = ledger.timeline.commands().query("outcome not in ('committed', 'answered', 'pending')")
         outcomes = calls.outcome[(calls.submitted + calls.waited).between(start, end)]
         self.unknown = sum(outcomes == "unknown")
-        reads = ledger.timeline.queries().query("outcome not in ('answered', 'pending')")
         self.failed = len(outcomes) - self.unknown + sum((reads.submitted + reads.waited).between(start, end))
 
     def reaching(self, periods):

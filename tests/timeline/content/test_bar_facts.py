@@ -32,6 +32,7 @@ async def story(seed):
     return cluster.timeline, leader, lossy
 
 
+@pytest.mark.slow(main=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_fault_bar_fields_describe_partial_healing_link_settings_and_earlier_starts(seed):
     timeline, _, lossy = asyncio.run(story(seed))

@@ -13,6 +13,7 @@ from groupkit.timeline.content.headline.last_line import ending_text
 from tests.seeds import seeds
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", seeds(4))
 def test_headline_does_not_count_observers_among_the_voters_that_are_up(seed):
     async def main():

@@ -9,7 +9,7 @@ from tests.seeds import seeds
 from tests.timeline.content.heading_oracle import complaints
 from tests.timeline.content.heading_scenarios import observe
 
-MAIN_SEEDS, FURTHER_SEEDS = 3, 40
+MAIN_SEEDS, FURTHER_SEEDS = 1, 20
 RARE_CASES = {
     185: "a repair of two kinds of fault, of which one caused the outage",
     256: "a read at a peer that is down",

@@ -28,7 +28,7 @@ def health_line(cluster):
     return health.level, health.head, "".join(health.rests[:1])
 
 
-@pytest.mark.slow(ci=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_health_line_is_red_during_outages_and_green_only_without_faults(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)  # so that a new page lacks the rows of the faults
@@ -60,6 +60,7 @@ def test_health_line_is_red_during_outages_and_green_only_without_faults(seed, m
     assert level == "well" and any(level == "hurt" for level, _, _ in seen.values())
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("size", [2, 3, 4, 5])
 def test_health_line_warns_exactly_when_one_more_failure_would_stop_the_group(size):
     async def main():
@@ -79,6 +80,7 @@ def test_health_line_warns_exactly_when_one_more_failure_would_stop_the_group(si
     assert run(main, seed=size)[:2] == ("stopped", "No majority")
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     "fault, words",
     [
@@ -143,6 +145,7 @@ def test_partition_has_the_same_sides_in_all_texts_and_no_line_break_within_a_si
     assert band["why"].replace("\N{NO-BREAK SPACE}", "_").endswith(" split into b_e_f_| a_c_d while b was down")
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize(
     "fault",
     [
@@ -219,6 +222,7 @@ def test_health_line_is_red_for_two_leaders_of_one_term_even_if_one_has_no_major
     run(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_dashboard_that_lacks_the_oldest_events_knows_the_cluster_health_at_its_earliest_time(seed, monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 30)
@@ -332,6 +336,7 @@ def test_health_line_states_how_many_voters_are_needed_if_there_is_no_majority(s
     run(main, seed=size)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("method", ["transfer_leadership", "remove_voter"])
 @pytest.mark.parametrize("goes_wrong", [False, True])
 def test_health_line_turns_red_during_a_leadership_transfer_only_if_it_fails(method, goes_wrong):

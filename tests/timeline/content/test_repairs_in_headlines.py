@@ -13,6 +13,7 @@ from tests.seeds import seeds
 FAULTS = [("kill", "restart", "restarted"), ("freeze", "thaw", "thawed")]
 
 
+@pytest.mark.slow(main=3)
 @pytest.mark.parametrize("seed", seeds(16))
 @virtual
 async def test_headline_never_suggests_that_a_minority_elected_a_leader(seed):

@@ -75,6 +75,7 @@ def test_outage_card_matches_timeline_explain_and_each_step_can_be_shown_and_rep
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("host", ["dashboard", "plot"])
 def test_clicking_an_outage_opens_one_explanation_whose_steps_rewind_both_the_plot_and_the_dashboard(host):
     async def main(_):
@@ -93,6 +94,7 @@ def test_clicking_an_outage_opens_one_explanation_whose_steps_rewind_both_the_pl
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_explanation_card_of_a_stuck_client_matches_timeline_explain_and_does_not_rewind_the_plot():
     async def main(_):
         cluster = await failover()
@@ -121,6 +123,7 @@ def test_explanation_card_of_a_stuck_client_matches_timeline_explain_and_does_no
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_outage_explanation_opened_while_a_cell_blocks_the_kernel_stays_open_until_the_next_cell(shell):
     async def main(_):
         _, plot, tab = await linked()
@@ -141,6 +144,7 @@ def test_outage_explanation_opened_while_a_cell_blocks_the_kernel_stays_open_unt
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_peer_diagram_is_hidden_until_the_events_of_an_old_outage_have_loaded(monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 5)
 
@@ -157,6 +161,7 @@ def test_peer_diagram_is_hidden_until_the_events_of_an_old_outage_have_loaded(mo
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_explanation_of_an_ongoing_outage_is_updated_until_it_can_no_longer_change():
     async def main(_):
         cluster, killed = await without_majority()
@@ -177,6 +182,7 @@ def test_explanation_of_an_ongoing_outage_is_updated_until_it_can_no_longer_chan
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_outage_replay_stops_during_a_long_step_of_the_explanation_and_can_continue_with_the_next_step():
     async def main(_):
         cluster, killed = await without_majority()
@@ -197,6 +203,7 @@ def test_outage_replay_stops_during_a_long_step_of_the_explanation_and_can_conti
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_outage_explanation_returns_to_its_step_when_its_replay_is_stopped_and_closes_on_forking():
     async def main(_):
         tab = Tab(dashboard=Dashboard(await failover()))
@@ -223,6 +230,7 @@ def test_outage_explanation_suggests_a_rerun_if_the_cluster_no_longer_exists():
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("obstacle", [Cluster.close, lambda cluster: cluster.drop(lambda message: False)])
 def test_outage_explanation_offers_no_replay_if_the_run_cannot_be_forked(obstacle):
     async def main(_):
@@ -236,7 +244,7 @@ def test_outage_explanation_offers_no_replay_if_the_run_cannot_be_forked(obstacl
     in_wall_time(main)
 
 
-@pytest.mark.slow(main=2)
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(6))
 def test_plot_shows_the_time_of_an_open_card_only_until_its_trait_is_assigned_or_a_cell_runs(shell, seed):
     async def main(_):
@@ -258,6 +266,7 @@ def test_plot_shows_the_time_of_an_open_card_only_until_its_trait_is_assigned_or
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_plot_keeps_the_time_of_a_card_that_was_opened_while_a_cell_blocked_the_kernel(shell):
     async def main(_):
         cluster = await failover()

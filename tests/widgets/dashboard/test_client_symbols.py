@@ -58,6 +58,7 @@ def test_client_symbol_shows_the_peer_and_waiting_time_of_pending_requests(seed,
     run(main, seed=seed)
 
 
+@pytest.mark.further
 def test_client_symbol_stops_showing_failure_after_a_success_and_disappears_with_the_client():
     async def main():
         cluster = Cluster(5, machine=Counter)

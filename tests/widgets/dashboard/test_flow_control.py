@@ -44,7 +44,7 @@ class Kernel:
         return len(self.frames) > before
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("front_end, ticks", [("jupyter", 40), ("old kernel", 4), ("marimo", 4)])
 def test_page_that_acknowledges_nothing_gets_eight_updates_and_then_only_occasional_ones(monkeypatch, front_end, ticks):
     if front_end != "marimo":
@@ -63,6 +63,7 @@ def test_page_that_acknowledges_nothing_gets_eight_updates_and_then_only_occasio
     run(main, seed=1)
 
 
+@pytest.mark.further
 def test_every_update_is_sent_without_acknowledgements_during_a_nested_wait(monkeypatch):
     monkeypatch.setattr(pages, "MAX_UNREAD_UPDATES", 12)
 
@@ -76,6 +77,7 @@ def test_every_update_is_sent_without_acknowledgements_during_a_nested_wait(monk
     run(main, seed=1)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("other, sent", [("show", 12), ("hide", 9)])
 def test_fastest_visible_page_sets_the_update_rate(monkeypatch, other, sent):
     async def main():
@@ -115,7 +117,7 @@ def test_slow_page_receives_the_final_update_when_the_cluster_closes(monkeypatch
     run(main, seed=1)
 
 
-@pytest.mark.further
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_slow_page_reaches_the_same_state_as_a_new_page_from_fewer_updates(monkeypatch, seed):
     async def main():

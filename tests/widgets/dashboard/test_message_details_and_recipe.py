@@ -66,6 +66,7 @@ class Mine(StateMachine):
         pass
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     "options",
     [

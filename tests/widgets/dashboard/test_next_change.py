@@ -178,6 +178,7 @@ def test_next_change_button_pauses_at_custom_role_changes_and_then_says_that_the
     asyncio.run(main())
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("pace", [1000.0, math.inf])
 def test_next_change_button_stops_on_an_idle_cluster_but_waits_for_a_scheduled_fault(pace):
     async def main():

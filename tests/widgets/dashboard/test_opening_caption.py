@@ -25,6 +25,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize("text", FAULTS)
 def test_opening_caption_of_a_replay_includes_every_simultaneous_fault(text):
     async def main(_):
@@ -58,6 +59,7 @@ def test_outage_replay_starts_with_the_fault_that_the_outage_explanation_gives_a
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_outage_replay_starts_with_the_loss_of_the_majority_if_the_fault_that_caused_it_is_old():
     async def main(_):
         cluster = await paused_cluster(seconds=5, size=3)

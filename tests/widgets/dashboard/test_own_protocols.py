@@ -168,6 +168,7 @@ def test_dashboard_offers_writes_for_a_counter_but_not_for_a_custom_commit_proto
     run(main)
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_timer_arcs_of_textbook_raft_predict_the_next_candidate(seed):
     async def main():

@@ -71,7 +71,7 @@ async def test_dashboard_event_list_merges_only_consecutive_identical_events_int
     assert shown == [[time, count] for _, time, count in done]
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.further
 @pytest.mark.parametrize("first, second", SIMILAR_VALUES, ids=range(len(SIMILAR_VALUES)))
 @virtual
 async def test_ring_and_state_tab_show_a_value_as_shared_only_if_it_is_equal_on_all_peers(first, second):
@@ -188,6 +188,7 @@ async def test_resetting_a_link_from_its_menu_restores_the_settings_of_the_other
     assert cluster.view()["wires"] == before
 
 
+@pytest.mark.further
 @virtual
 async def test_second_rewind_shows_the_messages_that_were_sent_after_the_first_rewind():
     cluster = Cluster(5, seed=1, latency=0.2)

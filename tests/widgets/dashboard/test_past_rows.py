@@ -111,6 +111,7 @@ def test_page_shows_link_settings_after_the_rows_that_recorded_them_are_dropped(
     run(main, seed=4)
 
 
+@pytest.mark.further
 def test_rewind_data_and_full_dashboard_updates_contain_the_timers_that_were_running_at_the_time(monkeypatch):
     monkeypatch.setattr(past, "ROWS_BEFORE", 20)
 

@@ -26,6 +26,7 @@ console.log(JSON.stringify(chosen));
 """
 
 
+@pytest.mark.further
 def test_dragging_in_a_plot_selects_the_same_window_in_both_directions():
     command = [node().args[0], "--input-type=module", "-e", DRAGS.replace("$JS", JS.as_uri())]
     assert json.loads(subprocess.check_output(command)) == [[4, 12], [4, 12]]
@@ -42,6 +43,7 @@ def test_resetting_a_plot_returns_to_the_whole_run_and_the_present():
     asyncio.run(main())
 
 
+@pytest.mark.further
 def test_plot_heading_adds_up_the_outages_in_the_window():
     async def main():
         cluster = await busy_cluster(5, size=3)

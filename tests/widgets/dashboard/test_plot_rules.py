@@ -74,6 +74,7 @@ def box_of(shape):
     return pytest.approx((min(xs), min(ys), max(xs), max(ys)), abs=0.1)
 
 
+@pytest.mark.further
 def test_narrow_plot_states_each_fact_once_and_gives_the_curve_100_pixels():
     chart = chart_of(two_faults()[0])
     texts = texts_of(chart["shapes"])
@@ -85,6 +86,7 @@ def test_narrow_plot_states_each_fact_once_and_gives_the_curve_100_pixels():
     assert max(heights) - min(heights) >= 100
 
 
+@pytest.mark.further
 def test_zoom_adds_the_words_that_now_fit_and_drops_their_legend_entries():
     chart = chart_of(two_faults()[0], 13, 22, width=900)
     assert row_labels(chart) == {
@@ -103,12 +105,14 @@ def test_leader_and_follower_are_cut_off_for_exactly_as_long_as_the_partition_la
     assert [(bar[0][0], bar[1][0]) for bar in bars] == [(round(time.pixel(SPLIT)), round(time.pixel(HEAL)))] * 2
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("width", "is_in_legend"), [(490, False), (330, True)])
 def test_partition_gets_no_lane_but_a_legend_entry_if_no_row_has_space_to_name_it(width, is_in_legend):
     chart = chart_of(two_faults()[0], width=width)
     assert "Other faults" not in texts_of(chart["shapes"]) and ("cut off" in legend_of(chart)) == is_in_legend
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("height", [50, 250, 350])
 def test_low_plot_grows_to_keep_100_pixels_for_the_curve(height):
     chart = chart_of(two_faults()[0], height=height)
@@ -116,6 +120,7 @@ def test_low_plot_grows_to_keep_100_pixels_for_the_curve(height):
     assert chart["bottom"] - (title["y"] - 4) >= 100 and chart["height"] >= height
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("show", ["both", "leadership"])
 @virtual
 async def test_plot_names_the_violated_property_next_to_a_lost_write(show):
@@ -139,6 +144,7 @@ def test_period_of_the_heading_is_marked():
     assert (tint[0][0], tint[1][0]) == (281, 488)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("since", "has_lane"), [(HEAL, True), (HEAL + 1, False)])
 def test_entries_discarded_before_the_latest_experiment_get_no_lane(since, has_lane):
     chart = chart_of(two_faults()[0], focus={"low": since, "high": END})
@@ -160,7 +166,8 @@ async def test_lane_of_a_stuck_client_also_shows_the_wait_that_the_ring_reports_
     assert sign["fails"] and f"{sign['waited']:.1f} s" in texts_of(page.commit_plot)
 
 
-@pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 1)) for seed in seeds(4)])
 def test_static_image_has_the_row_labels_of_the_live_plot(seed, monkeypatch):
     monkeypatch.setattr(static_roles, "text_width", lambda text, size: 0.6 * size * len(text))
     draw = random.Random(seed)

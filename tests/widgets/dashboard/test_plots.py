@@ -17,7 +17,7 @@ from groupkit.timeline.content.headline import summary_of
 from groupkit.timeline.content.role_rows import role_texts, rows_of
 from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
-from groupkit_widgets.dashboard import past, static_image
+from groupkit_widgets.dashboard import past, static_image, updates
 from tests.page import Page
 from tests.widgets.dashboard.plot_shapes import (
     Restless,
@@ -66,6 +66,7 @@ def check_roles(roles, view, voters, frozen):
             assert (role["kind"], role["leader"]) == ("follows" if peer["leader"] in near else "waits", peer["leader"])
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))])
 def test_leadership_rows_agree_with_the_live_cluster_and_the_static_image(seed):
     draw = random.Random(seed)
@@ -103,6 +104,7 @@ def test_leadership_rows_agree_with_the_live_cluster_and_the_static_image(seed):
     run(main, seed=seed)
 
 
+@pytest.mark.further
 def test_peers_with_the_same_role_history_share_a_leadership_row():
     async def main():
         async with Cluster(14) as cluster:
@@ -155,6 +157,7 @@ def test_commit_plot_labels_a_lagging_peer_with_its_lag_before_and_after_it_catc
     run(main, seed=2)
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_commit_plot_says_once_that_the_client_is_stuck_if_nothing_is_committed_after_an_outage_ends(seed):
     async def main():
@@ -224,7 +227,7 @@ def test_both_plots_label_a_discarded_entry_when_zoomed_in(overview):
     run(main, seed=1)
 
 
-@pytest.mark.further
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_each_fault_is_labelled_and_keeps_its_lane_while_the_commit_plot_scrolls(seed):
     draw = random.Random(seed)
@@ -368,6 +371,7 @@ def test_leadership_plot_labels_only_the_winner_as_timing_out(seed):
     run(main, seed=seed)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("check_quorum", [False, True])
 def test_commit_plot_has_an_old_leader_row_only_if_the_isolated_leader_does_not_step_down(check_quorum):
     async def main():
@@ -382,6 +386,7 @@ def test_commit_plot_has_an_old_leader_row_only_if_the_isolated_leader_does_not_
     run(main, seed=7)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("is_split", [False, True])
 def test_outage_label_reports_a_term_without_a_winner_only_after_a_split_vote(is_split):
     async def main():
@@ -440,11 +445,15 @@ def test_leadership_plot_shows_the_custom_roles_of_a_node_and_limits_the_size_of
 
 
 @pytest.mark.slow
-def test_each_plot_says_so_if_it_omits_the_start_of_the_run():
+def test_each_plot_says_so_if_it_omits_the_start_of_the_run(monkeypatch):
+    monkeypatch.setattr(updates, "ROWS_AT_START", 600)
+    monkeypatch.setattr(updates, "MAX_OVERVIEW_CHANGES", 80)
+    monkeypatch.setattr(static_image, "MAX_CHANGES", 80)
+
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             cluster.random_faults(1)
-            for seconds, is_cut in (55, False), (1900, True):
+            for seconds, is_cut in (55, False), (250, True):
                 await cluster.clock.advance(seconds)
                 now, first = cluster.clock.now, page_of(cluster).first
                 page = page_of(cluster, first, chart=[first, now, 600, 200])

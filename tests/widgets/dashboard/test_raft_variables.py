@@ -55,7 +55,7 @@ def repair():
     return Cluster(Situation(["1 1 3 3", "1 1 2", "1 1 3 3"], leader="a", term=4), latency=0.005)
 
 
-@pytest.mark.further
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(3))
 @virtual
 async def test_peer_menus_agree_with_the_nodes_of_the_textbook_raft_under_random_faults(seed):
@@ -85,6 +85,7 @@ async def test_peer_menus_agree_with_the_nodes_of_the_textbook_raft_under_random
     assert leaders_seen > 10
 
 
+@pytest.mark.further
 @virtual
 async def test_peer_menu_of_the_built_in_raft_shows_its_vote_and_the_indexes_of_a_lagging_follower():
     cluster = Cluster(3, machine=Counter, seed=7)
@@ -143,7 +144,7 @@ async def test_peer_menu_shows_only_recorded_raft_variables_when_the_dashboard_i
 
 @pytest.mark.further
 @pytest.mark.parametrize("disk", ["healthy", "wiped", "unsynced", "without votes"])
-@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 0)) for seed in seeds(2)])
 @virtual
 async def test_menus_show_the_vote_in_memory_or_on_the_disk_of_a_dead_peer_both_live_and_rewound(seed, disk):
     cluster = Cluster(5, machine=Counter, seed=seed, rules=Rules(votes_persisted=disk != "without votes"))

@@ -122,6 +122,7 @@ def random_value(rng, depth=0):
     return {random_value(rng, 3): item for item in items} if kind is dict else kind(items)
 
 
+@pytest.mark.slow(main=1)
 @pytest.mark.parametrize("seed", seeds(2))
 def test_both_python_literals_and_suggestions_parse_to_the_original_value(seed):
     rng = random.Random(seed)
@@ -203,6 +204,7 @@ async def test_declared_commands_have_a_form_before_the_first_write():
     assert viewer.lines[0] == ("Clear at c", "done", "2 (index 2)")
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize(
     ("example", "texts", "expected"),
     [
@@ -406,6 +408,7 @@ async def test_keep_writing_repeats_the_ten_latest_commands_in_their_order():
     assert viewer.seen[15:27] == [*range(5, 15), 5, 6]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("forks", [False, True])
 @virtual
 async def test_copied_cell_rebinds_no_name_of_the_notebook(forks, monkeypatch):

@@ -128,6 +128,7 @@ async def test_event_list_merges_commits_with_exact_counts_names_only_a_shared_c
     assert parts[0][0][0].startswith("+1 is committed") and parts[1][0][0] == "commands are committed"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("quorum, split_at", [("members", 4), ("bonded", 0)])
 @virtual
 async def test_rewound_state_machine_values_are_correct_in_the_reported_interval_after_logs_diverge(

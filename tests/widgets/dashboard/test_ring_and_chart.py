@@ -178,6 +178,7 @@ def test_ring_fills_its_card_and_keeps_names_readable_for_up_to_25_peers(width, 
         assert len(points) < 4 or 2 * (ring["rx"] + radius) > 0.65 * width
 
 
+@pytest.mark.further
 def test_ring_moves_as_few_peers_as_possible_to_group_the_sides_of_a_partition():
     names = list("abcdef")
     splits = [[list(side), sorted(set(names) - set(side))] for size in (1, 2, 3) for side in combinations(names, size)]

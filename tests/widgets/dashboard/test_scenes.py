@@ -109,7 +109,7 @@ STORIES = {
 }
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("name", STORIES)
 def test_slow_motion_shows_the_expected_captions_in_order_for_faults_and_log_repairs(name):
     options, act, story = STORIES[name]
@@ -140,6 +140,7 @@ def test_slow_motion_immediately_reports_that_an_isolated_leader_stepped_down(se
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_log_repair_captions_ignore_messages_that_a_restarted_peer_drops_before_it_reconnects():
     async def main(_):
         audience = Audience(3, seed=883)
@@ -195,6 +196,7 @@ def test_slow_motion_shows_a_notice_instead_of_a_log_repair_if_a_peer_restarts_w
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_log_repair_after_an_election_is_narrated_although_a_write_is_stuck():
     async def act(cluster):
         cluster.cut("d", "a")
@@ -210,6 +212,7 @@ def test_log_repair_after_an_election_is_narrated_although_a_write_is_stuck():
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_caption_after_an_election_says_that_the_stuck_write_is_not_committed():
     async def main(_):
         sentences = await to_the_end(await audience_of(stuck_write))
@@ -220,7 +223,7 @@ def test_slow_motion_caption_after_an_election_says_that_the_stuck_write_is_not_
     in_wall_time(main)
 
 
-@pytest.mark.slow(main=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 def test_slow_motion_uses_one_peer_as_the_example_when_the_logs_of_five_peers_are_repaired(seed):
     async def main(_):
@@ -369,6 +372,7 @@ def test_log_repair_captions_agree_on_the_number_of_entries_sent_if_a_write_arri
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_page_shows_peer_names_commands_and_the_failed_write_of_a_repair_scene():
     async def main(_):
         audience = await audience_of(heal)

@@ -252,6 +252,7 @@ def test_slow_motion_shows_the_expected_captions_in_order_for_reads_writes_and_g
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_shows_both_the_end_of_a_repair_and_the_late_result_of_a_read():
     async def main(_):
         audience = await audience_of(heal_after_read, TWO_LEADERS)
@@ -262,6 +263,7 @@ def test_slow_motion_shows_both_the_end_of_a_repair_and_the_late_result_of_a_rea
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_strong_read_labels_the_leader_with_confirmations_and_the_follower_with_the_result():
     async def main(_):
         cluster, labels = (await audience_of(reading("a"))).cluster, []
@@ -342,6 +344,7 @@ def test_slow_motion_makes_no_extra_query_to_a_user_defined_state_machine():
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_slows_only_the_first_read_of_a_cell_and_no_reads_of_a_background_client(monkeypatch):
     shell = SimpleNamespace(execution_count=1)
     monkeypatch.setattr(director, "jupyter_shell", lambda: shell)
@@ -365,6 +368,7 @@ def test_slow_motion_slows_only_the_first_read_of_a_cell_and_no_reads_of_a_backg
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_final_caption_of_a_log_repair_stops_quoting_the_counter_value_once_the_counter_changes():
     async def main(_):
         audience = await audience_of(restart)
@@ -463,6 +467,7 @@ def test_slow_motion_says_that_a_strong_read_among_four_voters_needs_three_confi
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_caption_of_a_failed_leadership_transfer_says_that_the_leader_gave_up():
     async def act(cluster):
         cluster.freeze("b")
@@ -475,6 +480,7 @@ def test_slow_motion_caption_of_a_failed_leadership_transfer_says_that_the_leade
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_slow_motion_reports_a_joint_consensus_change_as_committed_only_after_its_second_entry():
     async def main(_):
         sentences, _ = await (await audience_of(changing("change_voters", remove=["a", "b"]))).watch(36)

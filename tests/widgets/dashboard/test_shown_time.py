@@ -158,6 +158,7 @@ def test_plot_marks_the_time_to_which_the_dashboard_is_rewound_after_a_click_in_
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_reloaded_page_shows_the_present_of_a_fork():
     async def main(_):
         cluster, leaders = await two_failovers()
@@ -171,6 +172,7 @@ def test_reloaded_page_shows_the_present_of_a_fork():
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_assigning_the_window_of_a_plot_keeps_the_zoom_of_the_dashboard(shell):
     async def main(_):
         cluster, _ = await two_failovers()

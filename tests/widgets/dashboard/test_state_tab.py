@@ -43,6 +43,7 @@ async def scan(cluster, name, depot):
     return cluster.clock.now - 0.1
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("size", [3, 9])
 @virtual
 async def test_lagging_peer_shows_the_field_that_differs(size):
@@ -63,6 +64,7 @@ async def test_lagging_peer_shows_the_field_that_differs(size):
     ]
 
 
+@pytest.mark.further
 @virtual
 async def test_past_has_the_displayed_states_and_otherwise_only_shows():
     for machine in (Parcels, CountedParcels):

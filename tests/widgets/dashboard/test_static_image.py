@@ -23,6 +23,7 @@ def drawn(cluster, parts=ALL):
     return ElementTree.fromstring(svg), svg
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("count", [1, 2, 5, 25, pytest.param(100, marks=pytest.mark.slow)])
 def test_static_image_is_well_formed_before_an_election_and_after_faults_for_each_cluster_size(count):
     async def main():

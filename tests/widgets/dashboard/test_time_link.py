@@ -16,6 +16,7 @@ from tests.widgets.dashboard.linked_failover import shell as shell
 from tests.widgets.dashboard.linked_tab import Tab
 
 
+@pytest.mark.further
 def test_rewinding_a_plot_links_its_time_to_the_dashboard_in_both_directions():
     async def main(_):
         cluster = await failover()
@@ -40,6 +41,7 @@ def test_rewinding_a_plot_links_its_time_to_the_dashboard_in_both_directions():
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_rewinding_a_linked_plot_and_dashboard_does_not_move_other_plots_other_clusters_or_forks():
     async def main(_):
         cluster, other = await failover(), await failover()
@@ -59,6 +61,7 @@ def test_rewinding_a_linked_plot_and_dashboard_does_not_move_other_plots_other_c
     in_wall_time(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("assigned", [None, 3])
 def test_plot_returns_to_the_present_with_the_dashboard_after_a_fork_unless_python_has_set_its_time(assigned):
     async def main(_):
@@ -94,6 +97,7 @@ def test_dashboard_stops_sharing_the_time_of_a_plot_after_a_new_cell_but_not_aft
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("moved", "hidden"), [("plot", "dashboard"), ("dashboard", "plot")])
 def test_linked_widget_that_was_out_of_view_catches_up_with_the_selected_time(moved, hidden):
     async def main(_):
@@ -158,6 +162,7 @@ def test_rewound_dashboard_does_not_report_a_fault_as_new_if_it_happened_before_
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("ending", "times"),
     [("scene", [9, 9]), ("cell", [9, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
@@ -196,6 +201,7 @@ def test_dashboard_replay_moves_the_plot_cursor_but_not_its_trait_and_ends_at_th
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_watch_button_can_be_cancelled_reports_if_nothing_happened_and_is_hidden_after_a_message_filter():
     async def main(_):
         cluster, _, tab = await linked()
@@ -220,6 +226,7 @@ def test_watch_button_can_be_cancelled_reports_if_nothing_happened_and_is_hidden
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_initial_window_button_restores_the_exact_window_passed_to_timeline_plot():
     async def main(_):
         cluster = await failover()

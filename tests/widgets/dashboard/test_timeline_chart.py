@@ -74,6 +74,7 @@ def check_layout(chart, width):
         assert "text" not in shape or left_of(shape) < width
 
 
+@pytest.mark.further
 def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_labels():
     page = drawn(failover(), 13, 28)
     chart = page.combined
@@ -91,6 +92,7 @@ def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_lab
     assert texts_of(chart["shapes"]).count("20 s") == 1
 
 
+@pytest.mark.further
 def test_timeline_chart_draws_each_outage_as_one_band_across_the_rows_and_the_curve():
     page = drawn(failover())
     chart = page.combined

@@ -21,7 +21,8 @@ def send_update(plot, cluster, pages):
     settle(pages)
 
 
-@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed > 1)) for seed in seeds(3)])
 def test_timeline_plot_and_its_pages_agree_on_window_and_time_however_their_messages_interleave(seed):
     async def main():
         draw, plot = random.Random(seed), TimelinePlot(await busy_cluster(10, size=3))

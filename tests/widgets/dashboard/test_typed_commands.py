@@ -169,6 +169,7 @@ class Commands:
         return self.record(4, True)[0] if self.draw.random() < 0.6 else self.value(3, True)[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(2))
 def test_suggestion_gives_the_same_command_and_an_edit_changes_only_one_value(seed):
     for case in range(60):

@@ -48,6 +48,7 @@ def last_outage(cluster):
     return cluster.timeline.outages().iloc[-1]
 
 
+@pytest.mark.further
 def test_latest_view_shows_a_short_run_in_full_and_stays_on_the_failover_of_a_long_run():
     async def main(_):
         cluster = await failover_at(20, until=59)
@@ -199,6 +200,7 @@ def test_chart_defaults_to_the_whole_run_during_random_faults_unless_the_user_ch
     in_wall_time(main)
 
 
+@pytest.mark.further
 def test_plot_opens_on_the_latest_activity_only_without_a_window_and_switching_views_sets_no_window():
     async def main(_):
         cluster = await failover_at(20, until=70)
@@ -397,6 +399,7 @@ def test_age_of_an_outage_is_counted_from_its_start_even_if_its_incident_began_e
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("widget", [TimelinePlot, Dashboard])
 def test_chosen_curve_survives_a_reload(widget):
     async def main(_):

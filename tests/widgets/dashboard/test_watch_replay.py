@@ -117,6 +117,7 @@ def test_next_button_visits_every_caption_of_a_replay_in_order_and_stays_paused(
     in_wall_time(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("first_bad_term", [1, 2, 99], ids=["before the replay", "during it", "never"])
 def test_a_replay_shows_the_recorded_violations_without_calling_invariants(first_bad_term):
     calls = []
@@ -203,6 +204,7 @@ def test_slow_motion_replay_captions_a_follower_crash_and_stops_before_the_next_
     in_wall_time(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("in_fork", [False, True])
 @pytest.mark.parametrize("slow", [False, True])
 def test_replay_does_not_change_the_cluster_its_fork_slow_motion_or_the_static_image(in_fork, slow):
@@ -238,6 +240,7 @@ def test_replay_does_not_change_the_cluster_its_fork_slow_motion_or_the_static_i
     in_wall_time(main)
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("what", ["page", "widget", "cluster"])
 def test_replay_ends_when_the_page_widget_or_cluster_is_closed(what):
     async def main(_):

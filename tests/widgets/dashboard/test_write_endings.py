@@ -106,7 +106,7 @@ CASES = {
 }
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("case", CASES)
 def test_slow_motion_captions_of_a_write_end_with_the_outcome_of_its_entry_and_the_clients_result(case):
     story, error, value = CASES[case]

@@ -151,6 +151,7 @@ def test_solved_stepper_puzzle_ignores_later_moves_and_omits_the_fewest_moves_if
     assert solved(page_of(stepper)) == "Solved in 6 moves."
 
 
+@pytest.mark.further
 def test_stepper_does_not_report_a_loaded_counterexample_or_an_exception_as_a_solved_puzzle():
     given, failing = Stepper(explore(**TWICE, progress=False)), Stepper(**BROKEN[6])
     given.redo(99)
@@ -159,6 +160,7 @@ def test_stepper_does_not_report_a_loaded_counterexample_or_an_exception_as_a_so
         assert stepper.violation and solved(page_of(stepper)) == ""
 
 
+@pytest.mark.further
 def test_stepper_search_for_a_reachable_violation_checks_few_states_per_request_and_terminates(monkeypatch):
     checked = []
 
@@ -205,6 +207,7 @@ def test_stepper_of_an_overwrite_scenario_starts_after_the_initial_lost_heartbea
     exec(stepper.as_cell(), {})
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("first, folded", [(1, 0), (4, 0), (10, 6), (500, 496)])
 def test_stepper_folds_the_common_prefix_of_long_logs(first, folded):
     view = page_of(Stepper(Situation(["1 2", "1 3", "1"], first=first)))("open")
@@ -224,6 +227,7 @@ def test_stepper_shows_node_attributes_that_are_stored_in_slots():
     assert stepper.nodes["a"].seen == 7
 
 
+@pytest.mark.further
 def test_static_image_of_a_stepper_contains_the_full_text_of_the_steps_and_the_violation():
     stepper = Stepper(**TWICE, requests={"a": "<b> & " * 5})
     stepper.take("a client")
