@@ -18,11 +18,12 @@
 // - The curve: curve.js, commit_line.js, index_axis.js, lags.js, lag_lines.js, kept_entries.js and label_placement.js.
 //   For a number from `shows`, value_curve.js and value_lines.js replace it.
 // - The rows of the peers: peer_rows.js, row_spells.js, role_bars.js, row_names.js and short_names.js.
-// - Around the body: outage_bands.js, heading_mark.js, legend_layout.js, lanes.js and the *_lanes.js modules.
+// - Around the body: outage_bands.js, heading_mark.js, legend_layout.js, lanes.js, client_lanes.js, fault_lanes.js and
+//   leader_lanes.js.
 // - The summary of a run with too many faults to label: crowded_runs.js, summary.js and the summary_*.js modules.
 // - The panels, which put a chart on the page and handle gestures: panel.js, widget_panels.js and timeline_panel.js.
-//   They use view_bar.js, curve_selector.js, window_moves.js, exact_commits.js, period_heading.js and the *_words.js
-//   modules.
+//   They use view_bar.js, curve_selector.js, window_moves.js, exact_commits.js, period_heading.js, period_words.js and
+//   window_words.js.
 
 import { layOutKey } from "./legend_layout.js";
 import { laneShapes } from "./lanes.js";
