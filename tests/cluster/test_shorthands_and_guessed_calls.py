@@ -44,7 +44,6 @@ async def test_a_shorthand_call_gives_the_same_run_as_its_long_form(tried: str) 
     assert digests[0] == digests[1]
 
 
-@pytest.mark.further(main=6)
 @pytest.mark.parametrize(
     ("tried", "error", "named"),
     [

@@ -151,7 +151,6 @@ def test_fault_storm_finds_a_bug_that_needs_a_fault_in_the_first_milliseconds() 
     assert storm(found.plan.seed, seconds=10, **given)
 
 
-@pytest.mark.further
 def test_extra_short_run_of_a_fault_storm_does_not_fail_slow_protocols_or_stateful_invariants() -> None:
     class Slow(Forgets):
         def on_client_request(self, request: Any, value: Any) -> None:

@@ -90,7 +90,6 @@ async def test_error_for_a_guessed_attribute_or_argument_suggests_the_right_call
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.further
 @virtual
 async def test_a_typo_in_any_name_suggests_the_correct_name():
     cluster, _ = await led()

@@ -201,7 +201,6 @@ class Coin(Node):
         self.side = self.random.choice(["heads", "tails"])
 
 
-@pytest.mark.further
 def test_a_new_seed_changes_only_random_draws_after_the_fork_point():
     recording = run(lambda: finished(Cluster(1, node=Coin), 3))
 
@@ -395,7 +394,7 @@ async def test_every_fork_is_compared_with_its_recording_up_to_the_fork_point_an
     assert compared == pytest.approx([20] * 3 + [10] * 3) and not any(ref() for ref in forgotten)
 
 
-@pytest.mark.further
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("release", ["2d80049", "0.4.0"])
 @virtual
 async def test_runs_of_earlier_releases_can_be_forked(release):

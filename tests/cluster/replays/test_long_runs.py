@@ -80,7 +80,6 @@ def test_history_of_a_trimmed_recording_warns_and_its_linearizability_is_undecid
         bool(check.linearizable(history, check.CounterModel))
 
 
-@pytest.mark.further
 def test_linearizability_check_has_no_false_alarm_if_the_recording_is_trimmed_during_an_outage():
     cluster = Cluster(3, machine=Counter, seed=1, invariants=[check.Linearizable(check.CounterModel)])
     cluster.recorder.keep_rows = 40

@@ -26,7 +26,6 @@ def reported():
     return found
 
 
-@pytest.mark.further
 @virtual
 async def test_fork_reports_violations_before_the_fork_point_only_if_its_changed_rules_caused_them():
     broken = 0
