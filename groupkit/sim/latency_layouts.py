@@ -16,7 +16,9 @@ def layout_advice(frame: Any, peers: Sequence[str], places: Collection[str]) -> 
         return _numbers_advice(without_empty_lines(frame), peers)
     for names in (places, peers):
         has_header = sum(matching_name(label, names) is not None for label in frame.columns) > 1
-        if len(names) > 1 and not has_header and (advice := _title_advice(frame, names) or _links_advice(frame, names)):
+        if len(names) < 2 or has_header:
+            continue
+        if advice := _title_advice(frame, names) or _links_advice(frame, names):
             return advice
     return ""
 
@@ -85,9 +87,8 @@ def _spellings(cells: Sequence[Any], names: Collection[str]) -> dict[str, Any]:
 
 def _holds_names(cells: Sequence[Any], names: Collection[str]) -> bool:
     """Whether a column lists peers or places. Sites may be numbered, but their numbers have no fractions."""
-    return bool(_spellings(cells, names)) and not any(
-        _is_latency(cell) and whole_number(cell) is None for cell in cells
-    )
+    has_fractions = any(_is_latency(cell) and whole_number(cell) is None for cell in cells)
+    return bool(_spellings(cells, names)) and not has_fractions
 
 
 def _is_latency(cell: Any) -> bool:

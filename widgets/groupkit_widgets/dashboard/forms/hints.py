@@ -120,7 +120,9 @@ def brackets_of(kind: Any) -> str:
 def fixed_length(kind: Any) -> int | None:
     """Returns the length of a tuple such as ``tuple[str, int]``, or None if ``kind`` allows any length."""
     hints = get_args(kind)
-    return len(hints) if get_origin(kind) is tuple and hints and hints[-1] is not ... else None
+    if get_origin(kind) is not tuple or not hints:
+        return None
+    return None if hints[-1] is ... else len(hints)
 
 
 def item_hints(kind: Any, count: int) -> tuple[Any, ...]:
@@ -173,7 +175,8 @@ def union_of(kinds: abc.Iterable[Any]) -> Any:
     """
     distinct = tuple(dict.fromkeys(kinds))
     others = set(distinct) - {NoneType}
-    return Any if not others or (str in others and len(others) > 1) else distinct
+    is_mixed_with_text = str in others and len(others) > 1
+    return Any if not others or is_mixed_with_text else distinct
 
 
 def classes_in(values: abc.Iterable[Any]) -> list[type]:
