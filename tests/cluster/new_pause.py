@@ -165,6 +165,18 @@ def test_gc_pause_has_the_same_outages_cards_and_headings_as_a_freeze(story):
     assert in_old_words(new) == in_old_words(old)
 
 
+def test_gc_pause_and_a_freeze_of_different_voters_keep_their_own_words():
+    steps = [(2, "freeze", "a"), (0, "pause", "b"), (0, "isolate", "b")]
+    why = " ".join(timeline_of(steps, NEW).downtime().why)
+    assert "a was frozen" in why and "b was halted" in why and "b was frozen" not in why
+
+
+def test_gc_pause_and_freezes_that_alternate_are_not_one_procedure():
+    turns = [("freeze", "thaw", "b"), ("gc_pause", "end_gc", "c"), ("freeze", "thaw", "a")]
+    steps = [(1, verb, peer) for *verbs, peer in turns for verb in verbs]
+    assert "in turn" not in repr(headline_of(timeline_of(steps, NEW), 0.5))
+
+
 @pytest.mark.parametrize("story", ["leader", "killed while paused", "late heartbeats"])
 def test_gc_pause_has_the_same_static_images_as_a_freeze(story):
     old, new = map(labels_of, timelines_of(story))
