@@ -6,7 +6,6 @@ SVG in the same output, whose size and colours are read from its source.
 
 import base64
 import io
-import os
 import random
 import re
 import sys
@@ -34,14 +33,9 @@ await cluster.clock.advance(3)
 """
 COUNT_DRAWINGS = """
 import resvg_py
-from unittest.mock import Mock
-draw = resvg_py.svg_to_bytes = Mock(wraps=resvg_py.svg_to_bytes)
-"""
-CLEAN_UP = """
-for value in list(globals().values()):
-    if isinstance(value, Cluster):
-        await value.close()
-%reset -f
+
+drawings, draw = [], resvg_py.svg_to_bytes
+resvg_py.svg_to_bytes = lambda *arguments, **options: drawings.append(1) or draw(*arguments, **options)
 """
 WIDGETS = [
     *[f"{name}(cluster)" for name in ("Dashboard", "TimelinePlot", "Topology", "CommitPlot", "Leadership", "Logs")],
@@ -52,23 +46,14 @@ WIDGETS = [
 ]
 
 
-@pytest.fixture(scope="module")
-def runner(tmp_path_factory):
-    client = NotebookClient(
-        new_notebook(), timeout=300, startup_timeout=300, iopub_timeout=300, shutdown_kernel="immediate"
-    )
-    client.reset_execution_trackers()
-    with client.setup_kernel(env={**os.environ, "IPYTHONDIR": str(tmp_path_factory.mktemp("kernel"))}):
-        yield client
-
-
 @pytest.fixture
-def client(runner):
-    """A batch runner with an empty notebook. The tests share its kernel, which is cleaned up as Quarto does it."""
-    runner.nb = new_notebook()
-    runner.reset_execution_trackers()
-    yield runner
-    run(runner, CLEAN_UP, store_history=False)
+def client(tmp_path, monkeypatch):
+    """A batch runner with a kernel and an empty notebook."""
+    monkeypatch.setenv("IPYTHONDIR", str(tmp_path))
+    client = NotebookClient(new_notebook(), timeout=300, startup_timeout=300, iopub_timeout=300)
+    client.reset_execution_trackers()
+    with client.setup_kernel():
+        yield client
 
 
 def run(client, code, **options):
@@ -130,7 +115,7 @@ def test_text_says_how_to_install_resvg_if_it_is_missing(monkeypatch):
 def test_each_widget_has_an_up_to_date_png_that_is_redrawn_only_after_a_change(client):
     run(client, SETUP + COUNT_DRAWINGS)
     cells = [run(client, widget) for widget in WIDGETS]
-    assert run(client, "draw.call_count").outputs[0].data["text/plain"] == str(len(WIDGETS))
+    assert run(client, "len(drawings)").outputs[0].data["text/plain"] == str(len(WIDGETS))
 
     before = image_output(cells[0])["image/png"]
     run(client, "%%capture\ncluster.kill('a')")  # The magic runs a nested cell, which is not stored in the history.
