@@ -1,15 +1,18 @@
 """Tests that the rows recorded at restarts share their log entries, and behave like plain tuples for every reader."""
 
+import copy
 import operator
 import pickle
 import random
 import tracemalloc
+from functools import cache
 
 import pytest
 
 import groupkit
-from groupkit import Cluster, Counter, Timeline
+from groupkit import Cluster, Counter, Timeline, replay
 from groupkit.sim.entries import SharedComparison, SharedEntries, shared_copy, shared_prefix
+from groupkit.timeline.compare import difference, plainly_equal
 from tests.seeds import seeds
 
 
@@ -83,3 +86,58 @@ def test_comparison_that_skips_shared_entries_agrees_with_a_comparison_of_tuples
     expected = [tuple(ours) == tuple(theirs) for ours, theirs in compared]
     assert [are_same(ours, theirs) for ours, theirs in compared] == expected
     assert set(expected) == {True, False}
+
+    are_same = SharedComparison(operator.eq)
+    assert [are_same(theirs, ours) for ours, theirs in compared] == expected
+
+
+@cache
+def run_with_restarts_and_its_replay():
+    """Returns the two recorders. The last two restarts record logs that share entries."""
+
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1) as cluster:
+            for count in (300, 5, 5):
+                await cluster["b"].group.execute_many([Counter.Increment(1)] * count)
+                await cluster.when().converged()
+                cluster.kill("a")
+                cluster.restart("a")
+        async with replay(cluster.timeline) as again:
+            return cluster.recorder, again.recorder
+
+    return groupkit.run(main)
+
+
+def with_other_command(entries, position, command):
+    changed = list(entries)
+    term, _, identity = changed[position]
+    changed[position] = (term, command, identity)
+    return shared_copy(changed, entries)
+
+
+def test_quick_comparison_of_a_fork_accepts_an_identical_run_with_shared_entries():
+    ours, theirs = run_with_restarts_and_its_replay()
+    assert plainly_equal(ours, theirs, ours.now())
+
+
+RESTART_CHANGES = {  # the position of a field in a "log" row, and a function that changes it
+    "last index": (6, lambda index: index + 1),
+    "new entry": (4, lambda entries: with_other_command(entries, -1, Counter.Increment(2))),
+    "shared entry": (4, lambda entries: with_other_command(entries, 280, Counter.Increment(2))),
+    "missing entry": (4, lambda entries: shared_prefix(entries, len(entries) - 1)),
+    "plain tuple": (4, lambda entries: entries[:-1]),
+}
+
+
+@pytest.mark.parametrize("change", RESTART_CHANGES)
+def test_both_comparisons_of_runs_find_a_change_in_the_log_of_the_last_restart(change):
+    original, again = run_with_restarts_and_its_replay()
+    planted, (field, changed) = copy.copy(original), RESTART_CHANGES[change]
+    last = max(position for position, row in enumerate(original.rows) if SharedEntries in map(type, row))
+    row = list(original.rows[last])
+    row[field] = changed(row[field])
+    planted.rows = [*original.rows[:last], tuple(row), *original.rows[last + 1 :]]
+
+    for ours, theirs in (planted, again), (again, planted):
+        assert not plainly_equal(ours, theirs, original.now())
+        assert difference(ours, theirs).time == row[0]
