@@ -141,3 +141,13 @@ def test_both_comparisons_of_runs_find_a_change_in_the_log_of_the_last_restart(c
     for ours, theirs in (planted, again), (again, planted):
         assert not plainly_equal(ours, theirs, original.now())
         assert difference(ours, theirs).time == row[0]
+
+
+def test_quick_comparison_of_a_fork_finds_a_missing_last_message_or_another_commit_index_in_either_run():
+    original, again = run_with_restarts_and_its_replay()
+    shorter, behind = copy.copy(original), copy.copy(original)
+    shorter.sent = original.sent[:-1]
+    behind.rows = [(*row[:3], 0) if row[1] == "committed" else row for row in original.rows]
+    for planted in shorter, behind:
+        assert not plainly_equal(planted, again, original.now())
+        assert not plainly_equal(again, planted, original.now())
