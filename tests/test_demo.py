@@ -41,7 +41,7 @@ def run_as_command(folder, *words, hash_seed="0", encoding="utf-8", **more):
     return subprocess.run(command, capture_output=True, cwd=folder, env={**plain, **settings}, timeout=600)
 
 
-@pytest.mark.further(main=2)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(12))
 def test_command_line_demo_has_three_successive_leaders_and_the_same_final_counter_for_every_seed(seed):
     text, timeline, moments = play_demo(seed)
@@ -54,6 +54,7 @@ def test_command_line_demo_has_three_successive_leaders_and_the_same_final_count
     assert not timeline.events()["kind"].isin(["violation", "stall"]).any()
 
 
+@pytest.mark.further
 def test_demo_mentions_a_split_vote_exactly_if_a_term_had_no_leader():
     for seed in range(200):
         text, timeline, _ = play_demo(seed)

@@ -54,6 +54,7 @@ def test_simulated_downtime_after_a_leader_crash_is_close_to_figure_16():
     assert list(both["ratio"]) == ["median", "p99", "largest"]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(("shorter", "drift"), [(0, 0.0), (2, 0.0), (2, 0.3), (3, 0.0)])
 def test_leader_crash_experiment_synchronises_heartbeats_and_leaves_the_requested_number_of_short_logs(shorter, drift):
     """As in section 9.3 of the Raft paper, the last heartbeats are simultaneous and the logs differ in length."""
@@ -80,6 +81,7 @@ def test_downtime_in_the_crash_scenario_exceeds_half_the_minimum_election_timeou
     assert (runs["elections"] >= 1).all()
 
 
+@pytest.mark.further
 def test_crash_scenario_elects_no_leader_with_fixed_latency_and_equal_timeouts():
     run = quiet(papers.crash, {"low": [0.150], "high": [0.150], "latency": [0.0075]}, 1)
     assert run["downtime"].tolist() == [papers.LIMIT]
@@ -127,7 +129,7 @@ def test_partition_scenario_refuses_an_unknown_shape_and_lists_the_valid_ones():
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("shape", papers.SHAPES)
 def test_availability_and_recovery_time_of_the_partition_experiment_match_its_timeline(shape, quorum):

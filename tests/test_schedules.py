@@ -47,7 +47,7 @@ def test_counterexample_scenario_causes_the_expected_failure_when_its_raft_rule_
     run(main)
 
 
-@pytest.mark.further(main=36)
+@pytest.mark.further(main=19)
 @pytest.mark.parametrize("rule", schedules.ALL)
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_counterexample_scenario_causes_no_failure_when_its_raft_rule_is_on(rule: str, seed: int) -> None:

@@ -13,6 +13,8 @@ import pytest
 from groupkit.codegen import import_paths
 from groupkit.codegen.import_paths import path_lines
 
+pytestmark = pytest.mark.further
+
 
 class Lazy(ModuleType):
     def __getattribute__(self, name):

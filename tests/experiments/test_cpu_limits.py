@@ -12,6 +12,8 @@ from groupkit.experiments import cpu_limits, processes
 from groupkit.experiments.storm import command as storm_command
 from tests.seeds import seeds
 
+pytestmark = pytest.mark.further
+
 
 @pytest.fixture(autouse=True)
 def host(tmp_path, monkeypatch):

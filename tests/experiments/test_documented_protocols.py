@@ -46,6 +46,7 @@ def number(random):
     return random.randrange(1000)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("place", ["17_paxos", "protocols.md"])
 @virtual
 async def test_concurrent_requests_to_one_paxos_peer_return_the_same_value(place):

@@ -4,6 +4,7 @@ Every pair of some small values is compared. The expected results come from Pyth
 """
 
 from itertools import product
+from types import SimpleNamespace
 
 from groupkit.history.values import alike, alike_token, exact, same, token
 
@@ -19,13 +20,28 @@ def tuples_to_lists(value):
     return list(map(tuples_to_lists, value)) if isinstance(value, list | tuple) else value
 
 
+def forms_of(value):
+    """Returns the value with everything that is derived from it, which would be slow to compute for each pair."""
+    as_lists = tuples_to_lists(value)
+    return SimpleNamespace(
+        value=value,
+        text=repr(value),
+        as_lists=as_lists,
+        text_as_lists=repr(as_lists),
+        token=token(value),
+        exact=exact(value),
+        alike_token=alike_token(token(value)),
+    )
+
+
 def test_value_comparisons_of_the_history_checker_agree_with_python_equality_and_repr():
-    for left, right in product(VALUES, [eval(repr(value)) for value in VALUES]):
-        equal = repr(left) == repr(right)
-        assert same(left, right) == (token(left) == token(right)) == (exact(left) == exact(right)) == equal
-        assert alike(left, right, False) == (repr(tuples_to_lists(left)) == repr(tuples_to_lists(right)))
-        is_alike = tuples_to_lists(left) == tuples_to_lists(right)
-        assert alike(left, right, True) == (alike_token(token(left)) == alike_token(token(right))) == is_alike
+    copies = [eval(repr(value)) for value in VALUES]
+    for left, right in product(map(forms_of, VALUES), map(forms_of, copies)):
+        equal = left.text == right.text
+        assert same(left.value, right.value) == (left.token == right.token) == (left.exact == right.exact) == equal
+        assert alike(left.value, right.value, False) == (left.text_as_lists == right.text_as_lists)
+        is_alike = left.as_lists == right.as_lists
+        assert alike(left.value, right.value, True) == (left.alike_token == right.alike_token) == is_alike
 
 
 def test_history_checker_compares_objects_without_an_eq_method_by_identity():

@@ -315,6 +315,7 @@ def test_explore_reports_an_exception_in_on_start_without_any_steps():
     assert (result.why, result.steps) == ("a has stopped: Wrong.on_start raised LookupError: no map", [])
 
 
+@pytest.mark.further
 def test_limit_on_handlers_per_instant_does_not_apply_to_a_whole_search(monkeypatch):
     monkeypatch.setattr(loop_guard, "MAX_HANDLERS", 50)
     assert explore(Paxos, invariants=[agreement], requests=PROPOSALS, progress=False)
@@ -529,7 +530,7 @@ def walk(model, seed, limits, steps=40):
     return actions, list(space.locals(state).values())
 
 
-@pytest.mark.further(main=3)
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_random_search_path_gives_the_same_state_in_a_live_raft_cluster(seed):
     rules = Rules() if seed % 2 else Rules().without("pre_vote", "check_quorum")

@@ -8,6 +8,8 @@ import pytest
 from groupkit import Node, explore
 from tests.helpers import unwrapped
 
+pytestmark = pytest.mark.further
+
 
 class Seller(Node):
     def __init__(self, ledger, writes=True):

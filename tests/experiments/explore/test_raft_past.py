@@ -285,6 +285,7 @@ def violation_after(first, second, checks=RAFT_SAFETY, peers=None, order="ab"):
     return play.violation.partition(" ")[0]
 
 
+@pytest.mark.further(main=4)
 @pytest.mark.parametrize(
     ("first", "second", "broken"),
     [

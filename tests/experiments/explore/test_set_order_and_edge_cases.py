@@ -12,6 +12,8 @@ import pytest
 from groupkit import ExploreWarning, Node, Stepping, explore
 from tests.helpers import unwrapped
 
+pytestmark = pytest.mark.further
+
 search = partial(explore, progress=False)
 
 

@@ -11,6 +11,8 @@ import pytest
 
 from groupkit import Cluster, Node, Stepping, explore, run
 
+pytestmark = pytest.mark.further
+
 
 class Asks(Node):
     done = False

@@ -22,9 +22,13 @@ class Ends(Node):
         vars(self).update(value)
 
 
+def is_running(nodes):
+    return not any(one.has_ended for one in nodes)
+
+
 def lines_of(node, actions, peers=1):
     end = (0.99, "request", "a", {"has_ended": True})
-    return event_lines(node, lambda nodes: not any(one.has_ended for one in nodes), [*actions, end], peers)
+    return event_lines(node, is_running, [*actions, end], peers)
 
 
 class Logs(Ends):
@@ -32,6 +36,7 @@ class Logs(Ends):
         self.log = []
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("seed", seeds(8))
 def test_report_names_the_entries_that_were_replaced_or_removed(seed):
     random = Random(seed)
@@ -90,6 +95,7 @@ def test_report_lists_what_a_restart_has_lost(values, faults, expected):
     assert lines[lines.index("0.300 a restarted") + 1] == expected
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(4))
 def test_heartbeats_are_counted_separately_before_and_after_an_unusual_message(seed):
     random, handled = Random(seed), [Counter()]

@@ -19,6 +19,8 @@ from groupkit.experiments.storm.twins.texts import EQUAL_SNAPSHOTS
 from tests.experiments.storm.twin_machines import names
 from tests.helpers import unwrapped
 
+pytestmark = pytest.mark.further
+
 GUESS = "as reading a defaultdict does"
 PADDING = "x" * 400
 SMALL = {"commands": names, "faults": [], "seconds": 5, "shrink": False}

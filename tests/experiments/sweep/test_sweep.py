@@ -94,7 +94,7 @@ def test_sweep_warns_if_every_run_ends_in_an_error():
 def test_clusters_in_a_sweep_use_the_seed_of_the_run_and_an_unlimited_pace():
     async def seen(seed):
         async with Cluster(3) as cluster:
-            await cluster.clock.sleep(1000)
+            await cluster.clock.sleep(10)
             return {"of": cluster.seed, "pace": cluster.clock.pace}
 
     frame = quiet(seen, {}, [3, 8])
