@@ -1,11 +1,30 @@
-"""A fixture that loads submissions in the test process, which is quicker than running the grading command."""
+"""Fixtures that save time: one loads submissions in the test process, and one shortens the built-in exercises."""
 
 import sys
 
 import pytest
 
+from groupkit.exercises.grading import file_grading
+from groupkit.exercises.grading.catalogue import ALL
 from groupkit.exercises.grading.file_formats import read
 from groupkit.exercises.grading.loading import LoadedFile
+
+KEEP_FIRST_RUNS = """
+from groupkit.exercises.grading.catalogue import ALL
+for exercise in ALL.values():
+    exercise._parts = [part._replace(runs=part.runs[:1]) for part in exercise._parts]
+"""
+
+
+@pytest.fixture
+def brief_grading(monkeypatch):
+    """Reduces each part of the built-in exercises to its first run, in this process and in the grader's processes.
+
+    Use this if a test is about what happens to a grade, rather than about which bugs an exercise finds.
+    """
+    for exercise in ALL.values():
+        monkeypatch.setattr(exercise, "_parts", [part._replace(runs=part.runs[:1]) for part in exercise._parts])
+    monkeypatch.setattr(file_grading, "PROCESS_CODE", KEEP_FIRST_RUNS + file_grading.PROCESS_CODE)
 
 
 @pytest.fixture

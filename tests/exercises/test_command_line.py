@@ -58,12 +58,14 @@ def test_grading_command_prints_the_grade_and_writes_it_as_json(solution, tmp_pa
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_grading_command_grades_the_class_named_after_the_colon(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:First", "--seed", "5"]) == 0
     assert "4 of 4 parts passed" in capsys.readouterr().out
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_grading_command_finds_both_classes_of_a_two_phase_commit_solution():
     assert command.main(["two_phase_commit", str(SOLUTIONS / "two_phase_commit.py")]) == 0
 
@@ -134,6 +136,7 @@ def test_failed_assertion_of_a_grade_in_pytest_shows_the_failed_parts(solution, 
     assert "assert <vote: 2 of 4 parts passed; failed: the log of the candidate, random faults>" in done.stdout
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("name", command.ALL)
 def test_new_command_writes_a_runnable_exercise_notebook_and_does_not_overwrite_it(name, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)

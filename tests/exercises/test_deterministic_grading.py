@@ -57,6 +57,7 @@ def test_nondeterministic_solution_always_scores_zero_with_a_hint_and_leaves_glo
     ("draw", "note"),
     [(lambda self: print(time.time()) or 0, "Mine.draw uses time"), (lambda self: id and 0, "write self.id")],
 )
+@pytest.mark.usefixtures("brief_grading")
 def test_suspicious_code_in_a_deterministic_solution_is_noted_in_the_grade_and_costs_no_points(draw, note):
     grade = exercises.timeout.check(solution(draw))
     assert grade.points() == 1 and note in unwrapped(grade)

@@ -125,7 +125,7 @@ def graded(run, solution, **options):
     return Exercise("one", "", "", parts=parts, **options).check(solution)
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
 def test_solution_that_hangs_raises_or_floods_the_network_fails_only_the_affected_exercise_part(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10

@@ -13,6 +13,7 @@ from tests.exercises.mistakes import IgnoresTheLog
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_otter_example_awards_the_same_points_as_grade_points(monkeypatch) -> None:
     """Otter collects the functions that ``test_case`` decorates, and awards the points of those that do not raise."""
     cases = []

@@ -90,6 +90,7 @@ def test_solution_with_renamed_parameters_also_runs_in_an_ordinary_cluster():
 
 @pytest.mark.parametrize("name", RIGHT)
 @pytest.mark.parametrize("parameters", ["", "p, q, r, s, t"])
+@pytest.mark.further(main=2)
 def test_method_with_the_wrong_number_of_parameters_fails_and_shows_the_required_signature(name, parameters):
     exercise = getattr(exercises, name)
     grade = exercise.check(with_parameters(name, lambda names: (parameters, "")))

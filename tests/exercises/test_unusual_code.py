@@ -36,6 +36,7 @@ def asserted(run):
 
 @pytest.mark.parametrize("steps", [in_a_task, in_a_gather, asserted])
 @pytest.mark.parametrize("number", [0, 1])
+@pytest.mark.further(main=1)
 def test_assertions_in_asyncio_tasks_and_on_fault_storm_or_explore_results_decide_the_grade(steps, number):
     class Mine(Node):
         def __init__(self):
@@ -87,7 +88,7 @@ def test_request_timeout_in_a_background_task_does_not_fail_the_exercise():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("timeout", [None, 120, 86_400])
+@pytest.mark.parametrize("timeout", [86_400, 120, None])
 def test_two_phase_commit_worker_that_aborts_on_a_timeout_fails_even_if_it_waits_a_day(timeout):
     class Worker(Node):
         durable, decision = "decision", None

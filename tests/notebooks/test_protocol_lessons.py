@@ -18,14 +18,12 @@ from tests.notebooks.lesson_protocols import Lesson
 
 
 @pytest.mark.slow
-def test_lesson_16_solutions_pass_the_two_phase_commit_grader():
+@pytest.mark.parametrize("coordinator, worker", [("Solved", "Worker"), ("Answering", "Asking")])
+def test_lesson_16_solutions_pass_the_two_phase_commit_grader(coordinator, worker):
     lesson = Lesson("16_two_phase_commit")
-    for pair in (
-        (lesson.solved("Coordinator", lesson.solutions[-1]), lesson.names["Worker"]),
-        (lesson.names["Answering"], lesson.names["Asking"]),
-    ):
-        grade = exercises.two_phase_commit.check(*pair)
-        assert grade, str(grade)
+    classes = {**lesson.names, "Solved": lesson.solved("Coordinator", lesson.solutions[-1])}
+    grade = exercises.two_phase_commit.check(classes[coordinator], classes[worker])
+    assert grade, str(grade)
 
 
 @pytest.mark.parametrize("writes, stops", [(0, False), (1, True)])
@@ -84,6 +82,7 @@ async def verdict_of_lesson_16(lesson, source):
     return await two_phase_commit.judge_restart(lesson.solved("Coordinator", source), lesson.names["Worker"])
 
 
+@pytest.mark.further
 @virtual
 async def test_lesson_16_check_lets_a_restarted_coordinator_ask_again_unless_it_had_decided():
     lesson = Lesson("16_two_phase_commit")
@@ -95,6 +94,7 @@ async def test_lesson_16_check_lets_a_restarted_coordinator_ask_again_unless_it_
     "at_no, is_right",
     [('self.decide("abort")', True), ('self.after(0.01, self.decide, "abort")', True), ("pass", False)],
 )
+@pytest.mark.further
 @virtual
 async def test_lesson_16_check_requires_the_coordinator_to_abort_promptly_after_a_no_vote(at_no, is_right):
     lesson = Lesson("16_two_phase_commit")
@@ -109,6 +109,7 @@ async def test_lesson_16_check_requires_the_coordinator_to_abort_promptly_after_
 
 
 @pytest.mark.parametrize("timer", ["pass", "self.after(1.0, self.on_start)"])
+@pytest.mark.further
 @virtual
 async def test_lesson_16_check_requires_a_timeout_if_a_restarted_coordinator_asks_again(timer):
     source = ASKS_AGAIN.replace('self.after(1.0, self.decide, "abort")', timer)
@@ -124,6 +125,7 @@ async def test_lesson_16_check_requires_a_timeout_if_a_restarted_coordinator_ask
         ("self.request or decision == 'abort'", True),
     ],
 )
+@pytest.mark.further
 @virtual
 async def test_lesson_16_check_detects_a_response_to_a_request_that_was_lost_in_a_crash(condition, fails):
     lesson = Lesson("16_two_phase_commit")

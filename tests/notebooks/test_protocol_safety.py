@@ -19,6 +19,7 @@ pytestmark = pytest.mark.further
 lesson = cache(definitions)
 READ, ADD = ("read",), ("add", 1)
 SEEDS = range(20)
+FIRST_SEEDS, OTHER_SEEDS = SEEDS[:4], SEEDS[4:]
 
 
 def client(servers, calls, retries=True, last=150, pause=(0.01, 0.1)):
@@ -57,10 +58,19 @@ def search(peers, **limits):
     return explore(peers=peers, invariants=invariants, ordered=False, progress=False, seconds=600, **limits)
 
 
-def survives_storms(peers):
+def survives_storms(peers, seeds=SEEDS):
     return all(
-        storm(seed, peers=peers, seconds=5, invariants=linearizability_invariants(), shrink=False) for seed in SEEDS
+        storm(seed, peers=peers, seconds=5, invariants=linearizability_invariants(), shrink=False) for seed in seeds
     )
+
+
+def with_seeds(cases):
+    """Appends the seeds of the storms to each case, whose last value says whether the protocol is correct.
+
+    A wrong protocol must fail with any one seed. A correct one must pass with all of them, so its case is split in two,
+    and CI needs to run only the first seeds.
+    """
+    return [(*case, seeds) for case in cases for seeds in ([FIRST_SEEDS, OTHER_SEEDS] if case[-1] else [SEEDS])]
 
 
 def verdict(is_right):
@@ -76,7 +86,13 @@ def test_lesson_06_server_is_linearizable_under_retries_only_if_it_stores_its_re
     once = client(["server"], [ADD], last=2, pause=1)
     peers = {"server": lesson(6)[name], "ann": once, "bob": once}
     assert search(peers, timers=2, crashes=1).verdict == verdict(is_right)
-    assert survives_storms({**peers, "ann": lesson(6)["Client"], "bob": lesson(6)["Client"]}) == is_right
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name, is_right, seeds", with_seeds([("Once", True), ("Durable", False)]))
+def test_lesson_06_server_passes_storms_only_if_it_stores_its_responses(name, is_right, seeds):
+    peers = {"server": lesson(6)[name], "ann": lesson(6)["Client"], "bob": lesson(6)["Client"]}
+    assert survives_storms(peers, seeds) == is_right
 
 
 # -- lesson 7
@@ -140,13 +156,15 @@ def test_lesson_07_model_checking_finds_violations_in_exactly_the_unsafe_primary
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, goes_alone, is_right", [case for case in PAIRS if "WithoutVersions" not in case])
+@pytest.mark.parametrize(
+    "name, goes_alone, is_right, seeds", with_seeds([case for case in PAIRS if "WithoutVersions" not in case])
+)
 def test_lesson_07_fault_storms_find_violations_in_exactly_the_unsafe_primary_backup_variants(
-    name, goes_alone, is_right
+    name, goes_alone, is_right, seeds
 ):
     """``WithoutVersions`` is omitted: only the search swaps the last two copies before a failover."""
     adds = client("aab", [ADD])
-    assert survives_storms(group(pair(name, goes_alone), "ab", ann=adds, bob=adds)) == is_right
+    assert survives_storms(group(pair(name, goes_alone), "ab", ann=adds, bob=adds), seeds) == is_right
 
 
 @pytest.mark.parametrize("dead", "ab")
@@ -254,11 +272,11 @@ def writer_and_reader(retries):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["MyQuorum", "bare keys"])
-def test_lesson_09_write_back_quorum_passes_storms_unless_it_confuses_request_keys(name):
+@pytest.mark.parametrize("name, is_right, seeds", with_seeds([("MyQuorum", True), ("bare keys", False)]))
+def test_lesson_09_write_back_quorum_passes_storms_unless_it_confuses_request_keys(name, is_right, seeds):
     """``Quorum`` is omitted. Its bug needs two reads during one write, which only the search finds."""
     peers = group(each_call_once(QUORUMS[name]()), "abc", **writer_and_reader(retries=False))
-    assert survives_storms(peers) == (name == "MyQuorum")
+    assert survives_storms(peers, seeds) == is_right
 
 
 @pytest.mark.slow
@@ -292,8 +310,8 @@ def test_lesson_09_concurrent_increments_are_not_linearizable_even_with_a_quorum
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("has_slots", [True, False])
-def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_server(has_slots):
+@pytest.mark.parametrize("has_slots, seeds", with_seeds([(True,), (False,)]))
+def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_server(has_slots, seeds):
     class Slots(lesson(9)["MyQuorum"]):
         def __init__(self):
             self.copy, self.key = dict.fromkeys("abc", 0), None
@@ -322,7 +340,7 @@ def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_serv
 
     ann, bob = client("abc", [ADD, READ], retries=False), client("bc", [ADD, ADD, READ], retries=False)
     task = {"peers": group(each_call_once(Slots), "abc", ann=ann, bob=bob), "invariants": [Linearizable(Visitors)]}
-    assert all(storm(seed, **task, seconds=5, shrink=False) for seed in SEEDS) == has_slots
+    assert all(storm(seed, **task, seconds=5, shrink=False) for seed in seeds) == has_slots
 
 
 # -- lesson 10

@@ -58,6 +58,7 @@ def test_lesson_17_one_paxos_round_chooses_a_value_without_the_third_peer():
 
 
 @pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])
+@pytest.mark.further
 def test_lesson_17_puzzle_moves_keep_agreement_only_if_the_value_of_the_highest_ballot_is_adopted(proposer, chosen):
     says(17, 'Only `a` accepts `"x"`', '`b` adopts `"x"`', "is it safe to adopt the value with the highest")
     names, steps = definitions(17), moves(SOLUTIONS["17_paxos"]["fourteen"])

@@ -116,14 +116,23 @@ async def read_undisturbed(reader):
     return outputs, kills
 
 
+# The kills in lesson 1 are divided among three cases, of which CI runs the first.
+KILL_SHARES = [
+    *[pytest.param(1, slice(start, None, 3), id=f"lesson_01_{start}") for start in range(3)],
+    *[pytest.param(number, slice(None), id=f"lesson_{number:02}") for number in range(2, len(LESSONS) + 1)],
+]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("number", range(1, len(LESSONS) + 1), ids="lesson_{:02}".format)
-def test_after_a_peer_is_killed_between_two_cells_a_lesson_prints_the_same_or_says_what_to_do(number, monkeypatch):
+@pytest.mark.parametrize("number, share", KILL_SHARES)
+def test_after_a_peer_is_killed_between_two_cells_a_lesson_prints_the_same_or_says_what_to_do(
+    number, share, monkeypatch
+):
     reader, problems = CuriousReader(number, monkeypatch), []
 
     async def main():
         expected, kills = await read_undisturbed(reader)
-        for first, later, peer in kills:
+        for first, later, peer in kills[share]:
             positions = sorted({first, *[position for start, position, _ in kills if start == first]})
             advised = False
             for position in range(first, positions[-1] + 1):
@@ -149,6 +158,7 @@ def test_after_a_peer_is_killed_between_two_cells_a_lesson_prints_the_same_or_sa
 
 
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+@pytest.mark.further(main=2)
 def test_each_simulated_click_is_suggested_by_its_lesson(path):
     texts = [cell for cell in nbformat.read(path, as_version=4).cells if cell.cell_type == "markdown"]
     assert {click for cell in texts for click in suggested_clicks(path, cell)} == {
@@ -157,6 +167,7 @@ def test_each_simulated_click_is_suggested_by_its_lesson(path):
 
 
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
+@pytest.mark.further(main=2)
 def test_each_section_of_a_lesson_starts_a_slide(path):
     cells = json.loads(path.read_bytes())["cells"]
     texts = [cell["source"] for cell in cells if cell["cell_type"] == "markdown"]

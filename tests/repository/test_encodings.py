@@ -5,6 +5,7 @@ Ruff's rule for this misses ``path.read_text()`` wherever it cannot infer that `
 
 import ast
 import json
+import re
 
 import pytest
 
@@ -22,6 +23,7 @@ FUNCTIONS = {
     "read_text": (None, "t", 0),
     "FileHandler": (None, "t", 2),
 }
+CALL = re.compile("|".join({name.rpartition(".")[2] + r"\(" for name in FUNCTIONS}))
 PATH_OPEN = (0, "r", 2)
 NO_FILES = {"self.open", "command.open", "value.open"}  # groupkit.plain.Packed
 
@@ -47,8 +49,11 @@ def lacks_encoding(call: ast.Call) -> bool:
 
 
 def calls_without_encoding(code: str) -> list[ast.Call]:
+    lines = {number for number, line in enumerate(code.split("\n"), start=1) if CALL.search(line)}
+    if not lines:  # Most files need no parsing.
+        return []
     calls = [node for node in ast.walk(ast.parse(code)) if isinstance(node, ast.Call)]
-    return [call for call in calls if lacks_encoding(call)]
+    return [call for call in calls if call.func.end_lineno in lines and lacks_encoding(call)]
 
 
 def test_no_text_file_is_opened_without_an_encoding():

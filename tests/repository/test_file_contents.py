@@ -12,9 +12,12 @@ pytestmark = pytest.mark.habit
 MACHINE_PATHS = ["/ro" + "ot", "/wo" + "rk/", "/t" + "mp/", "/ho" + "me/", "/Use" + "rs/", "C:" + r"\\"]
 REGISTRIES = ["py" + r"pi\.org", "python" + r"hosted\.org", "npm" + r"js\.(org|com)", "debian" + r"\.org", "unp" + "kg"]
 CDNS = ["jsdel" + "ivr", "cdn" + "js", "googlea" + "pis", "esm" + r"\.sh"]
-FORBIDDEN = re.compile(
-    "|".join([*(rf"(?<![\w.~}}-]){path}" for path in MACHINE_PATHS), *REGISTRIES, *CDNS]),
-)
+# Each pattern begins with plain text. Searching for these one by one is much quicker than for their alternation.
+FORBIDDEN = [*(rf"{path}(?<![\w.~}}-]{path})" for path in MACHINE_PATHS), *REGISTRIES, *CDNS]
+
+
+def forbidden_in(text):
+    return [match for pattern in FORBIDDEN for match in re.finditer(pattern, text)]
 
 
 def test_no_file_contains_a_local_path_or_a_registry_host():
@@ -23,9 +26,9 @@ def test_no_file_contains_a_local_path_or_a_registry_host():
         content = path.read_bytes()
         if b"\0" in content:
             continue  # a binary file
-        for number, line in enumerate(content.decode().splitlines(), start=1):
-            if match := FORBIDDEN.search(line):
-                found.append(f"{tree.name_of(path)}:{number}: {match[0]}")
+        for match in forbidden_in(content.decode()):
+            line = match.string.count("\n", 0, match.start()) + 1
+            found.append(f"{tree.name_of(path)}:{line}: {match[0]}")
     assert not found
 
 
@@ -33,8 +36,9 @@ def test_files_mentioned_in_javascript_and_css_comments_exist():
     paths = "".join(f"/{tree.name_of(path)}\n" for path in tree.files())
     for path in tree.sources("groupkit", "widgets", suffixes=(".js", ".css")):
         comments = re.findall(r"(?://|\*) .*", path.read_text(encoding="utf-8"))
-        names = re.findall(r"\w[\w/]*\.(?:py|js|css)\b", "\n".join(comments))
-        assert [name for name in names if f"/{name}\n" not in paths] == [], tree.name_of(path)
+        names = re.findall(r"\*?\w[\w/]*\.(?:py|js|css)\b", "\n".join(comments))
+        endings = [name[1:] if name.startswith("*") else f"/{name}" for name in names]
+        assert [ending for ending in endings if f"{ending}\n" not in paths] == [], tree.name_of(path)
 
 
 def test_tests_named_in_the_scripts_that_run_only_before_a_release_exist():
@@ -45,9 +49,9 @@ def test_tests_named_in_the_scripts_that_run_only_before_a_release_exist():
 
 def test_forbidden_path_pattern_matches_absolute_paths_and_registries_but_not_relative_paths():
     for bad in ("see /t" + "mp/x", "open('/ro" + "ot/a')", "https://py" + "pi.org/simple", "'/wo" + "rk/main'"):
-        assert FORBIDDEN.search(bad), bad
+        assert forbidden_in(bad), bad
     for good in ("/lab/workspaces", "src/root", "tmp/x", "a/work/b", "~/work/x"):
-        assert not FORBIDDEN.search(good), good
+        assert not forbidden_in(good), good
 
 
 def test_text_files_end_with_a_newline_and_code_has_no_trailing_whitespace():
@@ -58,6 +62,6 @@ def test_text_files_end_with_a_newline_and_code_has_no_trailing_whitespace():
         text = path.read_text(encoding="utf-8")
         if text and not text.endswith("\n"):
             found.append(f"{tree.name_of(path)}: no newline at its end")
-        if path.suffix not in {".md", ".ipynb"} and re.search(r"[ \t]+$", text, flags=re.MULTILINE):
+        if path.suffix not in {".md", ".ipynb"} and (" \n" in text or "\t\n" in text):
             found.append(f"{tree.name_of(path)}: trailing space")
     assert not found

@@ -3,6 +3,8 @@
 Otherwise, renaming a test file or one of its helpers would break tests in other folders.
 """
 
+import re
+
 import pytest
 
 from tests.repository import tree
@@ -17,6 +19,7 @@ def test_no_module_imports_a_test_file():
     found = [
         (tree.name_of(path), name)
         for path in tree.sources("tests", "benchmarks", "docs")
+        if test_files.intersection(re.findall(r"test_\w+", path.read_text(encoding="utf-8")))  # Parsing is slow.
         for _, name in tree.imports(tree.parse(path))
         if name.startswith("tests.") and not test_files.isdisjoint(name.split("."))
     ]

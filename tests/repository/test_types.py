@@ -22,6 +22,8 @@ CHECKERS = {
 def test_mypy_and_pyright_accept_a_user_script_outside_the_project(checker, tmp_path):
     if checker == "pyright":  # ``dev.node`` installs it
         subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
+    elif (ROOT / ".mypy_cache").is_dir():  # The cache of `dev.py check` saves analysing the libraries again.
+        shutil.copytree(ROOT / ".mypy_cache", tmp_path / ".mypy_cache")
     script = shutil.copy(Path(__file__).with_name("typed_script.py"), tmp_path)
     done = subprocess.run([*CHECKERS[checker], script], cwd=tmp_path, capture_output=True, encoding="utf-8")
     assert done.returncode == 0, done.stdout + done.stderr

@@ -14,6 +14,7 @@ from tests.exercises.builtin.single_parts import only
 from tests.exercises.solutions import append, raft
 
 ANSWERS, REQUESTS = ("appended", "vote"), ("append_entries", "request_vote")
+RAFT_PARTS = ("elections", "log", "disk")
 
 
 def with_delayed_messages(solution, seconds, kinds=None):
@@ -49,8 +50,9 @@ def test_textbook_raft_with_delayed_messages_fails_no_part_of_the_raft_exercises
 
 @pytest.mark.slow
 @pytest.mark.parametrize("solution", [raft.Server, raft.Poller, raft.Stepwise])
-def test_raft_with_custom_message_kinds_fails_no_part_if_its_messages_are_delayed(solution):
-    assert failure_texts(exercises.raft.check(with_delayed_messages(solution, 0.002))) == []
+@pytest.mark.parametrize("part", RAFT_PARTS)
+def test_raft_with_custom_message_kinds_fails_no_part_if_its_messages_are_delayed(part, solution):
+    assert failure_texts(only("raft", part).check(with_delayed_messages(solution, 0.002))) == []
 
 
 @pytest.mark.slow
@@ -76,13 +78,20 @@ def test_raft_that_ignores_the_command_0_fails_even_if_its_replies_are_delayed()
     assert "did not answer a client of the command 0" in text
 
 
-WRONG = [solution for name, (solution, *_), *_ in mistakes.ALL if name == "raft"]
+WRONG = [
+    pytest.param(solution, part, id=solution.__name__)
+    for part in RAFT_PARTS
+    for name, (solution, *_), failing_part, _ in mistakes.ALL
+    if (name, failing_part) == ("raft", part)
+]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("solution", WRONG, ids=[solution.__name__ for solution in WRONG])
-def test_wrong_raft_solution_fails_even_if_its_messages_are_delayed(solution):
-    assert not exercises.raft.check(with_delayed_messages(solution, 0.002))
+@pytest.mark.parametrize("solution, usual_part", WRONG)
+def test_wrong_raft_solution_fails_even_if_its_messages_are_delayed(solution, usual_part):
+    """The delay may change which part finds the bug. The part that finds it without a delay is tried first."""
+    delayed = with_delayed_messages(solution, 0.002)
+    assert not all(only("raft", part).check(delayed) for part in dict.fromkeys([usual_part, *RAFT_PARTS]))
 
 
 @pytest.mark.slow
@@ -121,8 +130,9 @@ class RepeatsItsPolls(Raft):
 
 
 @pytest.mark.slow
-def test_9_6_raft_that_repeats_its_pre_vote_requests_passes_with_delayed_messages():
-    assert failure_texts(exercises.raft.check(with_delayed_messages(RepeatsItsPolls, 0.002))) == []
+@pytest.mark.parametrize("part", RAFT_PARTS)
+def test_9_6_raft_that_repeats_its_pre_vote_requests_passes_with_delayed_messages(part):
+    assert failure_texts(only("raft", part).check(with_delayed_messages(RepeatsItsPolls, 0.002))) == []
 
 
 @pytest.mark.slow

@@ -9,13 +9,14 @@ import statistics
 
 import pytest
 
-from groupkit import Node, exercises
+from groupkit import Node
 from groupkit.exercises.builtin.paxos.acceptor import sequences
 from groupkit.exercises.builtin.raft import small_states
 from groupkit.exercises.builtin.raft.renamings import RENAMINGS
 from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
 from groupkit.exercises.small_cases import LAST_SHARED_NUMBER as SHARED
 from groupkit.textbook import Raft
+from tests.exercises.builtin.single_parts import only
 
 pytestmark = pytest.mark.further
 
@@ -126,5 +127,5 @@ def test_grader_describes_the_smallest_counterexample_to_a_buggy_rule_and_finds_
 @pytest.mark.slow
 def test_grader_feedback_uses_small_values_if_they_are_enough_to_show_the_bug():
     _, solution = voter(lambda term, index: str(index))
-    part = exercises.vote.check(solution).parts[2]
+    (part,) = only("vote", "the log of the candidate").check(solution).parts
     assert "Your log is [(2, 'x')]" in part.text and "digit" not in part.text

@@ -27,8 +27,10 @@ def correct_solutions() -> list:
         module = import_module(f"tests.exercises.solutions.{name}")
         own = [one for one in vars(module).values() if isinstance(one, type) and one.__module__ == module.__name__]
         many = module.PAIRS if name == "two_phase_commit" else [(one,) for one in own if issubclass(one, Node)]
-        marks = [pytest.mark.slow] if name in ("paxos", "raft") else []
-        found += [pytest.param(name, one, id=f"{name}: {one[0].__name__}", marks=marks) for one in many]
+        for one in many:
+            # In CI, the lessons grade a correct solution of each of the other exercises.
+            marks = [pytest.mark.further] if one == (paxos.Paxos,) else []
+            found.append(pytest.param(name, one, id=f"{name}: {one[0].__name__}", marks=marks))
     return found
 
 
@@ -43,7 +45,7 @@ def test_correct_solution_gets_full_marks_without_warnings(name, solution):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["vote", "append", "commit", "disk", "raft"])
+@pytest.mark.parametrize("name", ["disk", "vote", "append", "commit", "raft"])
 def test_textbook_raft_passes_the_raft_exercises(name):
     assert getattr(exercises, name).check(Raft)
 
@@ -54,10 +56,18 @@ def test_two_phase_commit_passes_if_a_restarted_worker_keeps_asking_for_the_deci
     assert grade, grade
 
 
-@pytest.mark.slow(ci=1)
-@pytest.mark.parametrize(
-    "name, solution, part, words", mistakes.ALL, ids=[f"{one[0]}: {one[1][-1].__name__}" for one in mistakes.ALL]
-)
+def wrong_solutions() -> list:
+    """Returns a test parameter for each wrong solution. CI runs the first one of each exercise."""
+    found, seen = [], set()
+    for name, solution, part, words in mistakes.ALL:
+        marks = [] if name in seen else [pytest.mark.further]
+        found.append(pytest.param(name, solution, part, words, id=f"{name}: {solution[-1].__name__}", marks=marks))
+        seen.add(name)
+    return found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name, solution, part, words", wrong_solutions())
 def test_wrong_solution_fails_the_expected_part_with_the_expected_feedback(name, solution, part, words):
     (failed,) = only(name, part).check(*solution).parts
     assert not failed.passed
@@ -69,7 +79,12 @@ def test_wrong_solution_fails_the_expected_part_with_the_expected_feedback(name,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name, solution, words", mistakes.WARNED, ids=[one[2][0] for one in mistakes.WARNED])
-def test_bug_in_code_that_the_exercise_does_not_ask_for_gives_a_warning_and_costs_no_points(name, solution, words):
+@pytest.mark.parametrize("is_brief", [True, False], ids=["first runs", "all runs"])
+def test_bug_in_code_that_the_exercise_does_not_ask_for_gives_a_warning_and_costs_no_points(
+    is_brief, name, solution, words, request
+):
+    if is_brief:
+        request.getfixturevalue("brief_grading")
     grade = getattr(exercises, name).check(*solution)
     (warning,) = grade.warnings
     assert grade.points() == 1 and all(word in warning for word in words) and warning in unwrapped(grade)

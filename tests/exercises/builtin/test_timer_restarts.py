@@ -99,6 +99,7 @@ def test_grader_hint_about_election_timer_restarts_is_displayed_but_not_exported
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_vote_solution_that_restarts_the_election_timer_gets_full_marks_and_a_hint():
     class Mine(exercises.vote.Start):
         def grants_vote(self, candidate, term, last_index, last_term):
@@ -122,6 +123,7 @@ class Mine(Raft):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_grading_command_prints_the_election_timer_hint_but_omits_it_from_the_json_file(tmp_path, capsys):
     solution, result = tmp_path / "vote.py", tmp_path / "grade.json"
     solution.write_text(SUBMISSION, encoding="utf-8")

@@ -68,6 +68,7 @@ def test_number_in_a_canvas_team_name_is_not_taken_for_a_student_id(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_class_command_needs_a_valid_moodle_worksheet_to_export_group_grades(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("all.zip").write_bytes(packed({"Group A_17_assignsubmission_file/a.py": DISK}))

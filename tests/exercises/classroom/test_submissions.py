@@ -88,6 +88,7 @@ def test_ambiguous_archive_layout_is_rejected_with_the_option_that_resolves_it(n
 @pytest.mark.parametrize(
     "upload", ["1", "3f2b8c1e-7a4d-4e0b-9c55-1d2e3f4a5b6c", "3f2b8c1e-7a4d-4e0b-9c55-123456789012"]
 )
+@pytest.mark.usefixtures("brief_grading")
 def test_class_command_writes_a_canvas_gradebook_and_lists_every_submitted_file(upload, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(archives, "LARGEST", 1000)
@@ -117,6 +118,7 @@ def test_class_command_writes_a_canvas_gradebook_and_lists_every_submitted_file(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_class_command_writes_a_moodle_gradebook_and_reports_an_empty_submission(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     nested = packed({"work/disk.ipynb": notebook(DISK), "__MACOSX/work/._disk.ipynb": b"\0", "work/old.py": CODE})
@@ -142,6 +144,7 @@ def test_two_archives_in_one_submission_do_not_overwrite_each_other(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_class_command_continues_after_submissions_that_exit_flood_stdout_or_exhaust_memory(
     tmp_path, monkeypatch, capfd
 ):

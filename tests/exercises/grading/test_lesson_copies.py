@@ -9,23 +9,27 @@ import pytest
 from groupkit import exercises
 from groupkit.exercises.grading.grading_process import judge
 from groupkit_lessons.paxos import Paxos, Proposer
+from tests.exercises.builtin.single_parts import only
 from tests.exercises.grading.submitted_files import notebook
 from tests.notebooks.definitions import cells_of
 from tests.notebooks.lesson_cells import solution_of, with_separate_checks
 
 pytestmark = pytest.mark.slow
 
-TASKS = [  # The lesson, the exercise, the student's class, and a replacement that adds a bug to the solution.
-    (11, "vote", "MyVote", ("term != self.term", "False")),
-    (11, "timeout", "MyTimeout", ("low, 2 * low", "0.15, 0.3")),
-    (16, "two_phase_commit", "MyCoordinator", ("if self.decision is None:", "if True:")),
-    (17, "acceptor", "MyPaxos", ('("promised", "accepted")', '("accepted",)')),
+TASKS = [  # The lesson, the exercise, the student's class, a replacement that adds a bug, and the part that finds it.
+    (11, "vote", "MyVote", ("term != self.term", "False"), "one vote in each term"),
+    (11, "timeout", "MyTimeout", ("low, 2 * low", "0.15, 0.3"), "200 to 300 ms"),
+    (16, "two_phase_commit", "MyCoordinator", ("if self.decision is None:", "if True:"), "a worker fails"),
+    (17, "acceptor", "MyPaxos", ('("promised", "accepted")', '("accepted",)'), "with crashes"),
 ]
 
 
 @pytest.mark.parametrize("has_bug", [True, False])
-@pytest.mark.parametrize("number, exercise, name, bug", TASKS)
-def test_answer_gets_the_same_score_in_old_and_new_copies_of_a_lesson(number, exercise, name, bug, has_bug, load):
+@pytest.mark.parametrize("number, exercise, name, bug, part", TASKS)
+def test_answer_gets_the_same_score_in_old_and_new_copies_of_a_lesson(
+    number, exercise, name, bug, part, has_bug, load, monkeypatch
+):
+    monkeypatch.setattr(getattr(exercises, exercise), "_parts", only(exercise, part)._parts)
     is_task = re.compile(rf"class {name}\(").match
     cells = with_separate_checks(cells_of(number))
     (answer,) = [solution_of(cell, cells[index:]) for index, cell in enumerate(cells) if is_task(cell.source)]

@@ -150,6 +150,7 @@ def test_ambiguous_or_unloadable_submission_gets_a_reason_instead_of_a_score(cel
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_grading")
 def test_grader_skips_cells_that_never_finish_and_lists_them_in_the_notes(tmp_path):
     path = tmp_path / "mine.ipynb"
     path.write_text(notebook("while True: pass", DISK, "import queue\nqueue.Queue().get()"), encoding="utf-8")

@@ -50,7 +50,7 @@ async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_
     assert [peer.node.committed for peer in student.shown] == [4, 4, 4]
 
 
-@pytest.mark.further
+@pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
 async def test_lesson_10_practice_check_accepts_only_the_answer_that_follows_from_the_logs_in_the_panel(seed):

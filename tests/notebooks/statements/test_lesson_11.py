@@ -6,6 +6,7 @@ import pytest
 
 from groupkit import Cluster, exercises
 from groupkit.textbook import Raft
+from tests.exercises.builtin.single_parts import only
 from tests.helpers import others, virtual
 from tests.notebooks.statements.common import variant
 from tests.notebooks.student import Student, lesson, says
@@ -71,7 +72,7 @@ def test_lesson_11_textbook_raft_has_about_200_lines():
 @pytest.mark.slow
 def test_lesson_11_always_yes_voter_votes_twice_and_causes_two_leaders_in_one_term():
     says(11, "`c` votes for both `a` and `b`. As a result, at the red line `b` becomes a second leader")
-    timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
+    timeline = only("vote", "one vote in each term").check(lesson(11)["AlwaysYes"]).parts[0].timeline
     assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
     assert timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
 
@@ -118,7 +119,7 @@ async def test_lesson_11_durable_role_restarts_a_leader_that_sends_no_heartbeats
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
+@pytest.mark.parametrize("name", ["role", "committed", "leader", "applied", "votes", "next", "match", "requests"])
 def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attribute(name):
     says(11, "only `committed` may be saved. Saving any other attribute fails part of the check")
     grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
@@ -126,7 +127,7 @@ def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attr
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("extra", [(), ("committed",)])
+@pytest.mark.parametrize("extra", [("committed",), ()])
 def test_lesson_11_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, capsys):
     assert lesson(11)["lesson"].run_exercise(
         exercises.disk, variant(exercises.disk.Start, durable=(*Raft.durable, *extra))
