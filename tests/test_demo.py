@@ -66,6 +66,7 @@ def test_demo_mentions_a_split_vote_exactly_if_a_term_had_no_leader():
     raise AssertionError("200 stories, and no vote was split")
 
 
+@pytest.mark.further
 def test_minority_commits_nothing_during_the_partition_in_the_demo():
     _, timeline, moments = play_demo(7)
     ends = {chapter: time for chapter, time, _ in moments}

@@ -117,6 +117,7 @@ def test_explore_finds_successive_leaders_of_one_term():
     assert [node.node.role for node in result.cluster].count("leader") == 1
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize(
     ("check", "why"),
     [

@@ -1,8 +1,12 @@
 """The printed report of ``explore``. ``test_counterexamples.py`` compares its steps with a live run."""
 
+import pytest
+
 from groupkit import Node, check, explore
 from groupkit.invariants import RAFT_SAFETY
 from tests.helpers import unwrapped
+
+pytestmark = pytest.mark.further
 
 REQUESTS = {"a": ("write", 1), "b": ("read",)}
 LINEARIZABLE = check.Linearizable(check.RegisterModel)
