@@ -6,9 +6,11 @@ SVG in the same output, whose size and colours are read from its source.
 
 import base64
 import io
+import os
 import random
 import re
 import sys
+from contextlib import contextmanager
 from xml.etree import ElementTree
 
 import pytest
@@ -33,9 +35,14 @@ await cluster.clock.advance(3)
 """
 COUNT_DRAWINGS = """
 import resvg_py
-
-drawings, draw = [], resvg_py.svg_to_bytes
-resvg_py.svg_to_bytes = lambda *arguments, **options: drawings.append(1) or draw(*arguments, **options)
+from unittest.mock import Mock
+draw = resvg_py.svg_to_bytes = Mock(wraps=resvg_py.svg_to_bytes)
+"""
+CLEAN_UP = """
+for value in list(globals().values()):
+    if isinstance(value, Cluster):
+        await value.close()
+%reset -f
 """
 WIDGETS = [
     *[f"{name}(cluster)" for name in ("Dashboard", "TimelinePlot", "Topology", "CommitPlot", "Leadership", "Logs")],
@@ -46,14 +53,29 @@ WIDGETS = [
 ]
 
 
-@pytest.fixture
-def client(tmp_path, monkeypatch):
-    """A batch runner with a kernel and an empty notebook."""
-    monkeypatch.setenv("IPYTHONDIR", str(tmp_path))
-    client = NotebookClient(new_notebook(), timeout=300, startup_timeout=300, iopub_timeout=300)
+@contextmanager
+def batch_runner(folder):
+    client = NotebookClient(
+        new_notebook(), timeout=300, startup_timeout=300, iopub_timeout=300, shutdown_kernel="immediate"
+    )
     client.reset_execution_trackers()
-    with client.setup_kernel():
+    with client.setup_kernel(env={**os.environ, "IPYTHONDIR": str(folder)}):
         yield client
+
+
+@pytest.fixture(scope="module")
+def runner(tmp_path_factory):
+    with batch_runner(tmp_path_factory.mktemp("kernel")) as client:
+        yield client
+
+
+@pytest.fixture
+def client(runner):
+    """A batch runner with an empty notebook. The tests share its kernel, which is cleaned up as Quarto does it."""
+    runner.nb = new_notebook()
+    runner.reset_execution_trackers()
+    yield runner
+    run(runner, CLEAN_UP, store_history=False)
 
 
 def run(client, code, **options):
@@ -115,7 +137,7 @@ def test_text_says_how_to_install_resvg_if_it_is_missing(monkeypatch):
 def test_each_widget_has_an_up_to_date_png_that_is_redrawn_only_after_a_change(client):
     run(client, SETUP + COUNT_DRAWINGS)
     cells = [run(client, widget) for widget in WIDGETS]
-    assert run(client, "len(drawings)").outputs[0].data["text/plain"] == str(len(WIDGETS))
+    assert run(client, "draw.call_count").outputs[0].data["text/plain"] == str(len(WIDGETS))
 
     before = image_output(cells[0])["image/png"]
     run(client, "%%capture\ncluster.kill('a')")  # The magic runs a nested cell, which is not stored in the history.
@@ -173,10 +195,11 @@ def test_quarto_can_clean_up_while_the_last_cell_is_playing_out(client):
 
 
 @pytest.mark.slow
-def test_voila_gets_updated_images_without_a_png(client):
-    run(client, SETUP, store_history=False)
-    dashboard = run(client, "Dashboard(cluster)", store_history=False)
-    run(client, "cluster.kill('a')", store_history=False)
+def test_voila_gets_updated_images_without_a_png(tmp_path):
+    with batch_runner(tmp_path) as client:  # No clean-up stops these updates, so the kernel cannot be shared.
+        run(client, SETUP, store_history=False)
+        dashboard = run(client, "Dashboard(cluster)", store_history=False)
+        run(client, "cluster.kill('a')", store_history=False)
     data = image_output(dashboard)
     assert "a: down" in data["text/plain"] and "image/png" not in data
 
