@@ -12,7 +12,7 @@ import pytest
 from groupkit import Node, StateMachine, check, explore, storm
 from groupkit.experiments.storm.secrets import hide, masked, secret_strings
 from groupkit.history.short_text import brief_repr as shortened_in_the_middle
-from groupkit.plain import brief_repr
+from groupkit.plain import short_repr
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
@@ -57,7 +57,7 @@ def test_password_masking_hides_every_fragment_of_a_truncated_password(seed):
         password = "".join(random.choices("QWXZ\\\n ", [9, 9, 9, 9, 1, 1, 1], k=random.randint(4, 90)))
         secrets = secret_strings([repr({"password": password})])
         value = ["a" * random.randrange(20), password, "kept"]
-        for text in (password, repr(value), brief_repr(value, random.randint(5, 80)), shortened_in_the_middle(value)):
+        for text in (password, repr(value), short_repr(value, random.randint(5, 80)), shortened_in_the_middle(value)):
             hidden = hide(text, secrets)
             assert not re.search("[QWXZ]", hidden) and ("kept" in hidden) == ("kept" in text), (password, text)
 
@@ -172,6 +172,7 @@ def secret_is_not_shared(nodes):
 
 
 @pytest.mark.parametrize("tool", ["storm", "explore"])
+@pytest.mark.usefixtures("no_hash_seed_search")
 def test_password_masking_keeps_the_names_of_peers_and_invariants_readable_in_reports(tool):
     request, peers = ("put", "password", PASSWORD), ["node1", "node2"]
     options = {"peers": peers, "invariants": [secret_is_not_shared]}
