@@ -63,7 +63,8 @@ def press_on_timeline(nb, key):
     timeline.press(key)
 
 
-def test_dashboard_passes_accessibility_checks_in_both_themes_and_a_figure_has_alt_text(notebook, axe):
+@pytest.mark.parametrize("theme", ["light", "dark"])
+def test_dashboard_passes_accessibility_checks_and_a_figure_has_alt_text(notebook, axe, theme):
     cells = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(5)", "cluster.timeline.plot();"
     nb = led_dashboard(notebook, *cells, build=PLOTS)
     nb.run_cell(1)
@@ -71,15 +72,14 @@ def test_dashboard_passes_accessibility_checks_in_both_themes_and_a_figure_has_a
     assert "outage" in nb.locator("img").last.get_attribute("alt")
     from_menu(nb, "Keep writing")
     nb.locator(".gk-client[aria-label^='client at ']").wait_for(state="attached")
-    for theme in ("light", "dark"):
-        nb.theme(theme)
-        press_on_timeline(nb, "End")
-        open_drawer(nb)
-        assert axe(nb.lab.page, ".jp-OutputArea") == []
-        nb.click_on(".gk-drawer [data-do=close]")
-        press_on_timeline(nb, "End")
-        wait_attribute(nb, ".gk", "data-state", "live")
-        assert axe(nb.lab.page, ".jp-OutputArea") == []
-        press_on_timeline(nb, "ArrowLeft")
-        wait_attribute(nb, ".gk", "data-state", "past")
-        assert axe(nb.lab.page, ".jp-OutputArea") == []
+    nb.theme(theme)
+    press_on_timeline(nb, "End")
+    open_drawer(nb)
+    assert axe(nb.lab.page, ".jp-OutputArea") == []
+    nb.click_on(".gk-drawer [data-do=close]")
+    press_on_timeline(nb, "End")
+    wait_attribute(nb, ".gk", "data-state", "live")
+    assert axe(nb.lab.page, ".jp-OutputArea") == []
+    press_on_timeline(nb, "ArrowLeft")
+    wait_attribute(nb, ".gk", "data-state", "past")
+    assert axe(nb.lab.page, ".jp-OutputArea") == []

@@ -246,7 +246,8 @@ def test_random_faults_switch_injects_faults_until_it_is_turned_off(notebook):
     assert "cluster.random_faults(5)" in script and "cluster.end_random_faults()" in script
 
 
-def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
+@pytest.mark.parametrize("cuts", [2, 6])
+def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook, cuts):
     """Changes to synced traits are lost while a cell awaits, so the page sends each action as a message."""
     nb = led_dashboard(
         notebook,
@@ -261,7 +262,7 @@ def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
     open_drawer(nb)
     for percent in ("20", "40", "30"):
         nb.locator("[data-do=latency]").fill(percent)
-    for _ in range(6):
+    for _ in range(cuts):
         nb.click_on("[data-bond='a-b']")
         wait_attribute(nb, "[data-bond='a-b']", "data-state", "cut")
         nb.click_on("[data-bond='a-b']")
@@ -274,25 +275,24 @@ def test_no_click_is_lost_or_merged_while_a_cell_awaits(notebook):
     assert nb.outputs()[3] == "25"
     nb.run_cell(4)
     done = nb.outputs()[4]
-    assert done.count("'cut'") == 6 and done.count("'heal'") == 6 and done.count("'set_latency'") == 3
+    assert done.count("'cut'") == cuts and done.count("'heal'") == cuts and done.count("'set_latency'") == 3
     nb.wait_text(LEADER, "term [2-9]")
 
 
-def test_dashboard_can_write_and_kill_the_leader_with_3_and_25_peers(notebook):
+@pytest.mark.parametrize("peers", [25, 3])
+def test_dashboard_can_write_and_kill_the_leader_of_a_large_or_small_cluster(notebook, peers):
     build = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
     build += "cluster = Cluster({0}, machine=Counter, seed=3)\nawait cluster.clock.advance(5)\n"
     build += "Dashboard(cluster, show='commits')"
-    nb = notebook([build.format(3)], shared=True)
-    for peers in (3, 25):
-        nb.set_source(0, build.format(peers))
-        nb.run_cell(0)
-        nb.page.wait_for_function("count => document.querySelectorAll('.gk-peer').length === count", arg=peers)
-        nb.wait_text(LEADER, "term 1")
-        nb.click("Write")
-        nb.page.wait_for_function("() => document.querySelector('.gk-timeline')?.dataset.committed?.includes(':1')")
-        first = value(nb, ".gk", "data-leader")
-        nb.click_on(f"[data-peer={first}]")
-        wait_attribute(nb, f"[data-peer={first}]", "data-role", "down")
+    nb = notebook([build.format(peers)], shared=True)
+    nb.run_cell(0)
+    nb.page.wait_for_function("count => document.querySelectorAll('.gk-peer').length === count", arg=peers)
+    nb.wait_text(LEADER, "term 1")
+    nb.click("Write")
+    nb.page.wait_for_function("() => document.querySelector('.gk-timeline')?.dataset.committed?.includes(':1')")
+    first = value(nb, ".gk", "data-leader")
+    nb.click_on(f"[data-peer={first}]")
+    wait_attribute(nb, f"[data-peer={first}]", "data-role", "down")
 
 
 def test_clicking_crossing_links_offers_a_choice_and_the_health_line_reports_a_waiting_write(notebook):

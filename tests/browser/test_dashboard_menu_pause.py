@@ -51,7 +51,8 @@ def test_clock_paused_by_a_message_menu_resumes_when_the_cell_is_cleared_or_reru
     wait_until_resumed(nb)
 
 
-def test_clock_paused_by_a_message_menu_obeys_cells_and_resumes_if_the_browser_stops_responding(notebook):
+@pytest.mark.parametrize("hangs", [False, True])  # The kernel takes several seconds to notice that a page hangs.
+def test_clock_paused_by_a_message_menu_obeys_cells_and_resumes_if_the_browser_stops_responding(notebook, hangs):
     nb = with_an_open_menu(notebook, "cluster.clock.pause()")
     nb.run_cell(2)
     nb.locator(".gk-menu").wait_for(state="detached")
@@ -65,6 +66,8 @@ def test_clock_paused_by_a_message_menu_obeys_cells_and_resumes_if_the_browser_s
     assert nb.outputs()[3] == "True"
     wait_attribute(nb, ".gk", "data-state", "paused")
     assert nb.text("[data-do='pause']") == "Play"
+    if not hangs:
+        return
 
     open_again(nb)
     nb.page.evaluate("() => { for (let id = setInterval(() => null); id > 0; id--) clearInterval(id); }")

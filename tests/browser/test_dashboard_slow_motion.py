@@ -97,18 +97,6 @@ def test_slow_motion_captions_are_visible_while_the_pointer_rests_on_the_killed_
     assert nb.locator(".gk-change").evaluate("line => line.checkVisibility({ opacityProperty: true })")
 
 
-def test_final_caption_of_a_retried_write_stays_visible_after_the_leader_is_killed(notebook):
-    write = 'cluster["b"].group.execute(Counter.Increment(3))\ncluster.kill("d")'
-    nb = notebook([HURRY.format(20) + BUILD.replace('show="feed"', "slow_motion=True"), write], shared=True)
-    nb.run_cell(0)
-    nb.wait_text(LEADER, "term 1")
-    nb.run_cell(1)
-    ending = "b retried +3 after the leader changed, and it was applied only once. The client at b got the result 3."
-    nb.wait_text(".gk-change", re.escape(ending))
-    nb.locator(".gk-speed:empty").wait_for(state="attached")
-    assert nb.text(".gk-change") == ending
-
-
 def lecture_cell():
     """The cell of the manual's lecture."""
     manual = (Path(__file__).parents[2] / "docs" / "lectures.md").read_text(encoding="utf-8")
@@ -138,8 +126,9 @@ def check_band(nb):
     assert box["y"] + box["height"] <= nb.page.evaluate("innerHeight")
 
 
-@pytest.mark.parametrize("haste", [8, 1])  # At its own speed, the lecture takes four minutes.
-def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow_motion(notebook, haste):
+# At its own speed, the lecture takes four minutes. The captions of its second half are also tested without a browser.
+@pytest.mark.parametrize("haste, is_whole", [(8, False), (8, True), (1, True)])
+def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow_motion(notebook, haste, is_whole):
     hurry = HURRY.format(haste) + WAIT_FOR_PAGE if haste > 1 else ""
     nb = notebook([hurry + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})
@@ -163,6 +152,7 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
 
     nb.click_on("[data-do=write]")
     hear("is committed")
+    nb.wait_text(".gk-change", "got the result 1")  # The last caption stays after its scene has ended.
     draw_loop_around(nb, "de")
     hear("d is cut off from a, b and c", "Two leaders")
     at("d", "Write a command here")
@@ -172,6 +162,10 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
     toggle_full_screen(nb)
     at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
+    if not is_whole:
+        toggle_full_screen(nb)
+        return
+
     at("d", "Weak read")
     hear("answered 1 immediately. That was stale: . would have answered 2")
     at("d", "Strong read")

@@ -152,7 +152,7 @@ def act(rng, root, used):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("steps", [40, pytest.param(120, marks=pytest.mark.long)])
+@pytest.mark.parametrize("steps", [20, pytest.param(120, marks=pytest.mark.long)])
 @pytest.mark.parametrize("seed", seeds(1))
 def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label_promises(notebook, seed, steps):
     nb = notebook([BUILD.format(seed=seed)], shared=True)

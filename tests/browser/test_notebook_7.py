@@ -64,7 +64,8 @@ def lab(tmp_path, playwright):
 
 
 @pytest.mark.slow
-def test_dashboard_handles_clicks_menus_themes_and_a_reload_in_notebook_7(lab):
+@pytest.mark.parametrize("reloads", [False, True])
+def test_dashboard_handles_clicks_menus_themes_and_a_reload_in_notebook_7(lab, reloads):
     nb = lab.open(lab.write("seven.ipynb", [BUILD, WAIT, SLOW, "cluster.clock.resume()", "cluster.clock.paused"]))
     nb.run_cell(0)
     nb.wait_text(LEADER, "term 1")
@@ -81,6 +82,9 @@ def test_dashboard_handles_clicks_menus_themes_and_a_reload_in_notebook_7(lab):
     wait_attribute(nb, ".gk", "data-state", "paused")
     nb.theme("dark")
     wait_attribute(nb, ".gk", "data-theme", "dark")
+    if not reloads:
+        return
+
     nb.reload()
     nb.wait_text(LEADER, "term [2-9]")
     wait_attribute(nb, ".gk", "data-state", "live")

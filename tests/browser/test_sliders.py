@@ -117,10 +117,11 @@ print(await lab.when().leader_elected(), "leads now")
 
 
 @pytest.mark.slow
-def test_packet_loss_slider_makes_the_cluster_lose_and_regain_its_leader(notebook):
+@pytest.mark.parametrize("loses_packets", [False, True])
+def test_live_plot_keeps_drawing_and_a_packet_loss_slider_makes_the_cluster_lose_its_leader(notebook, loses_packets):
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"
-    nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER], shared=True)
+    nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER if loses_packets else ""], shared=True)
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("localStorage.removeItem('groupkit.side')")
     nb.run_all(wait=False)
@@ -130,10 +131,11 @@ def test_packet_loss_slider_makes_the_cluster_lose_and_regain_its_leader(noteboo
     plot.scroll_into_view_if_needed()
     for _ in range(4):  # more pictures than a plot draws without a page
         nb.locator(f'.gk-live-plot:not([src="{plot.get_attribute("src")}"])').wait_for()
-    nb.drag("loss", 1)
-    nb.wait_output(4, "Now lower the loss")
-    nb.drag("loss", 0)
-    nb.wait_output(4, "leads now")
+    if loses_packets:
+        nb.drag("loss", 1)
+        nb.wait_output(4, "Now lower the loss")
+        nb.drag("loss", 0)
+        nb.wait_output(4, "leads now")
     nb.wait_done()
 
 

@@ -283,7 +283,8 @@ def test_timeline_plot_gestures_and_keys_stay_in_sync_with_its_traits(notebook):
     assert ask(nb, "plot.window") == repr(window) and plot.axis() == window
 
 
-def test_timeline_plot_stays_linked_to_a_slider_while_a_cell_awaits_across_views_and_after_a_reload(notebook):
+@pytest.mark.parametrize("reloads", [False, True])
+def test_timeline_plot_stays_linked_to_a_slider_while_a_cell_awaits_across_views_and_after_a_reload(notebook, reloads):
     (watch,) = code_of("docs/widgets.md", "Watch a run")
     (slider,) = code_of("docs/widgets.md", "Link it to other widgets")
     waits = "import asyncio\nprint('waiting')\nwhile live_plot.window[0] < 12: await asyncio.sleep(0.05)"
@@ -319,8 +320,9 @@ def test_timeline_plot_stays_linked_to_a_slider_while_a_cell_awaits_across_views
     window = twin.select(4, 12)
     plot.shows(*window)
 
-    nb.reload()
-    plot.shows(*window)
+    if reloads:
+        nb.reload()
+        plot.shows(*window)
     expect(plot.chart).to_have_attribute("aria-valuenow", "7.0")
     window = plot.select(5, 10)
     assert ask(nb, "slider.value, live_plot.time") == f"({window}, 7.0)"
