@@ -29,12 +29,14 @@ def compare_invariant(seed, coins):
     return number
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("coins", "seeds"), [(0, 200), (0.25, 100)])
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize(
+    ("coins", "seeds"), [(0, range(30)), (0, range(200)), (0.25, range(42)), (0.25, range(100))], ids=str
+)
 def test_explore_finds_the_same_states_and_shortest_violations_as_a_reference_search(coins, seeds):
     """All states are found, and a violation after as few steps as possible."""
-    states = [compare_invariant(seed, coins) for seed in range(seeds)]
-    assert states.count(0) > 0.15 * seeds and sum(states) > 50 * seeds
+    states = [compare_invariant(seed, coins) for seed in seeds]
+    assert states.count(0) > 0.15 * len(seeds) and sum(states) > 50 * len(seeds)
 
 
 def compare_goal(seed):
@@ -60,7 +62,7 @@ def compare_goal(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(100), pytest.param(seeds(100, first=100), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(36), range(100), pytest.param(seeds(100, first=100), marks=pytest.mark.long)])
 def test_explore_gives_the_same_verdict_on_random_goals_as_a_reference_search(seeds):
     verdicts = [compare_goal(seed) for seed in seeds]
-    assert min(verdicts.count("holds"), verdicts.count("broken")) > 15
+    assert min(verdicts.count("holds"), verdicts.count("broken")) > 0.15 * min(len(seeds), 100)

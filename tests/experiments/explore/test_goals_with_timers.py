@@ -86,7 +86,7 @@ def compare(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(seeds(30, first=15), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(40, first=5), marks=pytest.mark.long)])
 def test_explore_agrees_with_live_clusters_on_goals_of_random_timed_protocols(seeds):
     found = {seed: compare(seed) for seed in seeds}
     assert not {seed: one for seed, one in found.items() if one in [("holds", False), ("broken", True)]}

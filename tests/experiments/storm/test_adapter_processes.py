@@ -191,7 +191,7 @@ def temporary(tmp_path, monkeypatch):
 def test_storm_command_removes_the_temporary_folders_of_adapters(tmp_path, temporary):
     file = tmp_path / "server_with_file.py"
     file.write_text(WITH_FILE, encoding="utf-8")
-    assert main([str(file), "--seeds", "4", "--peers", "1", "--faults", "drift"]) == 0
+    assert main([str(file), "--seeds", "4", "--workers", "1", "--peers", "1", "--faults", "drift"]) == 0
     assert list(temporary.iterdir()) == []
 
 

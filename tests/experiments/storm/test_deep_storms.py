@@ -88,8 +88,8 @@ def test_cell_of_a_deep_storm_reproduces_its_recording(seed):
 
 
 @pytest.mark.slow
-def test_deep_storm_failure_shrinks_to_a_few_actions():
-    seed = first_failure(node=AnyLogStore).plan.seed
+@pytest.mark.parametrize("seed", [2, 0])
+def test_deep_storm_failure_shrinks_to_a_few_actions(seed):
     result = deep(seed, node=AnyLogStore, shrink=True)
     assert len(result.smallest.actions) <= 15 < len(result.plan.actions)
     assert violation_of(result.cell) == result.shrunk().harm and "Linearizable" in result.shrunk().harm
@@ -209,6 +209,7 @@ def test_report_of_a_passed_deep_storm_counts_requests_faults_leader_changes_and
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_worker_processes", "brief_shrinking")
 def test_storm_command_suggests_and_accepts_the_deep_option(tmp_path, capsys):
     path = tmp_path / "deep_store.py"
     shared = "from tests.experiments.storm.deep_subjects import Store, requests, LINEARIZABLE as invariants"

@@ -121,6 +121,7 @@ def unwrapped(text):
     return " ".join(str(text).split())
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("faults", [ALL_FAULTS, ("crash", "reorder", "slow")])
 @pytest.mark.parametrize("seed", seeds(4))
 def test_replaying_a_message_race_run_gives_the_same_events_in_the_same_order(seed, faults, monkeypatch):
@@ -194,14 +195,18 @@ def test_some_message_race_runs_duplicate_no_message_and_some_duplicate_many():
     assert min(shares) == 0 and max(shares) > 0.3
 
 
-def test_passed_message_race_storm_reports_its_number_of_runs_and_that_liveness_was_not_checked():
-    result = storm(1, node=Quorums, races=True, settled=lambda nodes: False, **STORE)
+@pytest.fixture(scope="module")
+def passed():
+    return storm(1, node=Quorums, races=True, settled=lambda nodes: False, **STORE)
 
-    report = unwrapped(result)
-    assert result and result.plan.seed == 1
+
+@pytest.mark.further
+def test_passed_message_race_storm_reports_its_number_of_runs_and_that_liveness_was_not_checked(passed):
+    report = unwrapped(passed)
+    assert passed and passed.plan.seed == 1
     assert f"the invariants held in {RACES_PER_SEED} races of storm 1" in report
     assert "Races check only safety" in report and "not settled" in report
-    assert f"in {RACES_PER_SEED} races" in str(pickle.loads(pickle.dumps(result)))
+    assert f"in {RACES_PER_SEED} races" in str(pickle.loads(pickle.dumps(passed)))
 
 
 @pytest.mark.further
@@ -213,6 +218,7 @@ def test_correct_protocol_passes_a_message_race_storm(node, seed):
 
 @pytest.mark.further
 @pytest.mark.parametrize("node", [NoWriteBack, LastArrivalWins, CountsAcksTwice])
+@pytest.mark.usefixtures("brief_shrinking")
 def test_message_race_failure_is_shrunk_and_reproduced_by_the_generated_call_and_cell(node):
     result = first_failure(node)
     assert result.repeats and len(result.smallest.actions) < len(result.plan.actions)
@@ -375,6 +381,7 @@ invariants = [check.Linearizable(check.KeyValueModel)]
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_worker_processes", "brief_shrinking")
 def test_storm_cli_counts_message_race_runs_and_keeps_the_races_flag_in_the_rerun_command(tmp_path, capsys):
     file = tmp_path / "racing_store.py"
     file.write_text(STORE_FILE, encoding="utf-8")
@@ -401,6 +408,7 @@ class ClockNeverGoesBack:
         self.latest = max(self.latest, now)
 
 
+@pytest.mark.further
 def test_each_race_gets_its_own_copy_of_an_invariant():
     invariant = ClockNeverGoesBack()
     assert storm(
@@ -418,8 +426,8 @@ def test_request_with_a_timestamp_is_generated_at_the_time_when_it_is_sent():
         assert [next_request(now)[-1] for now in times] == times
 
 
-def test_passing_races_return_the_race_with_the_most_responses():
-    result = storm(1, node=Quorums, races=True, **STORE)
-    others = [race.answered for race in result.further]
-    answered = sum(operation.ret is not None for operation in result.cluster.history())
+@pytest.mark.further
+def test_passing_races_return_the_race_with_the_most_responses(passed):
+    others = [race.answered for race in passed.further]
+    answered = sum(operation.ret is not None for operation in passed.cluster.history())
     assert answered >= max(others) > min(others)

@@ -113,7 +113,7 @@ def reading(random):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(seeds(8, first=4), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(seeds(10, first=2), marks=pytest.mark.long)], ids=str)
 @pytest.mark.parametrize(
     ("right", "wrong", "model", "commands", "queries"),
     [
@@ -150,9 +150,10 @@ def test_storm_has_no_verdict_if_the_linearizability_budget_is_exhausted():
 
 
 @pytest.mark.slow
-def test_hint_about_the_order_of_operations_never_changes_the_linearizability_verdict():
+@pytest.mark.parametrize("seeds", [range(400), range(400, 1_500)], ids=str)
+def test_hint_about_the_order_of_operations_never_changes_the_linearizability_verdict(seeds):
     verdicts = []
-    for draw in map(Random, range(1_500)):
+    for draw in map(Random, seeds):
         history = OrderedHistory()
         for call in draw.sample(range(6), 3):
             command, ret = queueing(draw), draw.choice([None, call, call + 2])
@@ -165,7 +166,7 @@ def test_hint_about_the_order_of_operations_never_changes_the_linearizability_ve
         verdicts.append(check.linearizable(history, QueueModel).linearizable)
         with nullcontext() if verdicts[-1] else pytest.raises(AssertionError):
             check.Linearizable(QueueModel)((), history)
-    assert 300 < sum(verdicts) < 1_200
+    assert 0.2 < sum(verdicts) / len(seeds) < 0.8
 
 
 class Echo(StateMachine):

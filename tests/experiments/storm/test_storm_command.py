@@ -66,7 +66,8 @@ def test_storm_command_reports_failed_seeds_in_its_table_exit_status_json_and_ju
     assert [str(one["seed"]) for one in data["storms"] if not one["held"]] == rows and len(data["storms"]) == 20
     suite = ElementTree.parse(tmp_path / "r.xml").getroot()
     assert (suite.get("tests"), suite.get("failures")) == ("20", str(len(rows)))
-    assert main(["storm", f"{file}:Setter", "--seeds", "3", "--requests", "small", "--invariants", "Low"]) == 0
+    passing = ["--requests", "small", "--invariants", "Low"]
+    assert main(["storm", f"{file}:Setter", "--seeds", "3", "--workers", "1", *passing]) == 0
     assert capsys.readouterr().out.startswith("All 3 storms over Setter (setter_in_a_table.py) held")
 
 
@@ -137,6 +138,7 @@ def test_storm_command_warns_or_fails_if_the_storms_check_nothing(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_worker_processes")
 def test_storm_command_accepts_a_file_on_another_windows_drive(
     file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -188,6 +190,7 @@ def requests(random):
         ("invariants = []", 0, "none"),
     ],
 )
+@pytest.mark.usefixtures("no_worker_processes", "brief_shrinking")
 def test_storm_command_uses_the_same_default_invariants_as_the_storm_function(
     line, status, checked, tmp_path, capsys
 ) -> None:

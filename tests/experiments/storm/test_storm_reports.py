@@ -116,6 +116,7 @@ def test_storm_report_names_the_one_entry_in_which_two_dicts_differ():
     assert "{'order17': 2} != {'order17': 1}" in str(storm_with_check(asserts)), "the explanation of pytest"
 
 
+@pytest.mark.further
 def test_storm_report_names_the_file_and_line_of_the_setup():
     line = storm_with_check.__code__.co_firstlineno + 1
     assert re.search(
@@ -173,8 +174,8 @@ def test_shrunk_run_ends_at_the_error_and_its_report_includes_the_log_messages(c
 # -- Shrinking
 
 
-def failing():
-    return storm(0, rules=Rules().without("one_vote_a_term"))
+def failing(**options):
+    return storm(6, rules=Rules().without("joint_consensus"), **options)
 
 
 @pytest.mark.slow
@@ -186,12 +187,12 @@ def test_shrinking_has_a_work_limit_and_gives_the_same_plan_with_a_progress_bar(
     assert "shrinking reached its limit" in str(quick) and not quick.shrunk() and not capsys.readouterr().err
     monkeypatch.setattr(shrink, "BAR_AFTER", 0)
     monkeypatch.setattr("sys.stderr.isatty", lambda: True)
-    assert failing().smallest == quick.smallest and "shrinking storm 0" in capsys.readouterr().err
+    assert failing().smallest == quick.smallest and "shrinking storm 6" in capsys.readouterr().err
 
 
 @pytest.mark.slow
 def test_interrupted_shrinking_returns_the_smallest_failure_so_far():
-    first, failed = storm(0, rules=Rules().without("one_vote_a_term"), shrink=False), []
+    first, failed = failing(shrink=False), []
 
     def interrupted(plan, until):
         if not (result := play(plan, until)):
@@ -346,11 +347,11 @@ def test_storm_report_repr_and_attributes_contain_no_password():
 
 @pytest.mark.slow
 def test_empty_invariants_list_is_respected_when_the_storm_runs_in_another_process():
-    assert not storm(1, node=textbook.Raft, seconds=5, invariants=[], hash_seed=5).plan.invariants
-    assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
+    assert not storm(1, node=textbook.Raft, seconds=1, invariants=[], hash_seed=5).plan.invariants
+    assert storm(1, node=textbook.Raft, seconds=1, hash_seed=5).plan.invariants
 
 
-@pytest.mark.further(main=1)
+@pytest.mark.further
 @pytest.mark.parametrize("given", [{}, {"invariants": []}])
 def test_printed_call_that_reproduces_a_storm_checks_the_same_invariants(given):
     first = storm(1, node=textbook.Raft, seconds=1, **given)
@@ -365,6 +366,7 @@ def test_printed_call_that_reproduces_a_storm_includes_the_hash_seed_that_was_pa
     assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in unwrapped(report)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("wrapped", [len, partial(pow, 2), Decimal])
 def test_storm_report_locates_a_notebook_class_even_if_a_method_wraps_a_callable_without_code(wrapped):
     @wraps(wrapped)

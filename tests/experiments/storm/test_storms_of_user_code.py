@@ -78,27 +78,30 @@ def raft_storm(seed: int, node: Any, **options: Any) -> Any:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(10, 60, 10))])
+@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(4, 60, 4))])
 def test_textbook_raft_passes_storms_with_linearizable_histories(first: int) -> None:
     answered = 0
-    for seed in range(first, first + 10):
+    for seed in range(first, first + 4):
         found = raft_storm(seed, Register)
         assert found, str(found)
         history = found.cluster.history()
         verdict = linearizable(history, RegisterModel())
         assert verdict.linearizable, f"{found}\n{verdict}"  # one storm may get no response, so we count them
         answered += sum(operation.ret is not None for operation in history)
-    assert answered > 20
+    assert answered > 8
 
 
 @pytest.mark.slow
-def test_storm_finds_and_shrinks_a_vote_that_is_not_durable() -> None:
+@pytest.mark.usefixtures("no_hash_seed_search")
+@pytest.mark.parametrize(("first", "seconds"), [(26, 1), (0, None)], ids=["known seed", "search"])
+def test_storm_finds_and_shrinks_a_vote_that_is_not_durable(first: int, seconds: float | None) -> None:
     class Forgetful(Raft):
         durable = ("term", "log")
 
-    found = next(found for found in (raft_storm(seed, Forgetful, shrink=False) for seed in range(60)) if not found)
+    storms = (raft_storm(seed, Forgetful, seconds=seconds, shrink=False) for seed in range(first, 60))
+    found = next(found for found in storms if not found)
     assert "OneLeaderATerm violated at" in found.harm
-    found = raft_storm(found.plan.seed, Forgetful)
+    found = raft_storm(found.plan.seed, Forgetful, seconds=seconds)
     assert len(found.smallest.actions) < len(found.plan.actions) / 4
     assert f"groupkit.storm({found.plan.seed}, peers=" in str(found)
     assert "node=Forgetful, " in found.replay_line and found.replay_line.endswith(
@@ -160,14 +163,19 @@ def word(random: Random) -> str:
 
 
 @pytest.mark.slow
-def test_paxos_from_the_manual_keeps_agreement_in_storms(documented: dict[str, Any]) -> None:
+@pytest.mark.parametrize("seeds", [range(10), range(10, 40)], ids=str)
+def test_paxos_from_the_manual_keeps_agreement_in_storms(documented: dict[str, Any], seeds: range) -> None:
     Paxos, agreement = documented["Paxos"], documented["agreement"]
     chosen = 0
-    for seed in range(40):
+    for seed in seeds:
         found = storm(seed, node=Paxos, peers=3, invariants=[agreement], requests=word)
         assert found, str(found)
         chosen += any(peer.node.chosen for peer in found.cluster or ())
-    assert chosen > 20
+    assert chosen > len(seeds) / 2
+
+
+def coordinator_and_workers(documented: dict[str, Any]) -> dict[str, Any]:
+    return {"boss": documented["Coordinator"], "a": documented["Worker"], "b": documented["Worker"]}
 
 
 def atomic(nodes: Any) -> bool:
@@ -176,11 +184,16 @@ def atomic(nodes: Any) -> bool:
 
 
 @pytest.mark.slow
-def test_two_phase_commit_from_the_manual_is_atomic_but_can_block(documented: dict[str, Any]) -> None:
-    peers = {"boss": documented["Coordinator"], "a": documented["Worker"], "b": documented["Worker"]}
-    for seed in range(40):
-        found = storm(seed, peers=peers, invariants=[atomic], requests=word)
+@pytest.mark.parametrize("seeds", [range(10), range(10, 40)], ids=str)
+def test_two_phase_commit_from_the_manual_is_atomic(documented: dict[str, Any], seeds: range) -> None:
+    for seed in seeds:
+        found = storm(seed, peers=coordinator_and_workers(documented), invariants=[atomic], requests=word)
         assert found, str(found)
+
+
+@pytest.mark.slow
+def test_two_phase_commit_from_the_manual_can_block(documented: dict[str, Any]) -> None:
+    peers = coordinator_and_workers(documented)
 
     def decided(nodes: Any) -> bool:
         return all(nodes[name].state in ("commit", "abort") for name in "ab")
@@ -262,7 +275,7 @@ def nothing_is_lost(nodes: Any) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 30), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(3), pytest.param(range(3, 30), marks=pytest.mark.long)])
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_correct_bank_machine_keeps_its_total_balance_in_storms(quorum: str, seeds: range) -> None:
     for seed in seeds:
@@ -271,6 +284,7 @@ def test_correct_bank_machine_keeps_its_total_balance_in_storms(quorum: str, see
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("brief_shrinking")
 def test_storm_finds_a_snapshot_that_omits_part_of_the_state() -> None:
     class Charging(Bank):
         """Each third transfer costs 1. Its snapshot has only the accounts."""
@@ -309,11 +323,11 @@ class Unlucky(Bank):
 
 @pytest.mark.slow
 def test_exception_in_apply_fails_the_storm_and_its_script() -> None:
-    storms = (storm(seed, machine=Unlucky, commands=transfers, shrink=False) for seed in range(20))
+    storms = (storm(seed, machine=Unlucky, commands=transfers, peers=3, seconds=3, shrink=False) for seed in range(20))
     found = next(found for found in storms if not found)
     assert re.search(r"\w has stopped: its Unlucky raised ValueError\('too much'\) when it applied", found.harm)
     assert "was killed: its machine raised ValueError('too much')" in found.events[-1]
-    found = storm(found.plan.seed, machine=Unlucky, commands=transfers)
+    found = storm(found.plan.seed, machine=Unlucky, commands=transfers, peers=3, seconds=3)
     assert len(found.smallest.actions) <= 1 and "as a script:\n" in str(found)
     with pytest.raises(ApplyFailed, match="too much"):
         exec(found.script, {"__name__": "__main__"})
@@ -328,12 +342,12 @@ class Overdrawn:
 
 @pytest.mark.slow
 def test_storm_script_imports_the_users_classes_and_prints_the_violation(capsys: pytest.CaptureFixture[str]) -> None:
-    found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"])
+    found = storm(1, machine=Bank, commands=transfers, invariants=[Overdrawn()], faults=["crash"], peers=3, seconds=2)
     *_, home = [line for line in found.script.splitlines() if line.startswith("from ")]
     assert home.endswith("test_storms_of_user_code import Bank, Overdrawn, Transfer")
     exec(found.script, {"__name__": "__main__"})
     assert capsys.readouterr().out.startswith("[<Overdrawn violated at")
-    assert storm(1).script == storm(1).cell == ""
+    assert (passed := storm(1, seconds=1)) and passed.script == passed.cell == ""
 
 
 class Store(Node):

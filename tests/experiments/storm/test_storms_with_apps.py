@@ -43,12 +43,15 @@ CASES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(5, first=5), marks=pytest.mark.long)], ids=str)
+@pytest.mark.usefixtures("no_hash_seed_search")
 def test_storm_finds_a_bug_in_application_code_and_the_generated_cell_and_script_reproduce_it(case, seeds):
     setup, given = CASES[case]
     assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)
-    failed = [seed for seed in seeds if not storm(seed, setup=setup, shrink=False, **given)]
+    results = [storm(seed, setup=setup, shrink=False, **given) for seed in seeds]
+    failed = [result.plan for result in results if not result]
     assert len(failed) >= len(seeds) / 5
-    found, names = storm(failed[0], setup=setup, **given), {}
+    shortest = min(failed, key=lambda plan: len(plan.actions))
+    found, names = storm(shortest.seed, setup=setup, **given), {}
     assert len(found.smallest.actions) <= 6 and "app_time='virtual'" in found.cell
     for again in (lambda: run(run_cell, found.cell, "cell", names), lambda: exec(found.script, {})):
         with pytest.raises(AppFailed if case == "lease" else AssertionError) as raised:
@@ -156,9 +159,10 @@ def test_storm_rejects_an_invalid_setup(setup):
     ("text", "status"),
     [("from tests.experiments.storm.jobs import Counter, retries as setup", 1), ("def setup(cluster): pass", 2)],
 )
+@pytest.mark.usefixtures("no_worker_processes", "brief_shrinking")
 def test_storm_command_uses_the_setup_function_of_a_file(text, status, tmp_path, capsys):
     (file := tmp_path / f"apps_{status}.py").write_text(text, encoding="utf-8")
-    assert main([str(file), "--seeds", "3", "--seconds", "10"]) == status
+    assert main([str(file), "--seeds", "1-2", "--peers", "3", "--seconds", "10"]) == status
     assert ("check_end = retries(c)" if status == 1 else "started no app") in "".join(capsys.readouterr())
 
 
@@ -325,11 +329,20 @@ def test_sys_exit_in_application_code_fails_the_storm(setup):
     assert "SystemExit" in storm(0, setup=setup, peers=1, seconds=1, shrink=False).harm
 
 
+EXITING = """
+import sys
+
+async def exits(group):
+    sys.exit(0)
+
+def setup(cluster):
+"""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(("setup", "status"), [("each_second(exits)", 1), ("lambda cluster: sys.exit()", 2)])
+@pytest.mark.parametrize(("setup", "status"), [("cluster.on_each_peer(exits)", 1), ("sys.exit()", 2)])
 def test_storm_command_reports_sys_exit_in_an_app_or_setup_as_a_failure(setup, status, tmp_path, capsys):
-    text = f"import sys\nfrom tests.experiments.storm.test_storms_with_apps import each_second, exits\nsetup = {setup}"
-    (file := tmp_path / f"exits_{status}.py").write_text(text, encoding="utf-8")
+    (file := tmp_path / f"exits_{status}.py").write_text(f"{EXITING}    {setup}", encoding="utf-8")
     assert main([str(file), "--seeds", "1", "--seconds", "1"]) == status
     assert "SystemExit" in "".join(capsys.readouterr())
 

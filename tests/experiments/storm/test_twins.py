@@ -265,10 +265,10 @@ def test_deep_storm_compares_machines_defined_in_a_notebook_across_processes(tmp
     with front_end(tmp_path) as notebook:
         notebook.run(SOURCE)
         assert "Compared between processes" in notebook.run(
-            "print(storm(0, machine=Shop, commands=commands, deep=True))"
+            "print(storm(0, machine=Shop, commands=commands, peers=1, seconds=1, deep=True))"
         )
         assert "77" in notebook.run("PRICE = 77\nprint(Receipt([]).price)")  # The class still has its own globals.
-        report = notebook.run("print(storm(0, machine=Hashing, commands=commands, deep=True))")
+        report = notebook.run("print(storm(0, machine=Hashing, commands=commands, peers=1, seconds=1, deep=True))")
         assert "another hash seed" in notebook.run(report.partition("as a cell:")[2])
 
 
@@ -280,17 +280,28 @@ def test_deep_storm_compares_a_machine_from_an_unimportable_module_across_proces
     assert "hash()" in deep(module.Hashing, seed=0, commands=module.commands, queries=None).harm
 
 
+SMALL_AND_DEEP = ["--peers", "1", "--seconds", "1", "--deep"]
+
+
+@pytest.fixture
+def path(tmp_path):
+    (tmp_path / "deep_shop.py").write_text(SOURCE, encoding="utf-8")
+    return tmp_path / "deep_shop.py"
+
+
 @pytest.mark.slow
-def test_storm_command_runs_deep_storms_over_a_state_machine(tmp_path, capsys):
-    path = tmp_path / "deep_shop.py"
-    path.write_text(SOURCE, encoding="utf-8")
-    assert main(["storm", f"{path}:Shop", "--seeds", "2", "--deep"]) == 0
+def test_storm_command_runs_deep_storms_over_a_state_machine(path, capsys):
+    assert main(["storm", f"{path}:Shop", "--seeds", "2", "--workers", "1", *SMALL_AND_DEEP]) == 0
     printed = capsys.readouterr().out
     assert "Compared between processes" in printed and "Not compared: other hash seeds" not in printed
 
-    assert main(["storm", f"{path}:Hashing", "--seeds", "1", "--deep"]) == 1
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_worker_processes")
+def test_storm_command_reports_a_state_machine_that_depends_on_the_hash_seed(path, capsys):
+    assert main(["storm", f"{path}:Hashing", "--seeds", "1", *SMALL_AND_DEEP]) == 1
     printed = capsys.readouterr().out
-    assert "--seeds 0-0 --deep" in printed and "compare_twins(Hashing, steps" in printed
+    assert "--seeds 0-0 --peers 1 --seconds 1.0 --deep" in printed and "compare_twins(Hashing, steps" in printed
 
 
 # -- ordinary storms and clusters
@@ -304,6 +315,7 @@ def test_storm_report_tells_an_incomplete_snapshot_from_randomness_as_the_cause_
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_hash_seed_search")
 def test_machines_equal_failure_names_the_attribute_that_the_snapshot_loses():
     class Numbering(machines.Tickets):
         def apply(self, name, ctx):

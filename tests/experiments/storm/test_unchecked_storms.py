@@ -98,8 +98,9 @@ def test_storm_warns_if_it_passes_without_having_checked_enough(given: dict[str,
 
 
 @pytest.mark.slow
-def test_fault_storm_passes_without_a_warning_if_only_some_seeds_leave_all_requests_unanswered() -> None:
-    found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
+@pytest.mark.parametrize("seeds", [range(4), range(4, 30)], ids=str)
+def test_fault_storm_passes_without_a_warning_if_only_some_seeds_leave_all_requests_unanswered(seeds: range) -> None:
+    found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in seeds]
     assert all(found) and any("answered: 0 of" in unwrapped(one) for one in found)
 
 
@@ -111,6 +112,7 @@ def test_storm_does_not_warn_about_valid_or_explicitly_empty_invariants(checks: 
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_worker_processes")
 def test_storm_command_fails_if_no_read_is_answered(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["storm", f"{__file__}:NoReads", "--seeds", "1"]) == 2
     assert "error: no 'get' request was answered" in capsys.readouterr().err
