@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from operator import is_
 from typing import Any
@@ -40,7 +41,9 @@ class Renewer:
             parts = [self.renewed(part) for part in value]
             return value if all(map(is_, parts, value)) else kind(parts)
         if kind is dict:
-            return {self.renewed(key): self.renewed(part) for key, part in value.items()}
+            items = list(value.items())
+            renewed = self.renewed(items)
+            return value if renewed is items else dict(renewed)
         if isinstance(value, enum.Enum):
             return _member_of(self._class_for(kind), value)
         if is_dataclass(kind) or is_named_tuple(kind):
@@ -55,7 +58,10 @@ class Renewer:
             return record
         if is_named_tuple(kind):
             return kind(**values)
+        if values.keys() == set(_field_names(kind)):
+            return _copy_as(kind, record, values)
 
+        # The fields have changed, so the constructor has to provide the defaults of the new ones.
         kept = [field for field in fields(kind) if field.name in values]
         renewed = kind(**{field.name: values[field.name] for field in kept if field.init})
         for field in kept:  # The constructor may have generated a value, or converted one for the second time.
@@ -77,6 +83,14 @@ class Renewer:
         return self._is_new_code and _field_names(current) == _field_names(recorded)
 
 
+def _copy_as(kind: Any, record: Any, values: dict[str, Any]) -> Any:
+    """Copies a dataclass instance without calling the constructor, whose ``InitVar`` arguments are not recorded."""
+    copy = kind.__new__(kind)
+    for name, value in {**getattr(record, "__dict__", {}), **values}.items():
+        object.__setattr__(copy, name, value)
+    return copy
+
+
 def _category(kind: type) -> tuple[bool, bool, bool]:
     return issubclass(kind, enum.Enum), is_dataclass(kind), is_named_tuple(kind)
 
@@ -86,13 +100,15 @@ def _field_names(kind: Any) -> Iterable[str]:
 
 
 def _member_of(kind: type[enum.Enum], recorded: enum.Enum) -> enum.Enum:
-    """Returns the member of ``kind`` that has the name of ``recorded`` or, for a combination of flags, its value."""
+    """Returns the member of ``kind`` that has the name of ``recorded`` or, for a combination of flags, its value.
+
+    If that member has been removed, it returns ``recorded``. A fork may never reach the command that contains it.
+    """
     if kind is type(recorded):
         return recorded
     if recorded.name in kind.__members__:
         return kind[recorded.name]
     if issubclass(kind, enum.Flag):
-        return kind(recorded.value)
-    raise ValueError(
-        f"the recording contains {recorded!r}, but {kind.__name__} has been redefined without that member: add it again"
-    )
+        with suppress(ValueError):
+            return kind(recorded.value)
+    return recorded

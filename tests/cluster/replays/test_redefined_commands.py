@@ -177,12 +177,37 @@ async def test_added_field_has_the_same_effect_as_for_a_file(notebook, tmp_path)
         assert again["a"].node.machine.texts == ["box member 1"]
 
 
+@pytest.mark.parametrize("line", ["    BLUE = 2\n", "    WRITE = 2\n"])
 @virtual
-async def test_removed_member_of_an_enum_is_named(notebook):
-    timeline = (await run_of(notebook.Diary, [notebook.Colour.RED])).timeline
-    notebook.run(COMMANDS.replace("RED", "GREEN") + MACHINE)
-    with pytest.raises(ValueError, match="RED: 1>, but Colour has been redefined without that member"):
-        replay(timeline, machine=notebook.Diary)
+async def test_removed_member_of_an_enum_stays_as_it_was_recorded(notebook, line):
+    notebook.run(FEES.replace("fee()", "value") + "    known = (Colour, Access)")
+    timeline = (await run_of(notebook.Fees, [notebook.Colour.BLUE, notebook.Access.WRITE])).timeline
+    notebook.run(COMMANDS.replace(line, "") + FEES.replace("fee()", "value") + "    known = (Colour, Access)")
+    assert replay(timeline, machine=notebook.Fees)["a"].node.machine.total == 4
+
+
+ORDER = """
+from dataclasses import InitVar
+@dataclass(frozen=True)
+class Order:
+    items: object
+    price: InitVar[int]
+    def __post_init__(self, price): object.__setattr__(self, "cost", price * len(self.items))
+class Shop(StateMachine):
+    total = 0
+    def apply(self, command, ctx): self.total += command.cost if isinstance(command, Order) else 0
+    def query(self, query): return len(query.items)
+"""
+
+
+@pytest.mark.parametrize("cell", ["", ORDER], ids=["unchanged", "rerun"])
+@virtual
+async def test_command_with_an_init_var_is_replayed_without_its_constructor(notebook, cell):
+    notebook.run(ORDER)
+    cluster = await run_of(notebook.Shop, [notebook.Order(("tea", "milk"), 3)])
+    await cluster["a"].group.query(notebook.Order({"tea": 1}, 5))
+    notebook.run(cell)
+    assert replay(cluster.timeline, machine=notebook.Shop)["a"].node.machine.total == 6
 
 
 @pytest.mark.slow
