@@ -71,6 +71,8 @@ def _links_advice(frame: Any, names: Collection[str]) -> str:
     if len(rows) < len(names) or len(columns) < len(names):  # a square table must list each name on both axes
         index, header = ([spellings.get(name, name) for name in sorted(names)] for spellings in (rows, columns))
         code += f".reindex(index={index}, columns={header})"
+    if all(whole_number(name) is not None for name in names):  # 0, 1, 2 could be taken for the peers' positions
+        code += ".rename(index=str, columns=str)"
     mean = " This takes the mean if a link has several rows." if has_repeats else ""
     return f"The table seems to have one row per link. If {values!r} is the latency in seconds, pass {code}.{mean}"
 

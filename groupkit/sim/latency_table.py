@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from difflib import get_close_matches
 from typing import Any, Final
 
+from groupkit.internal.notes import hint
 from groupkit.plain import short_repr
 
 BLANKS: Final = ("", "-", "–", "—")  # what people type into a cell that has no value
@@ -17,11 +18,16 @@ Cells = dict[tuple[str, str], Any]  # by row and column
 def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) -> Cells:
     """Returns the latencies by (row, column), leaving out the diagonal, empty cells and unused places.
 
-    If the DataFrame has no labels, its rows and columns are named after ``peers``, unless ``places`` are named after
-    their numbers.
+    If the DataFrame has no labels, its rows and columns are named after ``peers``, unless each of their numbers
+    is the name of a place.
     """
     frame = without_empty_lines(frame)
     rows, columns = _labels(frame, peers, places)
+    if _follows_peers(frame, peers, places) and _lists_numbered_places(frame, places):
+        hint(
+            f"The rows and columns of the latency table are taken to be the peers {', '.join(peers)}. If their numbers "
+            "refer to the places, pass `latency=frame.rename(index=str, columns=str)`."
+        )
 
     known = {*peers, *places}
     if _missing_names(rows, columns, peers, places):
@@ -63,11 +69,18 @@ def without_empty_lines(frame: Any) -> Any:
 def _labels(frame: Any, peers: Sequence[str], places: Collection[str]) -> tuple[list[Any], list[Any]]:
     """Returns the labels of the rows and of the columns, with numbers replaced by the places or peers they refer to."""
     rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
-    if _missing_names(rows, columns, peers, places) and _lists_numbered_places(frame, places):
-        rows, columns = ([_numbered(label, places) or label for label in labels] for labels in (rows, columns))
-    elif rows == columns == list(range(len(peers))):
+    if _follows_peers(frame, peers, places):
         rows = columns = list(peers)
+    elif _missing_names(rows, columns, peers, places) and _lists_numbered_places(frame, places):
+        rows, columns = ([_numbered(label, places) or label for label in labels] for labels in (rows, columns))
     return rows, columns
+
+
+def _follows_peers(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
+    """Whether the table has one unlabelled row and column per peer, and the places are not exactly their numbers."""
+    positions = list(range(len(peers)))
+    is_unlabelled = list(frame.index) == list(frame.columns) == positions
+    return is_unlabelled and {whole_number(place) for place in places} != set(positions)
 
 
 def _lists_numbered_places(frame: Any, places: Collection[str]) -> bool:

@@ -157,7 +157,7 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
     """Checks the ``latency`` and ``places`` arguments of a ``Cluster`` with these ``peers``, and combines them.
 
     ``peers`` must be in the order in which the user listed them. If ``latency`` is a DataFrame without labels, its rows
-    and columns are taken to be in that order, unless the places are named after their numbers.
+    and columns are taken to be in that order, unless each of their numbers is the name of a place.
     """
     place_of = _checked_places(places, peers)
     place_names = set(place_of.values())

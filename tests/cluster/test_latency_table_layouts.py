@@ -62,13 +62,29 @@ def test_places_that_are_named_after_the_numbers_of_a_table_decide_the_latencies
         frame = table if seed % 2 else table.loc[random.sample(sites, 4), random.sample(sites, 4)]
         if seed % 3:
             frame = pd.read_csv(StringIO(frame.to_csv() + ",,,,\n" * (seed % 3 - 1)), index_col=0)
+        elif list(frame.index) == list(frame.columns) == [0, 1, 2, 3]:  # Without labels, it would follow the peers.
+            frame = frame.rename(index=str, columns=str)
         assert_follows(table, site_of, frame, places)
 
 
 @pytest.mark.parametrize("places", [None, {"east": ["a", "b"]}, {"3": ["a"], "4": ["b"]}, {"0": ["b"], "x": ["a"]}])
-def test_table_without_labels_follows_the_peers_unless_all_places_are_among_its_numbers(places):
+def test_table_without_labels_follows_the_peers_if_the_places_have_other_names(places, caplog):
     table = random_table(Random(1), SITES[0])
     assert_follows(table, dict(zip(PEERS, range(4))), table, places)
+    assert not caplog.messages
+
+
+def test_table_without_labels_follows_the_peers_with_a_hint_if_only_some_of_its_numbers_are_places(caplog):
+    table, places = random_table(Random(1), SITES[0]), {"1": ["a", "b"], "2": ["c", "d"]}
+    assert_follows(table, dict(zip(PEERS, range(4))), table, places)
+    (advice,) = caplog.messages
+    labelled = eval(re.search("`latency=(.*)`", advice)[1], {"frame": table})
+    assert_follows(table, dict(zip(PEERS, [1, 1, 2, 2])), labelled, places)
+
+
+def test_table_without_labels_follows_the_places_if_all_of_its_numbers_are_places():
+    table, site_of = random_table(Random(1), SITES[0]), dict(zip(PEERS, [2, 0, 3, 1]))
+    assert_follows(table, site_of, table, {str(site): [peer] for peer, site in site_of.items()})
 
 
 def test_table_without_labels_follows_the_order_of_peers_whose_names_are_digits():
