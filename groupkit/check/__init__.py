@@ -21,6 +21,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #
 #   checker.py         the function ``linearizable`` and the invariant ``Linearizable``. Start here.
 #   models.py          the ``Model`` protocol and the built-in models
+#   ambiguity.py       rejects a table if its verdict may depend on a slip in a key or a value
 #   search/            the algorithm that searches for a valid order of the operations
 #   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
 #   conflict.py        finds the requests that contradict the failed response

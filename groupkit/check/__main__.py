@@ -12,7 +12,7 @@ from time import monotonic
 from typing import TextIO
 
 from groupkit.check import CounterModel, KeyValueModel, Model, Operation, RegisterModel, linearizable
-from groupkit.check.failed_calls import split_failed
+from groupkit.check.failed_calls import is_left_out, split_failed
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import ParsedHistory, intended_model
@@ -155,7 +155,8 @@ def _check_calls(history: ParsedHistory, model: RegisterModel | KeyValueModel | 
     """Raises ``_UnsupportedCall`` for the first call whose arguments or result the model rejects."""
     for position, operation in enumerate(history.operations):
         try:
-            model.check(operation)
+            if not is_left_out(operation, model):
+                model.check(operation)
         except ValueError as error:
             raise _UnsupportedCall(operation, f"{error}, in history[{position}]: {operation}") from None
 

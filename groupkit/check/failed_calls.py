@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.history_warnings import name_of_call
 from groupkit.check.models import KeyValueModel, Model
 from groupkit.check.report import request_text
+from groupkit.check.result_words import FAILURE_WORDS, plain_word
 from groupkit.history.operation import FailedKeyedOperation, FailedOperation, Operation
 from groupkit.history.short_text import timestamp_text, truncated_str
 from groupkit.history.values import hashable_key, same
@@ -18,6 +20,7 @@ class LoggedHistory(list[Operation]):
 
     failed: Sequence[Operation] = ()  # the calls that the reader has left out
     locations: Mapping[Any, str] = {}  # where a failed call was read, by the ``id`` of its operation
+    ambiguity = Ambiguity()
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
@@ -25,14 +28,25 @@ class LoggedHistory(list[Operation]):
 
 def split_failed(operations: Iterable[Operation], model: Model) -> tuple[tuple[Operation, ...], list[Operation]]:
     """Returns the operations that this model has to check, and those that had no effect."""
-    failed_types: list[type] = [FailedOperation]
-    if isinstance(model, KeyValueModel) and not model._has_own_step():
-        failed_types.append(FailedKeyedOperation)
     checked: list[Operation] = []
     failed: list[Operation] = []
     for operation in operations:
-        (failed if type(operation) in failed_types else checked).append(operation)
+        (failed if is_left_out(operation, model) else checked).append(operation)
     return tuple(checked), failed
+
+
+def is_left_out(operation: Operation, model: Model) -> bool:
+    """Whether the operation is known to have had no effect, so that this model does not receive it."""
+    if type(operation) is FailedKeyedOperation:
+        return isinstance(model, KeyValueModel) and not model._has_own_step() and _reports_failure(operation)
+    return type(operation) is FailedOperation
+
+
+def _reports_failure(operation: Operation) -> bool:
+    """Looks at the outcome, because ``dataclasses.replace`` can change it without changing the operation's class."""
+    word = plain_word(str(operation.output))
+    is_refused_write = word == "false" and name_of_call(operation.input) == "write"
+    return operation.ret is not None and (word in FAILURE_WORDS or is_refused_write)
 
 
 def failed_write_hint(read: Operation, failed: Sequence[Operation], history: object) -> str:

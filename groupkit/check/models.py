@@ -11,7 +11,6 @@ from types import EllipsisType
 from typing import Any, Final, Protocol
 
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
-from groupkit.history.operation import FailedKeyedOperation
 from groupkit.history.operation import FailedOperation as FailedOperation  # pickles from 0.6.0 look for it here
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
@@ -275,7 +274,7 @@ class KeyValueModel:
     def check(self, operation: Operation) -> None:
         self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
-        if not self._has_own_step() and type(operation) is not FailedKeyedOperation:
+        if not self._has_own_step():
             _check_read_or_write(operation)
 
     def _has_own_step(self) -> bool:

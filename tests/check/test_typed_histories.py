@@ -3,7 +3,10 @@
 The tables are generated from sequential runs of a dict, which provides the expected results.
 """
 
+import copy
+import json
 import pickle
+from dataclasses import asdict, replace
 from random import Random
 
 import pandas as pd
@@ -36,7 +39,7 @@ def test_key_with_stray_punctuation_or_quotes_is_refused_unless_it_is_spelled_co
         odd = form.format("x")
         first, second = random.sample([odd, random.choice(["x", "'x'"])], 2)
         with pytest.raises(ValueError, match=r"row 1: .* could be the same key") as refusal:
-            read_history(table((f"{write} {first} 3", "ok"), (f"{read} {second}", 3)))
+            linearizable(table((f"{write} {first} 3", "ok"), (f"{read} {second}", 3)), KeyValueModel)
         assert odd.rstrip(",") in str(refusal.value)
         history = read_history(table((f"{write} {odd} 3", "ok"), (f"{read} {odd}", 3)))
         assert [operation.input for operation in history] == [(write, odd, 3), (read, odd)]
@@ -62,12 +65,12 @@ def test_users_model_can_still_interpret_the_punctuation_itself(options):
     ("write", "read"), [("put k {}", "get k"), ("write(k, {})", "read(k)"), ("write {}", "read"), ("cas 0 {}", "read")]
 )
 def test_values_that_differ_only_by_typographic_quotes_are_refused(write, read):
-    random = Random(1)
+    random, model = Random(1), RegisterModel if read == "read" else KeyValueModel
     for form in QUOTES:
         value = random.choice(["v", "3", "1.5"])
         written, seen = random.sample([form.format(value), random.choice([value, f"'{value}'"])], 2)
         with pytest.raises(ValueError, match=r"row 1: .* \(row 0\) could be the same value"):
-            read_history(table((write.format(written), "ok"), (read, seen)))
+            linearizable(table((write.format(written), "ok"), (read, seen)), model)
         odd = form.format(value)
         assert read_history(table((write.format(odd), "ok"), (read, odd)))[1].output == odd
 
@@ -79,10 +82,66 @@ def test_values_that_differ_only_by_typographic_quotes_are_refused(write, read):
         [("put k v", "ok"), ("put k '“v”'", "ok"), ("get k", "“v”")],
         [(("put", "k", "v"), "ok"), (("put", "k", "“v”"), "ok"), ("get k", "“v”")],
         [("put k “ok”", "ok"), ("get k", "“ok”")],
+        [("put k Ada", "ok"), ("put k «Ada»", "ok"), ("get k", "«Ada»")],
     ],
 )
 def test_typographic_quotes_are_data_if_they_cannot_be_a_slip(rows):
     assert linearizable(table(*rows), KeyValueModel)
+
+
+def test_pass_is_refused_if_it_relies_on_a_cas_that_found_two_spellings_to_differ():
+    with pytest.raises(ValueError, match="could be the same value"):
+        linearizable(table(("put k v", "ok"), ("cas k “v” w", "false")), KeyValueModel)
+
+
+def test_ambiguous_key_is_refused_even_if_an_ambiguous_value_comes_first():
+    with pytest.raises(ValueError, match=r"the DataFrame, row 2: .* could be the same key"):
+        linearizable(table(("put k v", "ok"), ("put k “v”", "ok"), ("put “k” w", "ok")), KeyValueModel)
+
+
+def test_command_refuses_a_key_with_stray_punctuation(tmp_path, capsys):
+    table(("write x 3", "ok"), ("write x, 4", "ok"), ("read x", 3)).to_csv(tmp_path / "calls.csv", index=False)
+    assert main([str(tmp_path / "calls.csv")]) == 2
+    assert "calls.csv, line 3: 'x' and 'x,' could be the same key" in capsys.readouterr().err
+
+
+def test_users_model_judges_a_key_with_punctuation_after_a_hint(caplog):
+    class IgnoresColons(KeyValueModel):
+        def key(self, input):
+            return input[1].rstrip(":")
+
+    for seen in (3, 4):
+        history = read_history(table(("write x: 3", "ok"), ("read x", seen)))
+        assert bool(linearizable(history, IgnoresColons)) == (seen == 3)
+        assert "row 1: 'x:' and 'x' could be the same key" in caplog.messages[-1]
+
+
+def test_history_that_was_read_behaves_as_a_list():
+    history = read_history(table(("put x 1", "fail"), ("write x 2", "fail"), ("get x", "")))
+    plain = list(history)
+    assert history == plain and plain == history and repr(history) == repr(plain)
+    assert history + plain == plain + history == plain * 2
+    assert json.dumps(history, default=asdict) == json.dumps(plain, default=asdict)
+    for other in history.copy(), copy.copy(history), copy.deepcopy(history), pickle.loads(pickle.dumps(history)):
+        assert type(other) is list and other == plain
+
+
+@pytest.mark.parametrize(
+    ("outcome", "took_effect"),
+    [({"ret": None, "output": None}, True), ({"output": "ok"}, True), ({"client": "bob"}, False)],
+)
+def test_failed_write_is_checked_once_its_outcome_has_been_replaced(outcome, took_effect):
+    write, read = read_history(table(("write x 3", "fail"), ("read x", 3)))
+    assert bool(linearizable([replace(write, **outcome), read], KeyValueModel)) == took_effect
+
+
+def test_model_that_delegates_to_a_key_value_model_refuses_a_failed_write():
+    class Wrapper:
+        def __getattr__(self, name):
+            return getattr(KeyValueModel(), name)
+
+    with pytest.raises(ValueError, match="with a key may report a failure"):
+        linearizable(table(("write x 3", "fail"), ("read x", 3)), Wrapper())
 
 
 def run_with_failures(random):

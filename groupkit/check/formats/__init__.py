@@ -6,8 +6,8 @@ return) or as one row of a table.
 - Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
   returns.
 - Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
-  such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``quotes.py`` rejects words
-  that differ only by typographic quotes.
+  such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``spellings.py`` finds keys
+  and values that differ only by punctuation or typographic quotes.
 - Shared: ``text.py`` reads the file, ``times.py`` parses times, and ``reading.py`` defines ``ParsedHistory`` and lists
   the calls of the built-in models.
 """
@@ -20,6 +20,7 @@ import warnings
 from pathlib import Path
 from typing import Any, Final
 
+from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats import edn, events, jepsen_log, json_events, table
 from groupkit.check.formats.reading import ParsedHistory
 from groupkit.check.formats.text import MAX_BYTES, read_text
@@ -28,6 +29,7 @@ from groupkit.check.models import Operation
 from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
 from groupkit.history.short_text import brief_repr
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.notes import hint
 
 EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # in EDN, commas and comments count as whitespace
 # These patterns match the start of a file: a JSON object; an EDN map, possibly inside a list; and any EDN list or tag.
@@ -112,11 +114,13 @@ def read_history(
     starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
     means the empty string. In that case, write ``nil`` to say that there was no value.
 
-    A slip in a key could hide a violation, so a table is rejected if two keys differ only by the characters ``,:;=()``
-    around them, as in ``write x, 3`` and ``read x``. It is also rejected if two keys, or two values of one key, differ
-    only by typographic quotes around them, as in ``“v”`` and ``v``. If your own model interprets these characters, pass
-    ``brackets=False``. Only the punctuation of keys in ``get``, ``put``, ``append``, ``delete`` and ``cas`` is then
-    checked.
+    A slip in a key could hide a violation, so a table is rejected if two keys of ``get``, ``put``, ``append``,
+    ``delete`` or ``cas`` differ only by the characters ``,:;=()`` around them. Your own model may interpret other
+    slips, so this function only logs them: such keys of ``read`` and ``write``, as in ``write x, 3`` and ``read x``,
+    and two keys, or two values of one key, that differ only by typographic quotes, as in ``“v”`` and ``v``. With a
+    built-in model, ``linearizable`` then rejects the returned list (but not a copy of it). It accepts two such values
+    if the history is linearizable and no ``cas`` returned False, because the verdict then holds either way. If the
+    characters are intentional, put the word in straight quotes, or pass ``brackets=False``.
 
     Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
@@ -146,6 +150,8 @@ def read_history(
     history = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory, brackets=brackets)
     if text := coarse_times(history.operations):
         warnings.warn(text, HistoryWarning, stacklevel=3)
+    for text in filter(None, history.ambiguity):
+        hint(f"In {text}.")
     return history.as_list()
 
 
@@ -187,6 +193,7 @@ def read(
         raise refusal from None
     if not history.operations:
         raise ValueError(f"{name} has no operations{' to check: every call failed' if history.failed else ''}")
+    history.ambiguity = Ambiguity(*(message and f"{name}, {message}" for message in history.ambiguity))
     return history
 
 

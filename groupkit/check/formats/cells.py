@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, Final
 
-from groupkit.check.formats.reading import call_name, intended_model, model_for
+from groupkit.check.formats.reading import call_name, model_for
 from groupkit.check.formats.text import MAX_DEPTH, TOO_DEEP, check_value
 from groupkit.check.models import READS
 from groupkit.check.result_words import FAILURE_WORDS, SUCCESS_WORDS, plain_word
@@ -129,19 +129,29 @@ def _punctuation(problem: str) -> ValueError:
     )
 
 
+def two_keys(first: str, second: str) -> ValueError:
+    """Returns the error for two keys that differ only in the punctuation around them."""
+    return _punctuation(f"{brief_repr(first)} and {brief_repr(second)} could be the same key or two different keys")
+
+
+def other_spelling(key: str, first_spellings: dict[str, str]) -> str:
+    """Records a key in ``first_spellings``. Returns an earlier one that differs only in its punctuation, or ""."""
+    bare = key.strip(PUNCTUATION).strip("\"'")
+    other = first_spellings.setdefault(bare, key)
+    differs = bare and other != key and any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, key))
+    return other if differs else ""
+
+
 class Cells:
     """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``.
 
-    ``split`` divides the text of a call into its name and its arguments. ``for_own_model`` means that the user's model
-    may interpret the punctuation in a "read" or a "write" itself.
+    ``split`` divides the text of a call into its name and its arguments.
     """
 
-    def __init__(self, split: Callable[[str], list[str]], *, for_own_model: bool) -> None:
+    def __init__(self, split: Callable[[str], list[str]]) -> None:
         self._split = split
-        self._for_own_model = for_own_model
         self._keys = WrittenValues()
-        # A key without punctuation around it -> its first spelling, and the ``model_for`` of that call.
-        self._key_words: dict[str, tuple[str, str | None]] = {}
+        self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
         self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
 
     def call(self, text: str) -> Call:
@@ -168,12 +178,11 @@ class Cells:
             if old[-1] in ",:;" and new[-1] != old[-1]:  # ``cas 1, 2``: the comma would be part of the old value
                 raise _punctuation(f"{brief_repr(old)} ends with {old[-1]!r}")
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
-        has_key = (model if self._for_own_model else intended_model(tuple(parts))) == "key-value"
-        # In ("get", (1,)), the key's punctuation is intentional.
-        if has_key and (not is_literal or isinstance(parts[1], str)):
-            self._check_key(words[1], model)
         if model == "key-value":
-            self._keys.add(*arguments.pop(0))
+            key, key_word = arguments.pop(0)
+            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the key's punctuation is intentional
+                self._check_key(key_word)
+            self._keys.add(key, key_word)
             if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
         if model != "counter":  # the 3 of ``inc 3`` is an amount, not a value that is stored
@@ -181,21 +190,13 @@ class Cells:
                 written.add(value, word)
         return tuple(parts)
 
-    def _check_key(self, word: str, model: str | None) -> None:
+    def _check_key(self, word: str) -> None:
         """Rejects keys that differ only in the punctuation around them, as in ``put x, 1`` and ``get x``.
 
         They would be checked as two separate keys, which could hide a violation.
         """
-        bare = word.strip(PUNCTUATION).strip("\"'")
-        other, other_model = self._key_words.setdefault(bare, (word, model))
-        if not bare or other == word:
-            return
-        if None in (model, other_model) and same(value_of(other), value_of(word)):  # as in write x 5 and read ('x')
-            return
-        if any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
-            raise _punctuation(
-                f"{brief_repr(other)} and {brief_repr(word)} could be the same key or two different keys"
-            )
+        if other := other_spelling(word, self._key_words):
+            raise two_keys(other, word)
 
     def _written(self, call: Call) -> WrittenValues:
         """Returns the values recorded for the call's key. All calls without a key share one ``WrittenValues``."""

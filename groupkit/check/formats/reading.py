@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.failed_calls import LoggedHistory
 from groupkit.history.operation import FailedKeyedOperation, Operation
 
@@ -25,6 +26,7 @@ class ParsedHistory:
     operations: list[Operation] = field(default_factory=list)
     failed: list[Operation] = field(default_factory=list)  # the calls that had no effect
     notes: list[str] = field(default_factory=list)  # sentences that tell the user what the parser assumed
+    ambiguity: Ambiguity = field(default_factory=Ambiguity)
     _locations: dict[int, str] = field(default_factory=dict)  # by the ``id`` of an operation
 
     def add(self, operation: Operation, where: str, *, has_failed: bool = False) -> None:
@@ -39,7 +41,7 @@ class ParsedHistory:
     def as_list(self) -> LoggedHistory:
         """Returns the operations in the form that ``linearizable`` expects."""
         history = LoggedHistory(self.operations)
-        history.failed = self.failed
+        history.failed, history.ambiguity = self.failed, self.ambiguity
         keyed = [operation for operation in self.operations if type(operation) is FailedKeyedOperation]
         history.locations = {id(operation): self.location(operation) for operation in (*self.failed, *keyed)}
         return history
