@@ -7,7 +7,6 @@ from collections.abc import Collection, Sequence
 from difflib import get_close_matches
 from typing import Any, Final
 
-from groupkit.internal.notes import hint
 from groupkit.plain import short_repr
 
 BLANKS: Final = ("", "-", "–", "—")  # what people type into a cell that has no value
@@ -23,11 +22,6 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     """
     frame = without_empty_lines(frame)
     rows, columns = _labels(frame, peers, places)
-    if _follows_peers(frame, peers, places) and _lists_numbered_places(frame, places):
-        hint(
-            f"The rows and columns of the latency table are taken to be the peers {', '.join(peers)}. If their numbers "
-            "refer to the places, pass `latency=frame.rename(index=str, columns=str)`."
-        )
 
     known = {*peers, *places}
     if _missing_names(rows, columns, peers, places):
@@ -99,6 +93,12 @@ def _lists_numbered_places(frame: Any, places: Collection[str]) -> bool:
 
 def _has_numbers_of(labels: Sequence[Any], places: Collection[str]) -> bool:
     return {_numbered(label, places) for label in labels}.issuperset(places)
+
+
+def may_mean_places(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
+    """Whether a table follows the peers' order, although each place is named after one of its numbers."""
+    frame = without_empty_lines(frame)
+    return _follows_peers(frame, peers, places) and _lists_numbered_places(frame, places)
 
 
 def has_unexplained_numbers(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:

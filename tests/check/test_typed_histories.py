@@ -105,7 +105,7 @@ def test_command_refuses_a_key_with_stray_punctuation(tmp_path, capsys):
     assert "calls.csv, line 3: 'x' and 'x,' could be the same key" in capsys.readouterr().err
 
 
-def test_users_model_judges_a_key_with_punctuation_after_a_hint(caplog):
+def test_users_model_judges_a_key_with_punctuation_after_a_log_line(caplog):
     class IgnoresColons(KeyValueModel):
         def key(self, input):
             return input[1].rstrip(":")

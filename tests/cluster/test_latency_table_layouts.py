@@ -68,15 +68,18 @@ def test_places_that_are_named_after_the_numbers_of_a_table_decide_the_latencies
 
 
 @pytest.mark.parametrize("places", [None, {"east": ["a", "b"]}, {"3": ["a"], "4": ["b"]}, {"0": ["b"], "x": ["a"]}])
-def test_table_without_labels_follows_the_peers_if_the_places_have_other_names(places, caplog):
+def test_table_without_labels_follows_the_peers_if_the_places_have_other_names(places):
     table = random_table(Random(1), SITES[0])
     assert_follows(table, dict(zip(PEERS, range(4))), table, places)
-    assert not caplog.messages
 
 
-def test_table_without_labels_follows_the_peers_with_a_hint_if_only_some_of_its_numbers_are_places(caplog):
+@virtual
+async def test_table_without_labels_follows_the_peers_with_a_hint_if_only_some_of_its_numbers_are_places(caplog):
     table, places = random_table(Random(1), SITES[0]), {"1": ["a", "b"], "2": ["c", "d"]}
     assert_follows(table, dict(zip(PEERS, range(4))), table, places)
+    Cluster(4, latency=table).close()
+    assert not caplog.messages
+    Cluster(4, latency=table, places=places).close()
     (advice,) = caplog.messages
     labelled = eval(re.search("`latency=(.*)`", advice)[1], {"frame": table})
     assert_follows(table, dict(zip(PEERS, [1, 1, 2, 2])), labelled, places)

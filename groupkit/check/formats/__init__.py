@@ -14,6 +14,7 @@ return) or as one row of a table.
 
 from __future__ import annotations
 
+import logging
 import os
 import re
 import warnings
@@ -29,7 +30,6 @@ from groupkit.check.models import Operation
 from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
 from groupkit.history.short_text import brief_repr
 from groupkit.internal.interruptible import interruptible
-from groupkit.internal.notes import hint
 
 EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # in EDN, commas and comments count as whitespace
 # These patterns match the start of a file: a JSON object; an EDN map, possibly inside a list; and any EDN list or tag.
@@ -151,7 +151,7 @@ def read_history(
     if text := coarse_times(history.operations):
         warnings.warn(text, HistoryWarning, stacklevel=3)
     for text in filter(None, history.ambiguity):
-        hint(f"In {text}.")
+        logging.getLogger("groupkit").warning("In %s.", text)
     return history.as_list()
 
 
