@@ -494,7 +494,9 @@ class Requests(Checks):
         if match := re.search(r"(S\d+)[^”]*” at \w was committed instead", self.text):
             gone = [entry.index for entry in self.tables.entries if entry.discarded_by]
             winners = [entry.index for entry in self.tables.entries if f"'{match[1]}'" in entry.command]
-            if not gone or min(gone) > max(winners):
+            others = [one for one in self.tables.entries if one.outcome == "committed" and one.command != "BLANK"]
+            before = [one.index for one in others if one.index < max(winners)]
+            if not any(max(before, default=0) < index <= max(winners) for index in gone):
                 yield "it did not replace a discarded entry"
 
     def check_single_write_is_named(self):

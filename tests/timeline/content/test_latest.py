@@ -164,6 +164,7 @@ WITHOUT_SAFEGUARDS = {
     "split de | write d | write a | heal": (
         "Network healed: d and e discarded the uncommitted write “+1” / Write “+1” at a was committed instead. *"
     ),
+    "client a | split de | write d | 3; write a | heal": "Network healed: d and e discarded * “+1” / Peer d stepped *",
     "split de | write d; write d | write a | heal": "* discarded 2 * / Earlier write “+1” at d failed.*",
     "client a | split de | write d | heal": "Network healed: d and e discarded the * “+1” / Peer d stepped down.*",
     "set_loss 0.4 | 70": "With 40 % packet loss: # outages, # s in all / * In term #, ? was elected.",

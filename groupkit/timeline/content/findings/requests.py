@@ -197,8 +197,12 @@ def is_retry_of(retry: Request, first: Request) -> bool:
 
 
 def committed_instead(run: Recording, index: int, time: float) -> Request | None:
-    """Returns the user's first write that had been committed at or after a log ``index`` by ``time``."""
-    writes = [one for one in own_requests_of(run.recorder).newest if one.index >= index and len(one.values) == 1]
+    """Returns the user's write that had taken the place of the entry at a log ``index`` by ``time``, if any.
+
+    The new leader's blank entry may come first. A later write has merely followed other writes, such as a client's.
+    """
+    newest = own_requests_of(run.recorder).newest
+    writes = [one for one in newest if one.index in (index, index + 1) and len(one.values) == 1]
     return min((write for write in writes if write.end <= time), key=attrgetter("index"), default=None)
 
 
