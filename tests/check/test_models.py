@@ -205,3 +205,9 @@ def test_subclass_of_a_built_in_model_keeps_its_own_init(base: Any, read: Any) -
 @pytest.mark.parametrize("init, text", [(0, "CounterModel()"), (-2, "CounterModel(-2)"), (2, "CounterModel(2)")])
 def test_repr_of_a_counter_model_omits_only_the_default_init(init: int, text: str) -> None:
     assert repr(CounterModel(init)) == text
+
+
+@pytest.mark.parametrize("parts", [{"init": 0}, {"step": max}, {"init": 0, "step": 1}])
+def test_model_without_init_or_without_a_callable_step_is_refused(parts: dict[str, Any]) -> None:
+    with pytest.raises(TypeError, match="a model has `init` and `step"):
+        linearizable([], SimpleNamespace(**parts))
