@@ -32,7 +32,6 @@ def events(*rows):
         ("a title\n\n" + HEADER + "a,read,0,1\n", "line 4 has 4 columns"),
         ("a title\n" + HEADER.replace("\n", ',"note\n') + "a,read,0,1,\n", "line 2: a quote is never closed"),
         ("a,write 1,0,1,ok\n" + HEADER + "a,read,2,3,\n", "line 1 is a call above the header"),
-        (HEADER + "a,\"('write', 'x')\",0,1,ok\na,read,2,3,“x”\n", "could be the same value"),
         (SEMICOLONS + "a;write 1;1.100;1.200;ok\nb;read;5;6;1\n", "'.' could be a thousands separator"),
     ],
     ids=[
@@ -41,7 +40,6 @@ def events(*rows):
         "line of a row below a title",
         "line of a header below a title",
         "call above the header",
-        "typographic quotes next to a Python literal",
         "order depends on the separator",
     ],
 )
@@ -63,6 +61,12 @@ def test_read_history_says_where_and_why_it_rejects_a_file(read, text, message):
 )
 def test_read_history_accepts_a_file_that_has_only_one_reading(read, text, inputs):
     assert [operation.input for operation in read(text)] == inputs
+
+
+def test_typographic_quotes_are_compared_with_the_values_in_a_python_literal(read):
+    history = read(HEADER + "a,\"('write', 'x')\",0,1,ok\na,read,2,3,“x”\n")
+    with pytest.raises(ValueError, match="could be the same value"):
+        linearizable(history, RegisterModel())
 
 
 def test_event_at_time_zero_keeps_its_time(read):
