@@ -38,7 +38,9 @@ def test_mutation_command_reports_each_mutant_of_the_new_lines_and_leaves_the_so
         # Files come and go in __pycache__ while other tests import modules.
         shutil.copytree(tree.ROOT / folder, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__"))
     shutil.copy(tree.ROOT / "dev.py", tmp_path)
-    (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = -p no:groupkit\n", encoding="utf-8")
+    shutil.copy(tree.ROOT / "tests/tiers.py", tmp_path / "tests")
+    settings = "[pytest]\naddopts = -p no:groupkit -p tests.tiers\nmarkers = main\n"
+    (tmp_path / "pytest.ini").write_text(settings, encoding="utf-8")
     (tmp_path / "tests/test_rules.py").write_text(TESTS, encoding="utf-8")
     (source := tmp_path / "groupkit/rules.py").parent.mkdir()
     source.with_name("__init__.py").touch()

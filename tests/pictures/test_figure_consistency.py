@@ -38,7 +38,8 @@ def test_headline_gives_the_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
     endings = [f" at {moment_text(bar.end)}" for bar in content.writes]
     endings += [f" by {bar.end:.1f} s" for bar in content.drawn_writes()]
     assert sorted(bar.end for bar in content.drawn_writes()) == sorted(fall.time for fall in content.commits.falls)
-    assert headline_of(timeline).texts[0].endswith(tuple(endings))
+    without_quoted_write, _, _ = headline_of(timeline).texts[0].partition(" (“")
+    assert without_quoted_write.endswith(tuple(endings))
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.02, 0), (0.5, 1)])
