@@ -229,7 +229,10 @@ class ExperimentReader(Reader):
             (r"(\d+) (write|read|request)s? (?:was |were )?(?:committed|answered)(?: and (.*))?", self.succeeded),
             (r"(write|read|request)s being (?:committed|answered)(?: and (.*))?", self.are_succeeding),
             (rf"{NAMES} discarded (\d+) (?:uncommitted )?entr(?:y|ies)", self.discarded),
-            (rf"{NAMES} discarded (?:the uncommitted write )?“\+1”", lambda who: self.discarded(who, 1)),
+            (
+                rf"{NAMES} discarded (?:the uncommitted write )?“(?:\+1|command \d+)”",
+                lambda who: self.discarded(who, 1),
+            ),
             (rf"{NAMES} caught up(?: on (up to )?(\d+) entr(?:y|ies))?", self.caught_up),
             (rf"{NAMES} fell behind(?: by (up to )?(\d+) entr(?:y|ies))?", self.fell_behind),
             (rf"mean wait rose(?: from {TIME})? to {TIME}|slower requests", self.slowed_down),
