@@ -69,6 +69,13 @@ def test_typographic_quotes_are_compared_with_the_values_in_a_python_literal(rea
         linearizable(history, RegisterModel())
 
 
+@pytest.mark.parametrize("raw_results", [False, True])
+def test_row_without_an_end_is_pending_but_one_that_ends_at_zero_has_returned(tmp_path, raw_results):
+    (tmp_path / "calls.csv").write_text(HEADER + "a,read,0,0,5\nb,write 1,1,,\n", encoding="utf-8")
+    returned, pending = read_history(tmp_path / "calls.csv", raw_results=raw_results)
+    assert (returned.ret, returned.output, pending.ret) == (0, 5, None)
+
+
 def test_event_at_time_zero_keeps_its_time(read):
     (write,) = read(events((0.0, 0, "invoke", "write", 1), (2.5, 0, "ok", "write", 1)))
     assert (write.call, write.ret) == (0.0, 2.5)

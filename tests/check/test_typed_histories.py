@@ -94,6 +94,14 @@ def test_pass_is_refused_if_it_relies_on_a_cas_that_found_two_spellings_to_diffe
         linearizable(table(("put k v", "ok"), ("cas k “v” w", "false")), KeyValueModel)
 
 
+@pytest.mark.parametrize(
+    "last", [("cas k “v” w", "true"), ("cas k “v” w", "timeout"), ("get j", "false")], ids=["swap", "unknown", "read"]
+)
+def test_pass_that_relies_on_no_refused_cas_stands_although_a_value_has_two_spellings(last):
+    history = table(("put j false", "ok"), ("put k v", "ok"), ("put k “v”", "ok"), last)
+    assert linearizable(history, KeyValueModel).linearizable is True
+
+
 def test_ambiguous_key_is_refused_even_if_an_ambiguous_value_comes_first():
     with pytest.raises(ValueError, match=r"the DataFrame, row 2: .* could be the same key"):
         linearizable(table(("put k v", "ok"), ("put k “v”", "ok"), ("put “k” w", "ok")), KeyValueModel)
