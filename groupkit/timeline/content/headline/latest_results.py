@@ -166,7 +166,8 @@ class IncidentResults(Results):
         is_older = outage.start < self._window.start
         # Of an older outage, the reader needs to know the faults that the opening does not name.
         named = self._actions if is_older and are_all_named(self._run, self._actions) else ()
-        stated = [bar for bar in faults if stopped.issuperset(bar.members) or any(bar in one.bars for one in named)]
+        named_bars = [bar for action in named for bar in action.bars]
+        stated = [bar for bar in faults if stopped.issuperset(bar.members) or bar in named_bars]
         others = as_states([bar for bar in faults if bar not in stated])
 
         lack = f"{'still ' * is_older}no majority"

@@ -84,7 +84,10 @@ class Text:
     def call(self) -> tuple[str, Text] | None:
         """The name and the bracketed part of ``Name(...)``, or None if the text has another form."""
         match = re.fullmatch(r"([^\W\d][\w.]*)(\(.*\))", self.text, re.DOTALL)
-        return (match[1], arguments) if match and (arguments := Text(match[2])).brackets else None
+        if match is None:
+            return None
+        name, arguments = match[1], Text(match[2])
+        return (name, arguments) if arguments.brackets else None
 
     def unmatched(self) -> ValueError:
         """Returns the error for a text whose brackets are incomplete."""
