@@ -10,6 +10,7 @@ import asyncio
 import inspect
 import itertools
 import signal
+import sys
 from contextlib import closing, contextmanager
 from contextvars import ContextVar
 from types import SimpleNamespace
@@ -19,6 +20,7 @@ from IPython.core.events import EventManager, available_events
 
 from groupkit import Network
 from groupkit.runtime.autopause import skip_play_outs
+from groupkit.runtime.event_loop.planned_callbacks import CheckCallback
 from groupkit.runtime.notebook import cells, kernels
 from tests.fake_time import WallLoop
 
@@ -130,9 +132,13 @@ class SimulatedNotebook:
 
         async def dispatch():
             self.shell.parent.set(message)
-            async with asyncio.timeout(MAX_CELL_SECONDS):
+            # groupkit would take ``asyncio.timeout`` for a timeout of the user's, but it ignores a ``CheckCallback``.
+            limit = self.loop.call_later(MAX_CELL_SECONDS, CheckCallback(asyncio.current_task().cancel))
+            try:
                 result = self.shell.kernel.shell_handlers[kind](None, None, message)
                 return await result if inspect.isawaitable(result) else result
+            finally:
+                limit.cancel()
 
         return self.loop.run_until_complete(dispatch())
 
@@ -151,7 +157,7 @@ class SimulatedNotebook:
 def simulated_notebook(*, is_adapted=True):
     """Yields a ``SimulatedNotebook``. A kernel that is not adapted is like JupyterLite's, which cannot delay a cell."""
     with closing(WallLoop()) as loop:
-        loop.call_later(1e6, loop.stop)  # Like a kernel's sockets, this tells groupkit that more may still happen.
+        loop.call_later(1e6, sys.exit)  # Like a kernel's sockets, this tells groupkit that more may still happen.
         notebook = SimulatedNotebook(loop)
         shell = notebook.shell
         with (

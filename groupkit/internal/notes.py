@@ -33,14 +33,19 @@ def hint(text: str, preformatted: str = "") -> None:
     ``text`` is plain text. In a note, a newline starts a new line, and text between backticks is shown as code. Nothing
     is shown inside ``printing.silence``, where groupkit runs the same code many times, as in a storm.
 
-    ``preformatted`` follows the text in a note, in a fixed-width font. It is not logged.
+    ``preformatted`` precedes the text in a note, in a fixed-width font. It is not logged.
     """
-    if silenced() or not _log.isEnabledFor(logging.WARNING):
+    if not can_hint():
         return
     if in_kernel():
         import_module("IPython.display").display(_output(text, preformatted), raw=True)
     else:
         _log.warning("%s", text)
+
+
+def can_hint() -> bool:
+    """Whether hints are currently shown, rather than silenced or turned off by the user."""
+    return not silenced() and _log.isEnabledFor(logging.WARNING)
 
 
 def hint_once(subject: Callable[..., object], topic: Hashable, text: str) -> None:
@@ -60,9 +65,9 @@ def in_kernel() -> bool:
 class ChangingNote:
     """A note whose text can be replaced later. Creating it displays it, so create one only in a Jupyter kernel."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, preformatted: str = "") -> None:
         self._text = text
-        self._handle = import_module("IPython.display").display(_output(text), raw=True, display_id=True)
+        self._handle = import_module("IPython.display").display(_output(text, preformatted), raw=True, display_id=True)
 
     def update(self, text: str) -> None:
         """Replaces the text in place. Nothing is sent to the page if the text has not changed."""
@@ -70,12 +75,16 @@ class ChangingNote:
             self._text = text
             self._handle.update(_output(text), raw=True)
 
+    def remove(self) -> None:
+        """Empties the note's output, because Jupyter cannot delete a single output."""
+        self._handle.update({"text/plain": "", "text/html": ""}, raw=True)
+
 
 def note_html(text: str, preformatted: str = "") -> str:
     """Returns the HTML of a note, for a ``_repr_html_`` that includes one. ``text`` is plain text, as for ``hint``."""
     body = re.sub(r"`([^`]+)`", rf'<code style="{CODE_STYLE}">\1</code>', escape(text)).replace("\n", "<br>")
     if preformatted:
-        body += f'<pre style="{CODE_STYLE};margin:4px 0;white-space:pre-wrap">{escape(preformatted)}</pre>'
+        body = f'<pre style="{CODE_STYLE};margin:4px 0;white-space:pre-wrap">{escape(preformatted)}</pre>{body}'
     return _grey_box(body)
 
 
@@ -85,5 +94,5 @@ def _grey_box(body: str) -> str:
 
 
 def _output(text: str, preformatted: str = "") -> dict[str, str]:
-    plain = f"{text}\n{preformatted}" if preformatted else text
+    plain = f"{preformatted}\n{text}" if preformatted else text
     return {"text/plain": plain, "text/html": note_html(text, preformatted)}

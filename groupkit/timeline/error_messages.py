@@ -34,6 +34,11 @@ def _split_reason(reason: Any) -> tuple[Any, str]:
     match reason:
         case ("handler_failed", handler, str(error)):  # recorded as "ValueError: message"
             return ("handler_failed", handler, error.partition(":")[0]), error
-        case ("machine_raised", str(error)):  # recorded as "ValueError('message')"
-            return ("machine_raised", error.partition("(")[0]), error
+        case ("machine_raised", str(error)):
+            return ("machine_raised", exception_name(error)), error
     return reason, ""
+
+
+def exception_name(error: str) -> str:
+    """Returns the name of the class of a state machine's exception, which is recorded as "ValueError('message')"."""
+    return error.partition("(")[0]

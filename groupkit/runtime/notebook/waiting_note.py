@@ -27,11 +27,12 @@ POLL_INTERVAL: Final = 0.25  # How often a note checks whether its wait is over,
 class PeerStopped(str):
     """The reason why a wait is stuck, if its peer is down or frozen.
 
-    Errors and log records use the string, which recommends a call. A note words the two attributes differently.
+    Errors and log records use the string, which recommends a call. A note words the attributes differently.
     """
 
     peer: str
     state: str  # "down" or "frozen"
+    has_raised: bool  # Whether its state machine has stopped it. A dashboard then does not offer *Recover*.
 
 
 class SteadyGroup(str):
@@ -72,6 +73,8 @@ class WaitingNote:
                 "Or interrupt this cell and call `cluster.clock.resume()`."
             )
         obstacle = wait.stuck()
+        if isinstance(obstacle, PeerStopped) and obstacle.has_raised:
+            return f"{heading} Interrupt this cell.\nCause: the state machine of {obstacle.peer} raised an exception."
         if isinstance(obstacle, PeerStopped):
             return (
                 f"{heading} {obstacle.peer} is {obstacle.state}; press Recover in a dashboard.\n"

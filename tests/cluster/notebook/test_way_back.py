@@ -1,4 +1,4 @@
-"""Tests the note that says how to continue after a command has made ``apply`` raise an exception.
+"""Tests the note and the dashboard, which say how to continue after a command has made ``apply`` raise an exception.
 
 The tests run the code in the note, and compare the resulting state with the good commands that they have submitted.
 """
@@ -9,10 +9,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import ApplyFailed, Cluster, CommandError, QueryError, StateMachine
+from groupkit import ApplyFailed, Cluster, CommandError, ConsensusConfig, QueryError, StateMachine, fork
 from groupkit.cluster import machine_errors
 from groupkit.cluster.notebook import earlier_clusters
-from groupkit.cluster.notebook.way_back import way_back
+from groupkit.cluster.notebook.user_bugs import machine_note
+from groupkit.pictures.static import health_of
 from groupkit_widgets import Dashboard
 from tests.front_end import front_end
 from tests.helpers import virtual
@@ -46,6 +47,11 @@ def notebook(monkeypatch):
     monkeypatch.setattr(machine_errors, "show_bug", notebook.bugs.append)
     monkeypatch.setattr(machine_errors.oversights, "check_last", lambda check: None)
     return notebook
+
+
+def way_back(error):
+    note = machine_note(error, with_traceback=True)
+    return "" if note is None else note.text
 
 
 def code_in(note):
@@ -127,13 +133,19 @@ async def test_later_failures_repeat_the_way_back_but_unrelated_errors_do_not(no
     other = notebook.variables["other"] = Cluster(3, machine=Stock)
     other.kill("a")
     first = await write(shop, shop.leader(), -4)
-    assert way_back(first).startswith("To go back to just before that command was submitted, run this in a new cell:\n")
+    stopped = " and ".join(peer.id for peer in shop if not peer.alive)
+    assert way_back(first).splitlines()[:4] == [
+        f"Peers {stopped} have stopped, because Stock raised this exception when it applied -4.",
+        "Each peer applies the same command, so it can stop any of them, whichever peer you wrote to.",
+        "If Stock is wrong, fix it and make a new cluster.",
+        "If only the command was wrong, run this code to go back, and then create your groups and widgets again:",
+    ]
 
     (survivor,) = (name for name, peer in shop.view()["peers"].items() if peer["role"] != "down")
     with pytest.raises(QueryError) as unanswered:
         await shop[survivor].group.query(None, timeout=1)
     for later in (await write(shop, survivor, 1), unanswered.value):
-        assert way_back(later) == f"A restart cannot help: -4 stops each peer that applies it.\n{way_back(first)}"
+        assert way_back(later) == way_back(first)
 
     unrelated = await write(other, "a", 1)
     assert isinstance(unrelated, CommandError) and way_back(unrelated) == way_back(KeyError()) == ""
@@ -154,7 +166,7 @@ async def test_replay_keeps_the_settings_of_the_clock(notebook, pace, autopause,
 
 @pytest.mark.parametrize("obstacle", ["drop rule", "no variable", "no earlier time", "no recording"])
 @virtual
-async def test_there_is_no_advice_if_its_code_would_not_run(notebook, obstacle):
+async def test_note_has_no_code_if_it_would_not_run(notebook, obstacle):
     if obstacle == "no earlier time":
         shop = notebook.variables["shop"] = Cluster(3, machine=Stock)
     else:
@@ -165,22 +177,86 @@ async def test_there_is_no_advice_if_its_code_would_not_run(notebook, obstacle):
     if obstacle == "no variable":
         notebook.variables.clear()
     await write(shop, "a", -4)
-    assert way_back(notebook.bugs[0]) == ""
+    assert way_back(notebook.bugs[0]).endswith("you wrote to.\nFix Stock or the command, and make a new cluster.")
+
+
+@pytest.mark.parametrize(("peers", "subject"), [(1, "Peer a has"), (9, "Peers "), (11, "6 peers have")])
+@virtual
+async def test_note_names_up_to_five_stopped_peers(notebook, peers, subject):
+    shop = await started(notebook, peers)
+    text = way_back(await write(shop, shop.leader(), -4, seconds=60))
+    assert text.startswith(subject) and ("Each peer" in text) == (peers > 1)
 
 
 @virtual
-async def test_form_points_to_the_note(notebook):
-    shop = await started(notebook)
+async def test_note_about_an_exception_in_snapshot_blames_no_command(notebook, monkeypatch):
+    shop = await started(notebook, 1, config=ConsensusConfig(snapshot_every=1))
+    monkeypatch.setattr(Stock, "snapshot", lambda self: 1 / 0)
+    await write(shop, "a", 1)
+    assert way_back(notebook.bugs[0]) == (
+        "Peer a has stopped, because Stock raised this exception in snapshot().\nFix Stock, and make a new cluster."
+    )
+
+
+async def page_of(wire):
+    wire.ask(do="open")
+    await click(wire, "pause")
+    return last_full(wire)
+
+
+async def dashboard_after_bad_form(notebook, seed, peer=""):
+    shop = await started(notebook, seed=seed)
     assert await write(shop, "a", 1) is None  # The form offers the commands that have been used.
     wire = Wire(Dashboard(shop))
     (template,) = (await click(wire, "form", mode="write"))["templates"]
     texts = {field["name"]: "-5" for field in template["fields"]}
-    await click(wire, "send", mode="write", peer="", template=template["key"], texts=texts)
-    await shop.clock.advance(1)
-    wire.ask(do="open")
-    await click(wire, "pause")
-    (outcome,) = last_full(wire)["outcomes"]
-    assert outcome["text"].startswith("Run the code in the notebook's grey note to go back. ApplyFailed: ")
+    await click(wire, "send", mode="write", peer=peer, template=template["key"], texts=texts)
+    await shop.clock.advance(15)
+    return shop, wire
+
+
+@pytest.mark.parametrize("peer", "abc")  # One of them is the follower that never applies the command.
+@virtual
+async def test_form_shows_the_exception_and_the_dashboard_offers_the_code_of_the_note(notebook, peer):
+    _, wire = await dashboard_after_bad_form(notebook, seed=0, peer=peer)
+    (outcome,) = (await page_of(wire))["outcomes"]
+    assert outcome["state"] == "failed"
+    assert re.fullmatch(r"ValueError: out of stock \(peer [abc] stopped when it applied -5\)", outcome["text"])
+
+    code = code_in(way_back(notebook.bugs[0]))
+    assert (await click(wire, "way_back"))["text"].partition("again.\n")[2] == code != ""
+    notebook.variables.clear()
+    assert (await click(wire, "way_back"))["text"].startswith("# No replay can go back")
+
+
+@virtual
+async def test_recover_is_offered_only_for_a_fault_that_it_can_end(notebook):
+    shop, wire = await dashboard_after_bad_form(notebook, seed=0)
+    assert not (await page_of(wire))["broken"]
+    shop.kill(next(peer.id for peer in shop if peer.alive))
+    assert (await page_of(wire))["broken"]
+
+
+@pytest.mark.slow(main=1)
+@pytest.mark.parametrize("seed", seeds(8))
+@virtual
+async def test_health_line_names_the_exception_in_the_run_and_in_a_fork(notebook, seed):
+    shop = await started(notebook, 5, seed=seed)
+    killed = next(peer.id for peer in shop if peer.id != shop.leader())
+    shop.kill(killed)
+    assert not health_of(shop.timeline).has_bug
+    await write(shop, shop.leader(), -4, seconds=30)
+    other = fork(shop.timeline, without=[])
+    await other.clock.advance(shop.clock.now)
+
+    for cluster in (shop, other):
+        stopped = [peer.id for peer in cluster if not peer.alive and peer.id != killed]
+        health = health_of(cluster.timeline)
+        assert health.has_bug and all(health.signs[name] == "down" for name in stopped)
+        assert health.rests[0] == f"{' and '.join(stopped)} raised ValueError, {killed} is down"
+
+    shop.restart(stopped, wipe=True)
+    assert not health_of(shop.timeline).has_bug
 
 
 @pytest.mark.slow

@@ -65,7 +65,7 @@ class Status(TypedDict):
     autopause: AutoPauseStatus | None  # None unless autopause is in effect.
     ended: str  # Why the simulation has ended, or "".
     faults: int | None  # The seed of the random faults, while they are on.
-    broken: bool  # Whether ``recover`` has anything to do.
+    broken: bool  # Whether ``recover`` has a fault to end. See ``frame_facts.is_broken``.
     obstacle: str  # Why the group, or a part of it, makes no progress, or "".
     caption: str  # Why the clock is paused, when it will pause, or what slow motion is showing; otherwise "".
     answers: dict[str, str]  # The recent outcome of a read from the menu at each peer, such as "answered 3".
