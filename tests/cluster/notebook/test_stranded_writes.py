@@ -70,7 +70,8 @@ def random_cell(seed, peers):
     options = f"{peers}, machine=Shop, seed={seed}, latency={rng.choice([0.002, 0.02, 0.3])}"
     setup = [
         "leader = await cluster.when().leader_elected()",
-        f"group = [peer for peer in cluster if peer.id != leader][{rng.randrange(peers - 1)}].group",
+        f"writer = [peer for peer in cluster if peer.id != leader][{rng.randrange(peers - 1)}]",
+        "group = writer.group",
         "await group.execute('tea')",
         rng.choice(["pass", "cluster.client(commands=['tea'], every=0.2)"]),
     ]
@@ -110,7 +111,7 @@ def test_bad_write_through_a_follower_ends_the_cell_and_does_not_change_the_run(
     assert isinstance(error.__cause__, KeyError) and error.commands == ("cake",) and not cluster[error.peer].alive
     has_client = bool(cluster.clients)
     has_majority = 2 * sum(peer.alive for peer in cluster) > peers
-    assert has_client or not has_majority or error.peer == notebook.peek("group.status().id")
+    assert has_client or not has_majority or error.peer == notebook.peek("writer.id")
 
     (note,) = shown(notebook)
     assert "KeyError" not in note and "= replay(" in note  # The traceback shows the exception.
