@@ -116,8 +116,9 @@ def test_bad_write_through_a_follower_ends_the_cell_and_does_not_change_the_run(
     (note,) = shown(notebook)
     assert "KeyError" not in note and "= replay(" in note  # The traceback shows the exception.
 
-    notebook.run("await pass_time(cluster, 40.0)")
-    assert cluster.timeline.digest() == digest_in_script(options, setup, write, until=40.0)
+    until = round(cluster.clock.now) + 10.0
+    notebook.run(f"await pass_time(cluster, {until})")
+    assert cluster.timeline.digest() == digest_in_script(options, setup, write, until)
 
 
 @pytest.mark.parametrize(
