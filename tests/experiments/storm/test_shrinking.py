@@ -214,3 +214,31 @@ def test_the_shrunk_run_breaks_the_same_invariant():
 
     found = storm(1, node=Collector, seconds=1, faults=[], requests=Random.random, invariants=[idle, three])
     assert found.harm.startswith("idle") and found.shrunk().harm.startswith("idle")
+
+
+class Replicas(Node):
+    """Each request costs the peer that receives it one of its replicas."""
+
+    def __init__(self):
+        self.replicas = len(self.peers)
+
+    def on_client_request(self, request, value):
+        self.replicas -= 1
+
+
+def storm_that_needs(replicas, seed, **options):
+    def has_replicas(nodes):
+        return all(node.replicas >= replicas for node in nodes)
+
+    return storm(seed, node=Replicas, peers=3, requests=lambda random: 1, invariants=[has_replicas], **options)
+
+
+@pytest.mark.parametrize(("replicas", "seed", "options"), [(2, 0, {}), (3, 0, {}), (2, 1, {"races": True})])
+def test_storm_is_not_shrunk_to_a_cluster_that_is_too_small_for_its_invariant(replicas, seed, options):
+    shrunk = storm_that_needs(replicas, seed, **options).shrunk()
+    assert shrunk.plan.peers >= replicas and shrunk.plan.actions and shrunk.time > 0
+
+
+def test_storm_that_fails_from_the_start_is_still_shrunk():
+    smallest = storm_that_needs(4, seed=0).smallest
+    assert (smallest.peers, smallest.actions) == (1, ())
