@@ -9,7 +9,7 @@ and attaches each change of state to its trigger.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Any, Final
@@ -27,9 +27,11 @@ from groupkit.experiments.storm.event_texts import (
 from groupkit.experiments.storm.events import Event, Weight, event_of
 from groupkit.experiments.storm.log_changes import LogChanges
 from groupkit.experiments.storm.repeats import without_repeats
+from groupkit.experiments.storm.timer_arguments import identity_of_arguments
 from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.requests import Request
 from groupkit.nodes.shared import Trigger
+from groupkit.nodes.timers import NodeTimer
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.schema import KIND, TIME
 
@@ -44,8 +46,9 @@ class NodeEvents:
     was delayed by a fault.
     """
 
-    def __init__(self, recorder: Recorder, *, lists_requests: bool, max_latency: float) -> None:
+    def __init__(self, recorder: Recorder, peers: Collection[str], *, lists_requests: bool, max_latency: float) -> None:
         self._recorder = recorder
+        self._peers = peers
         self._client_weight = Weight.DETAIL if lists_requests else Weight.MILESTONE
         self._max_latency = max_latency
         self._events: list[Event] = []
@@ -81,6 +84,9 @@ class NodeEvents:
                 self._add_message(time, number, Weight.DETAIL)
             case str(method):
                 self._events.append(Event(time, [peer], partial(timer_text, method), timer=method))
+            case NodeTimer(method=method):
+                describe, arguments = partial(timer_text, cause, self._peers), identity_of_arguments(cause)
+                self._events.append(Event(time, [peer], describe, timer=method, timer_arguments=arguments))
             case Request(attempt=number):
                 request, submission = self._requests.get(number, (None, None))
                 if submission is not None and (submission.time < time or submission is not self._events[-1]):

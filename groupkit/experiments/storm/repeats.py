@@ -7,7 +7,7 @@ an attribute that the node does not show. Repetitions are therefore not merged a
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import groupby
@@ -19,7 +19,7 @@ from groupkit.experiments.storm.events import Event, Weight
 MIN_HEARTBEATS: Final = 3  # A message that occurs only twice may be a retry or a duplicate.
 MAX_COMPARED_EVENTS: Final = 5_000  # Formatting messages is slow, and a report shows only the last ones.
 
-_Key = tuple[str, ...]  # Events with equal keys are repetitions of each other.
+_Key = tuple[Hashable, ...]  # Events with equal keys are repetitions of each other.
 
 
 def without_repeats(events: Sequence[Event]) -> Iterator[Event]:
@@ -40,14 +40,16 @@ def _is_only_timer(event: Event) -> bool:
 
 
 def _key(event: Event) -> _Key:
-    return (event.describe(), *event.peers, *event.receivers) if event.receivers else (event.describe(),)
+    if event.receivers:
+        return (event.describe(), *event.peers, *event.receivers)
+    return (event.timer, event.timer_arguments, event.describe() if event.folded_messages else "")
 
 
 def _without_heartbeats(quiet: list[Event]) -> Iterator[Event]:
     counts = Counter(map(_key, quiet))
     for is_usual, group in groupby(quiet, lambda event: _is_only_timer(event) or counts[_key(event)] >= MIN_HEARTBEATS):
         series = list(group)
-        expiries = Counter((event.timer, *event.peers) for event in series if event.timer)
+        expiries = Counter((event.timer, event.timer_arguments, *event.peers) for event in series if event.timer)
         is_periodic = max(expiries.values(), default=0) >= MIN_HEARTBEATS
         yield from _counted(series) if is_usual and is_periodic else _without_repeated_timers(series)
 
