@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 NO_FAULTS: Final = frozenset({"heal", "end_cut", "add_peer", "lose_writes"}) | {
     described.ended_by[0] for described in DESCRIPTIONS.values() if described.ended_by
 }
+MIN_ANSWERED_SHARE: Final = 0.25  # If a smaller share of the requests was answered, the report of a pass says so.
 
 
 class Reached(NamedTuple):
@@ -97,6 +98,17 @@ def count_rows(invariants: Sequence[str], reached: Reached, *, elects: bool = Fa
         ("Faults injected:", f"{reached.faults:,}"),
         ("Leader changes:", no_leader if reached.leader_changes is None else f"{reached.leader_changes:,}"),
         ("Messages:", messages),
+    ]
+
+
+def few_answers(reached: Reached) -> list[str]:
+    """Returns a remark if so few requests were answered that a pass means little. It counts as ``count_rows`` does."""
+    accepted = reached.asked - reached.rejected
+    if reached.answered >= MIN_ANSWERED_SHARE * accepted:
+        return []
+    return [
+        f"Few requests were answered ({reached.answered:,} of {accepted:,}), so the checks may have missed a bug in "
+        "how requests are handled."
     ]
 
 

@@ -29,7 +29,7 @@ from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.cpu_limits import add_workers_option
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import Storm, storm
-from groupkit.experiments.storm.activity_counts import Reached, count_rows, reached_by, total
+from groupkit.experiments.storm.activity_counts import Reached, count_rows, few_answers, reached_by, total
 from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
 from groupkit.experiments.storm.pass_report import ONLY_SAFETY, TRY_EXPLORE
@@ -453,7 +453,8 @@ def _table(
     if coverages := [result.twins for result in results if result.twins is not None]:
         twins = sum(coverages, Coverage())
         not_compared, compared = twins.not_compared(), twins.compared()
-    return join_sections([verdict, *remarks(not_compared)], counts, remarks([*compared, *_next_steps(task, reached)]))
+    opening = [verdict, *remarks([*few_answers(reached), *not_compared])]
+    return join_sections(opening, counts, remarks([*compared, *_next_steps(task, reached)]))
 
 
 def _failed_seeds(failed: Sequence[SeedResult], failure: Failure) -> list[str]:

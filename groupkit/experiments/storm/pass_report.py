@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.cluster.network import nodes_of
-from groupkit.experiments.storm.activity_counts import count_rows, reached_by, total
+from groupkit.experiments.storm.activity_counts import Reached, count_rows, few_answers, reached_by, total
 from groupkit.experiments.storm.arguments import without_partial
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.races.race_plan import RacePlan
@@ -25,14 +25,16 @@ ONLY_SAFETY: Final = "Races check only safety (the invariants, and exceptions in
 def pass_report(storm: Storm) -> str:
     """Returns the report. It has no counts if the storm was pickled, because these are read from its cluster."""
     plan, twins = storm.plan, storm.twin_coverage
+    reached = None if storm.cluster is None else total([reached_by(storm.cluster, plan), *storm.further])
     opening = [
         *_verdict(storm),
+        *([] if reached is None else few_answers(reached)),
         *[f"warning: {doubt}" for doubt in storm.doubt.splitlines()],
         *[f"note: {note}" for note in storm.note.splitlines()],
         *([] if twins is None else twins.not_compared()),
     ]
     closing = [*([] if twins is None else twins.compared()), *_next_steps(storm), _settings(plan)]
-    return join_sections(remarks(opening), labelled(_counts(storm)), remarks(closing))
+    return join_sections(remarks(opening), labelled(_counts(storm, reached)), remarks(closing))
 
 
 def _verdict(storm: Storm) -> list[str]:
@@ -47,15 +49,15 @@ def _settings(plan: Plan | NodePlan) -> str:
     return f"{label}: {settings_text(plan)}"
 
 
-def _counts(storm: Storm) -> list[tuple[str, str]]:
-    if storm.cluster is None:
+def _counts(storm: Storm, reached: Reached | None) -> list[tuple[str, str]]:
+    if storm.cluster is None or reached is None:
         return []
     plan = storm.plan
     checks = [*map(name_of, plan.invariants), *filter(None, [storm.check])]
     if isinstance(plan, Plan) and plan.quorum == "members":
         checks.append("Raft's safety properties")
     elects = isinstance(plan, Plan) or bool(nodes_of(storm.cluster).election_hosts())
-    return count_rows(checks, total([reached_by(storm.cluster, plan), *storm.further]), elects=elects)
+    return count_rows(checks, reached, elects=elects)
 
 
 def _next_steps(storm: Storm) -> Iterator[str]:
