@@ -25,6 +25,7 @@ from groupkit.experiments.sweep.arguments import checked_plan
 from groupkit.experiments.sweep.executors import ExecutorRuns, run_chunk
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, run_plan
 from groupkit.internal.arguments import check_switch, require
+from groupkit.internal.notes import hint
 from groupkit.internal.progress import progress_bar
 from groupkit.internal.warning_types import SweepWarning as SweepWarning
 
@@ -104,6 +105,9 @@ def sweep(
     ``SweepWarning``. You also get a warning if all seeds produce the same run, or if runs with different seeds call
     ``random_faults()`` without a seed.
 
+    If some runs fail, a note shows the first error, with its line in the scenario. Outside a notebook, that note is
+    logged. If all runs fail, you get a ``SweepWarning`` instead.
+
     A ``sys.exit()`` in a signal handler, or a timeout from pytest-timeout, aborts the sweep instead of being recorded
     as the error of a run. Each run gets its own copy of any parameter that is a list, dict, set or array.
 
@@ -151,11 +155,24 @@ def sweep(
         _warn(f"every run ended in an error; the first: {outcomes[min(outcomes)].error}")
     elif text := _unused_seeds(plan, outcomes):
         _warn(text)
+    _hint_if_some_failed(outcomes)
     return _frame(plan, outcomes, interrupted=not finished)
 
 
 def _warn(text: str) -> None:
     warnings.warn(text, SweepWarning, stacklevel=3)
+
+
+def _hint_if_some_failed(outcomes: dict[int, RunOutcome]) -> None:
+    """Shows the first error, unless no run has failed, or all have and ``sweep`` has warned about that."""
+    errors = [outcomes[number].error for number in sorted(outcomes)]
+    failed_rows = [row for row, error in enumerate(errors) if error is not None]
+    if 0 < len(failed_rows) < len(errors):
+        first = failed_rows[0]
+        hint(
+            f"{len(failed_rows):,} of {len(errors):,} runs ended in an error; see the `error` column. The first is in "
+            f"row {first}:\n{errors[first]}"
+        )
 
 
 def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
@@ -198,21 +215,21 @@ def _reporter(outcomes: dict[int, RunOutcome], bar: Any, suggest: bool) -> Calla
 
     If ``suggest`` is true and the sweep is slow, the bar suggests ``executor='processes'``.
     """
-    errors, hint = 0, ""
+    errors, advice = 0, ""
 
     def report(outcome: RunOutcome) -> None:
-        nonlocal errors, hint
+        nonlocal errors, advice
         # use run 0, so that every executor raises the same error
         if outcome.misuse is not None and outcome.number == 0:
             _, _, text = str(outcome.error).partition(": ")  # without the name of the exception
             raise outcome.misuse(text)
         outcomes[outcome.number] = outcome
-        before = errors, hint
+        before = errors, advice
         errors += outcome.error is not None
-        if suggest and not hint and _is_long(bar):
-            hint = f"executor='processes' uses {cores()} cores"
-        if (errors, hint) != before:
-            parts = [f"errors={errors}" if errors else "", hint]
+        if suggest and not advice and _is_long(bar):
+            advice = f"executor='processes' uses {cores()} cores"
+        if (errors, advice) != before:
+            parts = [f"errors={errors}" if errors else "", advice]
             bar.set_postfix_str(", ".join(filter(None, parts)), False)  # False: ``update`` draws the bar
         bar.update()
 
