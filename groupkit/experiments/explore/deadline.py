@@ -3,15 +3,30 @@
 from __future__ import annotations
 
 import threading
-from typing import Final
+from collections.abc import Callable
+from typing import Final, ParamSpec, TypeVar
 
 from groupkit.runtime.asyncio_internals import raise_in_thread
 
 GRACE_SECONDS: Final = 0.5  # extra time that lets a search notice the time limit itself and stop cleanly
 
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
 
 class TooLate(BaseException):
     """Raised in the computing thread when its ``Deadline`` has passed. ``except Exception`` does not catch it."""
+
+    in_user_code = False  # whether it has interrupted an event, an invariant or the goal, rather than the search itself
+
+
+def call_user_code(function: Callable[_P, _T], /, *arguments: _P.args, **named: _P.kwargs) -> _T:
+    """Calls a function that runs the user's code. If ``TooLate`` interrupts it, sets ``in_user_code`` on that error."""
+    try:
+        return function(*arguments, **named)
+    except TooLate as late:
+        late.in_user_code = True
+        raise
 
 
 class Deadline:

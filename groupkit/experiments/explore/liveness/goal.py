@@ -12,6 +12,7 @@ from inspect import signature
 from typing import Any
 
 from groupkit.cluster.invariant_checks.invariants import check_condition, name_of
+from groupkit.experiments.explore.deadline import call_user_code
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.internal.bytecode import returns_nothing
 from groupkit.nodes.node import NodeDown, Nodes
@@ -53,7 +54,7 @@ class Goal:
 
     def _call(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:
         try:
-            result = self._function(nodes, **extra)
+            result = call_user_code(self._function, nodes, **extra)
         except AssertionError:
             return False
         if self.asserts:

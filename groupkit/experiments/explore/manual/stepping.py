@@ -224,8 +224,8 @@ class Stepping:
         try:
             with self._turn, Deadline(self._seconds):
                 yield
-        except TooLate:
-            running = self._board.model.running()
+        except TooLate as late:
+            running = self._board.model.running() if late.in_user_code else "a step"
             raise TimeoutError(f"{running} did not end within seconds={self._seconds:g}") from None
 
     @property
