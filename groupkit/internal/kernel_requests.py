@@ -15,6 +15,12 @@ def current_request(shell: Any) -> dict[str, Any]:
     return message.get("content") or {}
 
 
+def request_id(shell: Any) -> str:
+    """Returns the id of the message that ``shell`` is handling, which is different for each execution of a cell."""
+    message = getattr(shell, "get_parent", dict[str, Any])() or {}
+    return str((message.get("header") or {}).get("msg_id", ""))
+
+
 def is_batch_run(request: Mapping[str, Any]) -> bool:
     """Whether a tool sent this request. Unlike a person, a tool cannot answer ``input()``, and says so."""
     return request.get("allow_stdin") is False

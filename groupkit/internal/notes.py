@@ -18,6 +18,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from groupkit.internal.formulas import without_formulas
+from groupkit.internal.kernel_requests import request_id
 from groupkit.internal.printing import silenced
 
 # The text is the page's own colour, made paler, so that it is grey in both light and dark themes.
@@ -25,6 +26,7 @@ STYLE: Final = "border-left:3px solid #8888;padding:2px 8px;margin:2px 0;opacity
 CODE_STYLE: Final = "background:none;padding:0;font-size:92%"
 _log = logging.getLogger("groupkit")
 _hinted_topics: WeakKeyDictionary[Callable[..., object], set[Hashable]] = WeakKeyDictionary()
+_last_requests: dict[str, str] = {}  # for each text of ``hint_once_per_cell``, the kernel request that last showed it
 
 
 def hint(text: str, preformatted: str = "") -> None:
@@ -53,6 +55,14 @@ def hint_once(subject: Callable[..., object], topic: Hashable, text: str) -> Non
     topics = _hinted_topics.setdefault(subject, set())
     if topic not in topics and not silenced():
         topics.add(topic)
+        hint(text)
+
+
+def hint_once_per_cell(text: str) -> None:
+    """Shows a hint once for each execution of a cell or, outside a Jupyter kernel, once per process."""
+    request = request_id(sys.modules["IPython"].get_ipython()) if in_kernel() else ""
+    if _last_requests.get(text) != request and not silenced():
+        _last_requests[text] = request
         hint(text)
 
 

@@ -7,14 +7,13 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
-from functools import cache
 
 import numpy as np
 import numpy.typing as npt
 import pandas as pd
 
 from groupkit.internal.arguments import is_number, is_whole, seconds
-from groupkit.internal.notes import hint
+from groupkit.internal.notes import hint_once_per_cell
 from groupkit.plain import short_repr
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.steps import Steps
@@ -93,12 +92,8 @@ def hint_if_peers(value: object, peers: Sequence[str], method: str) -> None:
     names = list(value) if isinstance(value, list | tuple) else [value]
     if names and all(isinstance(name, str) and name in peers for name in names):
         columns = value if isinstance(value, str) else names
-        _hint_once(f"`{method}({value!r})` returns all peers. To select peers, write `{method}()[{columns!r}]`.")
-
-
-@cache
-def _hint_once(text: str) -> None:
-    hint(text)
+        fix = f"To select peers, write `{method}()[{columns!r}]`."
+        hint_once_per_cell(f"`{method}({value!r})` returns all peers. {fix}")
 
 
 def _in_seconds(every: Every) -> float:

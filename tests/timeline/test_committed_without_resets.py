@@ -5,9 +5,10 @@ import random
 import pytest
 
 from groupkit import Cluster, Counter, Timeline
-from groupkit.timeline import wide_frame
+from groupkit.internal import notes
 from tests.helpers import virtual
 from tests.seeds import seeds
+from tests.simulated_notebook import simulated_notebook
 
 
 async def busy_cluster(seed=7, **options):
@@ -81,10 +82,19 @@ async def test_footer_explains_only_what_the_table_contains(restarts):
 @pytest.mark.parametrize("method, peers", [("committed", "a"), ("committed", ("a", "c")), ("log", "b")])
 @virtual
 async def test_peer_passed_as_the_first_argument_gets_one_hint(method, peers, caplog):
-    wide_frame._hint_once.cache_clear()
+    notes._last_requests.clear()
     table = getattr((await busy_cluster()).timeline, method)
     table([])
     table("yes")
     assert table(peers).equals(table(True)) and list(table(peers)) == ["a", "b", "c"]
     (message,) = caplog.messages
     assert f"`{method}()[{peers if isinstance(peers, str) else list(peers)!r}]`" in message
+
+
+def test_peer_passed_as_the_first_argument_gets_one_note_each_time_that_its_cell_runs():
+    with simulated_notebook() as notebook:
+        notebook.run("cluster = Cluster(3, seed=7, autopause=True); cluster.clock.pause()")
+        for _ in range(2):
+            notebook.run("for _ in range(3): cluster.timeline.committed('a')")
+            (note,) = notebook.notes
+            assert "`committed()['a']`" in note.texts[0]
