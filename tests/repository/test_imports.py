@@ -44,7 +44,7 @@ def test_simulation_and_raft_do_not_import_asyncio_time_or_pandas():
 def test_sim_package_imports_no_protocol_code():
     ours = [name.replace(".internal.", ".") for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")]
     inside = {name.split(".")[1] for name in ours}
-    assert inside <= {"sim", "plain", "arguments", "bases", "warning_types"}
+    assert inside <= {"sim", "plain", "arguments", "bases", "notes", "warning_types"}
 
 
 @pytest.mark.habit

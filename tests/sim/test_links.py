@@ -110,3 +110,18 @@ async def test_message_drop_rule_that_raises_is_switched_off_and_its_removal_is_
     with pytest.warns(Warning, match="switched off"):
         await cluster.clock.sleep(5)
     assert [row[3] for row in cluster.recorder.rows if row[1] == "fault"] == ["drop", "undrop"]
+
+
+@pytest.mark.parametrize(
+    ("predicate", "hints"),
+    [(lambda message: message.fields, 1), (lambda message: message.entries, 1), (lambda message: message.kind.x, 0)],
+)
+@virtual
+async def test_drop_rule_that_reads_a_missing_attribute_of_the_message_is_told_about_payload(
+    predicate: Any, hints: int, caplog: pytest.LogCaptureFixture
+) -> None:
+    cluster = Cluster(3, seed=1)
+    cluster.drop(predicate)
+    with pytest.warns(Warning, match="has no attribute .* the rule is switched off$"):
+        await cluster.clock.sleep(3)
+    assert caplog.text.count("message.payload") == hints
