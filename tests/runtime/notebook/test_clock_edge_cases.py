@@ -332,3 +332,24 @@ def test_skip_of_thousands_of_events_runs_to_its_end_at_an_infinite_pace(noteboo
     notebook.run("cluster.clock.pace = math.inf; cluster.client(every=0.01); cluster.at(9, 'heal')")
     assert notebook.run("pass") < 0.1
     assert autopause_of(notebook).skipped_seconds > 0
+
+
+@pytest.mark.parametrize(
+    ("callback", "is_written"),
+    [("moved.set()", False), ("task = asyncio.create_task(write())", True), ("cluster['a'].group.feed(ADD)", True)],
+)
+def test_slider_gets_a_play_out_for_its_callback_and_for_a_new_task_but_not_for_a_task_that_it_wakes(
+    callback, is_written
+):
+    with simulated_notebook() as notebook:
+        notebook.run("cluster = Cluster(3, machine=Counter, seed=7, autopause=True, pace=100)")
+        notebook.run("async def write(): await cluster['a'].group.execute(ADD)")
+        notebook.run("async def follow(): await moved.wait(); await write()")
+        notebook.run("moved = asyncio.Event(); follower = asyncio.create_task(follow()); await cluster.clock.settle()")
+        before = notebook.peek("cluster['b'].group.committed()")
+
+        notebook.click(callback)
+        notebook.read()
+        assert notebook.peek("cluster['b'].group.committed()") == before + is_written
+        notebook.run("await cluster.clock.settle()")
+        assert notebook.peek("cluster['b'].group.committed()") == before + 1
