@@ -25,6 +25,11 @@ def with_full_why(frame: pd.DataFrame) -> pd.DataFrame:
     return _displayed_by(_html_with_full_why, frame)
 
 
+def with_votes_footer(frame: pd.DataFrame) -> pd.DataFrame:
+    """Like ``with_full_why``, but points to ``votes()`` below a table in which an election was lost or timed out."""
+    return _displayed_by(_html_of_elections, frame)
+
+
 def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
     """Makes a DataFrame of faults display one line that counts its stalls, instead of their rows. Returns it."""
     return _displayed_by(_html_without_stalls, frame)
@@ -59,6 +64,14 @@ def _displayed_by(html_of: Callable[[pd.DataFrame], str | None], frame: pd.DataF
 def _html_with_footer(frame: pd.DataFrame, footer: str) -> str | None:
     table = _usual_html(frame)
     return None if table is None else table + note_html(footer)
+
+
+def _html_of_elections(frame: pd.DataFrame) -> str | None:
+    table = _html_with_full_why(frame)
+    has_columns = "why" in frame and "outcome" in frame  # The user may have changed the DataFrame in place.
+    if table is None or not has_columns or not frame["outcome"].isin(["lost", "timed out"]).to_numpy().any():
+        return table
+    return table + note_html("`why` says why an election began. For each voter's decision and reason, see `votes()`.")
 
 
 def _usual_html(frame: Any) -> str | None:

@@ -45,6 +45,7 @@ def test_why_column_is_displayed_in_full_and_escaped_without_changing_a_pandas_o
 
 def test_wide_table_omits_columns_as_the_options_of_pandas_say(timeline):
     frame = timeline.elections()
+    frame["outcome"] = "won"  # Otherwise, the table has a footer.
     with pd.option_context("display.max_columns", 4):
         assert frame._repr_html_() == frame.copy()._repr_html_()
 
@@ -56,6 +57,17 @@ def test_long_table_is_shortened_as_the_options_of_pandas_say(timeline):
     with pd.option_context("display.notebook_repr_html", False):
         assert frame._repr_html_() is None
         assert timeline.faults()._repr_html_() is None
+
+
+@pytest.mark.parametrize(("outcome", "has_footer"), [("won", False), ("lost", True), ("timed out", True)])
+def test_elections_point_to_votes_below_the_table_if_one_has_failed(timeline, outcome, has_footer):
+    frame = timeline.elections()
+    frame["outcome"] = ["won"] * (len(frame) - 1) + [outcome]
+    assert ("votes()" in frame._repr_html_().partition("</table>")[2]) == has_footer
+    assert "votes()" not in repr(frame) + frame.to_csv()
+
+    del frame["why"]
+    assert "votes()" not in frame._repr_html_()
 
 
 def test_faults_dataframe_keeps_its_stall_rows_but_displays_only_their_count_in_a_footer(timeline):
