@@ -28,6 +28,19 @@ def test_cut_bond_is_displayed_as_not_yet_noticed_until_it_closes(quorum):
     run(main, seed=1)
 
 
+def test_healing_a_bond_leaves_the_other_links_cut():
+    async def main():
+        async with Cluster(3) as cluster:
+            bonds = [cluster.bond(*pair) for pair in ("ab", "ac", "bc")]
+            for bond in bonds:
+                bond.cut()
+            bonds[0].heal()
+            await cluster.clock.advance(15)
+            assert [len(peer.group.bonds()) for peer in cluster] == [1, 1, 0]
+
+    run(main, seed=1)
+
+
 @pytest.mark.parametrize(
     ("fault", "state"),
     [
