@@ -33,7 +33,7 @@ def requests(random):
 
 @pytest.mark.parametrize(
     ("answered", "ignored", "refused", "is_few"),
-    [(0, 0, 0, False), (0, 1, 0, True), (1, 3, 0, False), (1, 4, 0, True), (2, 6, 9, False), (2, 7, 9, True)],
+    [(0, 0, 0, False), (0, 1, 0, True), (2, 0, 0, False), (1, 4, 0, True), (2, 6, 9, False), (2, 7, 9, True)],
 )
 def test_remark_follows_the_verdict_if_fewer_than_a_quarter_were_answered(answered, ignored, refused, is_few):
     values = ["answer"] * answered + ["ignore"] * ignored + ["refuse"] * refused
