@@ -226,6 +226,25 @@ def test_wait_with_a_timeout_ends_with_that_timeout(notebook, wait):
     assert sum(note.count("KeyError") for note in shown(notebook)) == 1
 
 
+def test_timer_that_cancels_the_write_counts_as_a_timeout(notebook):
+    notebook.run("async def write(): await b.execute('cake')")
+    start_timer = "task = asyncio.create_task(write()); asyncio.get_running_loop().call_later(2, task.cancel)"
+    notebook.run(f"{FAST} {start_timer}; await asyncio.wait([task])")
+    assert notebook.peek("task.cancelled()")
+
+
+def test_cell_keeps_waiting_if_the_event_loop_cannot_be_inspected(notebook):
+    with patch("groupkit.runtime.notebook.background_work.can_inspect", lambda loop: False):
+        assert_hangs(notebook, FAST + "await b.execute('cake')")
+
+
+def test_error_gets_no_note_once_the_stopped_peers_run_again(notebook):
+    notebook.run(FAST + "failures_left = 1; await b.execute('tea'); cluster.recover(); await cluster.clock.advance(5)")
+    with pytest.raises(groupkit.Offline):
+        notebook.run("cluster.kill('b'); await b.execute('tea')")
+    assert shown(notebook) == []
+
+
 def test_write_succeeds_if_only_the_leader_raises(notebook):
     notebook.run(FAST + "failures_left = 1; index = await b.execute('tea')")
     assert notebook.peek("index.result") == 998
@@ -253,17 +272,21 @@ def test_checks_neither_end_a_step_early_nor_keep_an_idle_simulation_busy(notebo
     notebook.run("cluster.clock.pause(); await cluster.clock.step(10)")
     assert world.events == events + 10
 
-    assert_hangs(notebook, "cluster.freeze('b'); cluster.clock.resume(); await write")
+    assert_hangs(notebook, "cluster.freeze('b'); cluster.clock.resume(); await asyncio.wait([write])")
     assert world.now < 100
 
+    with pytest.raises(ApplyFailed):  # Checking four times a second until then would take hours.
+        notebook.run("cluster.at(1e9, 'thaw', 'b'); await write")
 
-def test_script_keeps_its_timeout_error(monkeypatch):
+
+@pytest.mark.parametrize(("timeout", "error"), [(10, OutcomeUnknown), (None, RuntimeError)])
+def test_script_keeps_its_usual_error(monkeypatch, timeout, error):
     monkeypatch.setattr(machine_errors.oversights, "check_last", lambda check: None)
     namespace = {}
-    exec(SHOP + f"async def main(): {START.format('')} await b.execute('cake', timeout=10)", namespace)
-    with pytest.raises(OutcomeUnknown) as raised:
+    exec(SHOP + f"async def main(): {START.format('')} await b.execute('cake', timeout={timeout})", namespace)
+    with pytest.raises(error) as raised:
         groupkit.run(namespace["main"])
-    assert isinstance(raised.value, TimeoutError) and isinstance(raised.value.__cause__, KeyError)
+    assert isinstance(raised.value.__cause__, KeyError)
 
 
 def test_later_error_gets_a_note_that_begins_with_the_bug(notebook):

@@ -230,6 +230,12 @@ async def test_form_shows_the_exception_and_the_dashboard_offers_the_code_of_the
 
 
 @virtual
+async def test_dashboard_offers_no_code_if_the_users_cluster_has_no_bug(notebook):
+    wire = Wire(Dashboard(await started(notebook)))
+    assert (await click(wire, "way_back"))["text"].startswith("# No replay can go back")
+
+
+@virtual
 async def test_recover_is_offered_only_for_a_fault_that_it_can_end(notebook):
     shop, wire = await dashboard_after_bad_form(notebook, seed=0)
     assert not (await page_of(wire))["broken"]
