@@ -8,6 +8,7 @@ import io
 import json
 import re
 import tokenize
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -22,8 +23,8 @@ class Block(NamedTuple):
     """The code of one notebook cell, or of a whole Python file.
 
     ``name`` identifies the block in error messages. If the cell writes a Python file with ``%%writefile``, ``writes``
-    holds the magic's arguments. ``magics`` holds the line number and original text of each IPython magic that was
-    replaced in ``text``. ``left_out`` is the body of a cell magic that the grader does not run.
+    holds the magic's arguments. ``magics`` holds the line number and original text of each line magic that was
+    replaced in ``text``, joined into one line. ``left_out`` is the body of a cell magic that the grader does not run.
     """
 
     name: str
@@ -130,11 +131,10 @@ def _joined(source: str | list[str]) -> str:
 RUNNING_MAGICS: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell as Python
 # Cell magics that define no Python names.
 OTHER_LANGUAGES: Final = ("script", "bash", "sh", "html", "markdown", "latex", "writefile", "file")
-# These patterns also run on large data files. To take linear time, they stay within one line and do not backtrack.
-MAGICS: Final = (
-    (re.compile(r"^((?:[\w., \t]|\[[^\]\n]*+\])++=[ \t]*+)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
-    (re.compile(r"^([ \t]*+)([%!?].*|[\w.]++\?{1,2}[ \t]*+)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
-)
+# These patterns also run on large data files. To take linear time, they do not backtrack.
+ASSIGNED_MAGIC: Final = re.compile(r"(?P<target>(?:[\w.,:*() \t]|\[[^\]]*+\])++=[ \t]*+)[%!]")  # files = !ls
+PLAIN_MAGIC: Final = re.compile(r"(?P<indent>[ \t]*+)(?:[%!?]|[\w.]++\?{1,2}[ \t]*+$)")  # %matplotlib inline, len?
+MAY_CONTINUE: Final = re.compile(r"""[^#'"(\[{\\]*+[^#]""")  # a quote, a bracket or a backslash before any comment
 
 
 def as_code(name: str, text: str) -> Block:
@@ -149,26 +149,66 @@ def as_code(name: str, text: str) -> Block:
         return Block(name, code)
     if not code and (magic := re.match(r"\s*%%(?P<name>\w+).*", text)):
         return Block(name, "", left_out="" if magic["name"] in OTHER_LANGUAGES else text[magic.end() :])
-    lines = enumerate(zip(text.split("\n"), code.split("\n")), 1)
-    return Block(name, code, magics=tuple([(number, old) for number, (old, new) in lines if old != new]))
+    lines = text.split("\n")
+    replaced = [index for index, new in enumerate(code.split("\n")) if new and new != lines[index]]
+    return Block(name, code, magics=tuple([(index + 1, " ".join(_magic_parts(lines, index))) for index in replaced]))
 
 
 def without_magics(text: str) -> str:
-    """Returns the code with IPython magics removed. Line numbers are preserved."""
+    """Returns the code with IPython magics removed. Line numbers are preserved.
+
+    As in IPython, a magic begins only where a statement could, so not inside a string or brackets. It continues for as
+    long as its lines end with a backslash.
+    """
     if not re.search("[%!?]", text) or parses(text):  # avoid parsing large data files, which needs a lot of memory
         return text
     if cell_magic := re.match(r"\s*%%(?P<name>\w+).*", text):
         if cell_magic["name"] not in RUNNING_MAGICS:
             return ""
         text = "\n" * cell_magic.group().count("\n") + text[cell_magic.end() :]
-    old_lines = text.split("\n")
-    for pattern, replacement in MAGICS:
-        text = pattern.sub(replacement, text)
-    # A line such as "!= other" or "% 2" may continue an expression, but "% matplotlib inline" is a magic. So keep such
-    # lines only if the code then parses.
-    lines = [old if old.lstrip().startswith(("!=", "% ")) else new for old, new in zip(old_lines, text.split("\n"))]
-    with_operators = "\n".join(lines)
-    return with_operators if with_operators != text and parses(with_operators) else text
+    lines = text.split("\n")
+    statement_start = 0
+    for index, line in enumerate(lines):
+        if replacement := _replacement(line):
+            while statement_start < index:
+                statement_start += _statement_length(lines, statement_start)
+            if statement_start == index:
+                statement_start += len(_magic_parts(lines, index))
+                lines[index:statement_start] = [replacement] + [""] * (statement_start - index - 1)
+    return "\n".join(lines)
+
+
+def _replacement(line: str) -> str:
+    """Returns the Python that takes the place of a line that looks like a magic, and "" for any other line."""
+    if magic := ASSIGNED_MAGIC.match(line):
+        return f"{magic['target']}None"
+    if magic := PLAIN_MAGIC.match(line):
+        return f"{magic['indent']}pass"
+    return ""
+
+
+def _magic_parts(lines: list[str], start: int) -> list[str]:
+    """Returns the lines of the magic that begins at the index ``start``, without the backslashes that continue it."""
+    end = start
+    while lines[end].endswith("\\") and end + 1 < len(lines):
+        end += 1
+    return [line.removesuffix("\\") for line in lines[start : end + 1]]
+
+
+def _statement_length(lines: list[str], start: int) -> int:
+    """Returns the number of lines in the logical line of Python that begins at ``start``.
+
+    If it never ends, for example because a bracket is not closed, it includes all remaining lines.
+    """
+    if not MAY_CONTINUE.match(lines[start]):
+        return 1
+    remaining = (f"{lines[index]}\n" for index in range(start, len(lines)))
+    with suppress(tokenize.TokenError, SyntaxError, ValueError):
+        for token in tokenize.generate_tokens(remaining.__next__):
+            if token.type == tokenize.NEWLINE:
+                line_number, _ = token.start
+                return line_number
+    return len(lines) - start
 
 
 def parses(text: str) -> bool:
