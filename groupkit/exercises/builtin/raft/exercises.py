@@ -390,6 +390,7 @@ raft = Exercise(
                 runs.loser,
                 runs.single_vote,
                 runs.lonely_winner,
+                runs.loser_times_out,
                 *[Rule(votes, topic) for topic in ("granted", "term", "log")],
             ),
         ),

@@ -102,6 +102,35 @@ async def loser(run: Servers) -> None:
     await _check_refusal(run, run.others(leader)[0], leader)
 
 
+async def loser_times_out(run: Servers) -> None:
+    """a and b are candidates in the same term, and one of them wins. The other hears from this leader long before its
+    own election timer expires."""
+    cluster = run.start()
+    await _both_ask_c(run, cluster)
+    await run.reach("a or b wins the election", lambda nodes: "leader" in (nodes["a"].role, nodes["b"].role), within=1)
+    winner = await run.leader()
+    rival, term = "b" if winner == "a" else "a", cluster[winner].node.term
+    cluster.heal()
+    run.only_clock(winner)
+    await run.wait(2 * run.timeout)
+    if cluster[rival].node.role != "candidate":
+        return
+
+    # The role alone proves nothing, because a correct solution may handle messages from a timer, which is stopped.
+    run.start_clocks(*cluster)
+    await run.until(lambda nodes: nodes[rival].term > term or _follows(nodes[rival], winner), within=6 * run.timeout)
+    node = cluster[rival].node
+    if node.role == "candidate" and node.term > term:
+        raise Mistake(
+            f"{rival} stayed a candidate although {winner} was the leader of its term {term}, and then began term "
+            f"{node.term}, which deposes {winner}: a candidate that hears from the leader of its term must follow it"
+        )
+
+
+def _follows(node: Any, leader: str) -> bool:
+    return bool(node.role == "follower" and node.leader == leader)
+
+
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
     """Makes a and b candidates in the same term, and delivers both vote requests to c at about the same time."""
     cluster.cut("a", "b")
