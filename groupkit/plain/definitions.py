@@ -39,7 +39,7 @@ def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
         seen.add(id(value))
         if isinstance(value, type | FunctionType | ModuleType) and module_of(value) not in user_code:
             continue
-        waiting += _used_by(value, scope)
+        waiting += used_by(value, scope)
         if isinstance(value, type | CodeType) or type(value) is object:
             label = getattr(value, "co_qualname", getattr(value, "__qualname__", name))
             numbers[label] += 1
@@ -47,7 +47,7 @@ def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
     return by_name
 
 
-def _used_by(value: Any, scope: Scope) -> Iterator[tuple[str, Any, Scope]]:
+def used_by(value: Any, scope: Scope) -> Iterator[tuple[str, Any, Scope]]:
     """Yields the values that ``value`` refers to, each with its name (or "") and its global variables."""
     named: Scope = {}
     others: Iterable[Any] = ()

@@ -3,22 +3,36 @@
 Rerunning a cell defines its classes again, but a live recording still holds instances of the earlier classes. A state
 machine from the new cell would refuse them, or its ``match`` statement would silently skip them. The current class is
 looked up by name, in the same way as for a command from a file (see ``rebuild_commands.py``).
+
+The rule is: keep the recorded class if the machine still uses it (see ``used_classes.py``); otherwise, convert the
+command; if that is impossible, keep the command and tell the user. A note names classes and fields, but never a value,
+which may be a secret.
+
+A ``Packed`` command stores only the name of its class, so it always opens as the current class, with the attributes of
+the recorded one. It can be converted, but its recorded class cannot be kept.
 """
 
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from dataclasses import fields, is_dataclass
-from operator import is_
+from dataclasses import MISSING, fields, is_dataclass
+from functools import cached_property, reduce
+from inspect import getattr_static, isdatadescriptor
+from operator import is_, or_
 from typing import Any
 
-from groupkit.plain.copies import FIXED
-from groupkit.plain.definitions import definitions
+from groupkit.plain.copies import FIXED, checked
+from groupkit.plain.encoding import Shown, decode
+from groupkit.plain.pickles import Packed
 from groupkit.plain.rebuild_commands import find_class
-from groupkit.plain.text import is_named_tuple
-from groupkit.plain.user_code import under_test
+from groupkit.plain.text import is_named_tuple, stable_repr
+from groupkit.plain.used_classes import UsedClasses, is_record
+
+
+class _NotConvertible(Exception):
+    """A value cannot become an instance of the current class. The message says why, and contains no value."""
 
 
 class Renewer:
@@ -28,87 +42,203 @@ class Renewer:
     """
 
     def __init__(self, code: Any, recorded_code: Any) -> None:
-        self._code = code
-        self._is_new_code = next(under_test([recorded_code]), None) not in under_test([code])
+        self.notes: dict[str, None] = {}  # an ordered set of sentences about what was kept or dropped
+        self._code, self._recorded_code = code, recorded_code
         self._classes: dict[type, type] = {}  # the class to use for each recorded class
+        self._shared_fields: dict[str, list[str]] = {}  # by ``_name_of`` a converted class: what ``text_of`` shows
 
     def renewed(self, value: Any) -> Any:
         """Returns ``value`` with the instances of redefined classes replaced, or ``value`` itself if it has none."""
         kind = type(value)
-        if kind in FIXED:
+        if kind in FIXED or self._code is None:
             return value
-        if kind in (tuple, list, set, frozenset):
-            parts = [self.renewed(part) for part in value]
-            return value if all(map(is_, parts, value)) else kind(parts)
-        if kind is dict:
-            items = list(value.items())
-            renewed = self.renewed(items)
-            return value if renewed is items else dict(renewed)
-        if isinstance(value, enum.Enum):
-            return _member_of(self._class_for(kind), value)
-        if is_dataclass(kind) or is_named_tuple(kind):
-            return self._renewed_record(value)
-        return value  # This includes a ``Packed`` command, whose classes are looked up whenever it is opened.
+        if kind is Packed:
+            with suppress(Exception):  # A fork may never reach a command that can no longer be opened.
+                content = value.open()
+                return value if (renewed := self.renewed(content)) is content else Packed(renewed)
+        elif kind is Shown:
+            self._note_fields_dropped_from(value)
+        elif isinstance(value, enum.Enum) or is_record(kind):
+            try:
+                return self._renewed_member(value) if isinstance(value, enum.Enum) else self._renewed_record(value)
+            except _NotConvertible as reason:
+                self._note(f"A recorded `{kind.__qualname__}` was not converted to the new class, because {reason}.")
+        return _with_parts(value, self.renewed)
+
+    def text_of(self, value: Any) -> str:
+        """Returns ``stable_repr(value)``, without the differences that a conversion has caused.
+
+        To compare a new run with its recording, a converted command must have the same text as the recorded one.
+        """
+        return stable_repr(self._comparable(value) if self._shared_fields else value)
+
+    def _comparable(self, value: Any) -> Any:
+        kind = type(value)
+        if kind is Packed:
+            return self._comparable(value.open())
+        names = self._shared_fields.get(_name_of(kind))
+        if names is not None and isinstance(value, enum.Enum):
+            return Shown(f"{kind.__qualname__}.{'|'.join(sorted(_member_names(value)))}")
+        if not is_record(kind):
+            return _with_parts(value, self._comparable)
+
+        values = {name: getattr(value, name, None) for name in (_shown_fields(kind) if names is None else names)}
+        parts = _with_parts(values, self._comparable)
+        if names is None and parts is values:
+            return value
+        return Shown(f"{kind.__qualname__}({', '.join(f'{name}={stable_repr(parts[name])}' for name in parts)})")
+
+    def _renewed_member(self, member: enum.Enum) -> enum.Enum:
+        kind = self._class_for(type(member))
+        if kind is type(member):
+            return member
+        renewed = _member_of(kind, member)
+        self._shared_fields[_name_of(kind)] = []
+        return renewed
 
     def _renewed_record(self, record: Any) -> Any:
-        kind = self._class_for(type(record))
-        recorded = {name: getattr(record, name) for name in _field_names(type(record))}
-        values = {name: self.renewed(part) for name, part in recorded.items()}
-        if kind is type(record) and all(map(is_, values.values(), recorded.values())):
-            return record
-        if is_named_tuple(kind):
-            return kind(**values)
-        if values.keys() == set(_field_names(kind)):
-            return _copy_as(kind, record, values)
+        kind, recorded = self._class_for(type(record)), _values_of(record)
+        values = _with_parts(recorded, self.renewed)
+        has_same_fields = values.keys() == set(_field_names(kind))
+        if kind is type(record) and has_same_fields:
+            return record if values is recorded else _copy_as(kind, record, values)
+        if not is_record(kind):
+            raise _NotConvertible("that class is neither a dataclass nor a named tuple")
 
-        # The fields have changed, so the constructor has to provide the defaults of the new ones.
-        kept = [field for field in fields(kind) if field.name in values]
-        renewed = kind(**{field.name: values[field.name] for field in kept if field.init})
-        for field in kept:  # The constructor may have generated a value, or converted one for the second time.
-            object.__setattr__(renewed, field.name, values[field.name])
+        dropped = [name for name in values if name not in _field_names(kind)]
+        if dropped and kind is not type(record) and not self._used.mentions(kind):
+            raise _NotConvertible(f"that class lacks {_listed(dropped)}, which the machine may still read")
+        if missing := [name for name in _required_fields(kind) if name not in values]:
+            raise _NotConvertible(f"that class has no default for {_listed(missing)}")
+        try:
+            renewed = _copy_as(kind, record, values) if has_same_fields else _constructed(kind, values)
+            checked(renewed)
+        except Exception as error:  # Its message may contain a value.
+            raise _NotConvertible(f"creating the new command raised {type(error).__name__}") from None
+
+        if kind is type(record):  # It was packed, and the machine may read its attributes under their earlier names.
+            vars(renewed).update({name: values[name] for name in dropped})
+        self._note_dropped(kind, dropped)
+        shared = self._shared_fields.get(_name_of(kind), _shown_fields(type(record)))
+        self._shared_fields[_name_of(kind)] = [
+            name for name in shared if name in values and name in _shown_fields(kind)
+        ]
         return renewed
+
+    def _note_fields_dropped_from(self, shown: Shown) -> None:
+        """Notes the fields that a command from a file loses when ``rebuild_commands.py`` rebuilds it."""
+        form = shown.form or {}
+        kind, recorded = find_class(str(form.get("type", "")), self._code), form.get("fields", {})
+        if is_dataclass(kind):
+            self._note_dropped(kind, [name for name in recorded if name not in _field_names(kind)])
+        for part in recorded.values():
+            self.renewed(decode(part))
+
+    def _note_dropped(self, kind: Any, dropped: list[str]) -> None:
+        if dropped:
+            self._note(
+                f"The new class `{kind.__qualname__}` lacks {_listed(dropped)}, so what was recorded there is not "
+                "passed to it. If you have renamed a field, it gets its default instead."
+            )
+
+    def _note(self, text: str) -> None:
+        self.notes[text] = None
 
     def _class_for(self, recorded: type) -> Any:
         if recorded not in self._classes:
-            current = find_class(f"{recorded.__module__}:{recorded.__qualname__}", self._code)
-            is_redefined = current is not recorded and _category(current) == _category(recorded)
-            self._classes[recorded] = current if is_redefined and self._expects(current, recorded) else recorded
+            current = find_class(_name_of(recorded), self._code)
+            is_kept = current in (recorded, object) or self._used.uses_recorded(recorded, current)
+            self._classes[recorded] = recorded if is_kept else current
         return self._classes[recorded]
 
-    def _expects(self, current: type, recorded: type) -> bool:
-        """Whether the code needs instances of ``current``. Code from an earlier cell may still need ``recorded``."""
-        used = [definition for definition, _ in definitions(under_test([self._code])).values()]
-        if current in used or recorded in used:
-            return current in used
-        return self._is_new_code and _field_names(current) == _field_names(recorded)
+    @cached_property
+    def _used(self) -> UsedClasses:
+        return UsedClasses(self._code, self._recorded_code)
+
+
+def _with_parts(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """Returns a container with its parts converted, or ``value`` itself if it is no container or no part changes."""
+    kind = type(value)
+    if kind is dict:
+        keys, parts = list(value), list(value.values())
+        new_keys, new_parts = _with_parts(keys, convert), _with_parts(parts, convert)
+        return value if new_keys is keys and new_parts is parts else dict(zip(new_keys, new_parts))
+    if kind in (tuple, list, set, frozenset):
+        parts = [convert(part) for part in value]
+        return value if all(map(is_, parts, value)) else kind(parts)
+    return value
+
+
+def _values_of(record: Any) -> dict[str, Any]:
+    """Returns the recorded fields by name. If a packed command lacks a field of its class, returns its attributes."""
+    kind = type(record)
+    if is_dataclass(kind) and hasattr(record, "__dict__"):
+        absent = [field.name for field in fields(kind) if field.init and field.name not in vars(record)]
+        if not all(isdatadescriptor(getattr_static(kind, name, None)) for name in absent):  # such as slots
+            return dict(vars(record))
+    return {name: getattr(record, name) for name in _field_names(kind)}
 
 
 def _copy_as(kind: Any, record: Any, values: dict[str, Any]) -> Any:
-    """Copies a dataclass instance without calling the constructor, whose ``InitVar`` arguments are not recorded."""
+    """Copies a record without calling a dataclass's constructor, whose ``InitVar`` arguments are not recorded."""
+    if is_named_tuple(kind):
+        return kind(**values)
     copy = kind.__new__(kind)
     for name, value in {**getattr(record, "__dict__", {}), **values}.items():
         object.__setattr__(copy, name, value)
     return copy
 
 
-def _category(kind: type) -> tuple[bool, bool, bool]:
-    return issubclass(kind, enum.Enum), is_dataclass(kind), is_named_tuple(kind)
+def _constructed(kind: Any, values: dict[str, Any]) -> Any:
+    """Creates a record from those ``values`` that are its fields. The constructor provides the other fields."""
+    if is_named_tuple(kind):
+        return kind(**{name: values[name] for name in kind._fields if name in values})
+    kept = [field for field in fields(kind) if field.name in values]
+    record = kind(**{field.name: values[field.name] for field in kept if field.init})
+    for field in kept:  # The constructor may have generated a value, or converted one for the second time.
+        object.__setattr__(record, field.name, values[field.name])
+    return record
+
+
+def _name_of(kind: type) -> str:
+    return f"{kind.__module__}:{kind.__qualname__}"
 
 
 def _field_names(kind: Any) -> Iterable[str]:
     return [field.name for field in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
 
 
-def _member_of(kind: type[enum.Enum], recorded: enum.Enum) -> enum.Enum:
-    """Returns the member of ``kind`` that has the name of ``recorded`` or, for a combination of flags, its value.
+def _shown_fields(kind: Any) -> list[str]:
+    return [field.name for field in fields(kind) if field.repr] if is_dataclass(kind) else list(kind._fields)
 
-    If that member has been removed, it returns ``recorded``. A fork may never reach the command that contains it.
+
+def _required_fields(kind: Any) -> list[str]:
+    if is_named_tuple(kind):
+        return [name for name in kind._fields if name not in kind._field_defaults]
+    return [field.name for field in fields(kind) if field.init and field.default is field.default_factory is MISSING]
+
+
+def _listed(names: list[str]) -> str:
+    return f"the field{'s' if len(names) > 1 else ''} {', '.join(f'`{name}`' for name in names)}"
+
+
+def _member_names(member: enum.Enum) -> list[str]:
+    """Returns the name of an enum's member, or the names in a combination of flags."""
+    return [str(one.name) for one in (member if isinstance(member, enum.Flag) else [member])]
+
+
+def _member_of(kind: Any, recorded: enum.Enum) -> Any:
+    """Returns the member of ``kind`` that has the name of ``recorded``, or the combination of flags with its names.
+
+    Values are not compared, because reordering members that use ``auto()`` changes them.
     """
-    if kind is type(recorded):
-        return recorded
-    if recorded.name in kind.__members__:
-        return kind[recorded.name]
-    if issubclass(kind, enum.Flag):
-        with suppress(ValueError):
-            return kind(recorded.value)
-    return recorded
+    members = kind.__members__ if issubclass(kind, enum.Enum) else {}
+    if recorded.name in members:
+        return members[recorded.name]
+    if isinstance(recorded, enum.Flag) and issubclass(kind, enum.Flag):
+        names = _member_names(recorded)
+        if members.keys() >= set(names):
+            unnamed_bits = recorded.value & ~sum(flag.value for flag in recorded)
+            with suppress(ValueError):
+                return kind(reduce(or_, [members[name].value for name in names], unnamed_bits))
+    raise _NotConvertible("that class has no member of the same name")

@@ -28,6 +28,7 @@ from groupkit.cluster.replays.playback import (
 from groupkit.cluster.replays.replay import (
     checked_time,
 )
+from groupkit.plain.redefined_classes import Renewer
 from groupkit.raft.shown import given_name
 from groupkit.sim.world import TIME_TOLERANCE, Seeds
 
@@ -57,6 +58,7 @@ class ForkPlan:
     left_out: Omissions
     made_calls: list[Call]  # Calls that the original made, before or after ``start``.
     upcoming_calls: list[Call]  # Calls that the original, being a fork itself, had yet to make.
+    renewer: Renewer  # It has converted the calls' commands to their current classes.
 
     @property
     def calls(self) -> list[Call]:
@@ -77,8 +79,9 @@ def make_plan(
         at = checked_time(original, at, "at")
 
     recording = original.recorder
-    made = with_current_classes(calls_of(recording), recording, code)
-    upcoming = with_current_classes(upcoming_calls_of(recording), recording, code)
+    renewer = Renewer(code, recording.machine)
+    made = with_current_classes(calls_of(recording), renewer)
+    upcoming = with_current_classes(upcoming_calls_of(recording), renewer)
     recorded = made + upcoming
     left_out = _find_omissions(original, recorded, without, at)
 
@@ -101,6 +104,7 @@ def make_plan(
         left_out=left_out,
         made_calls=_kept(made, left_out, first_place=0),
         upcoming_calls=_kept(upcoming, left_out, first_place=len(made)),
+        renewer=renewer,
     )
 
 

@@ -165,13 +165,14 @@ async def test_machine_from_the_earlier_cell_still_gets_the_recorded_commands(no
 
 
 @virtual
-async def test_added_field_has_the_same_effect_as_for_a_file(notebook, tmp_path):
+async def test_run_from_a_file_can_be_forked_but_not_replayed_after_a_field_was_added(notebook, tmp_path):
     live = (await run_of(notebook.Strict, [notebook.Box(notebook.Colour.RED)])).timeline
     live.save(tmp_path / "run.jsonl.gz")
     notebook.run(f"{COMMANDS}    label: str = ''\n{MACHINE}")
-    for timeline in (live, Timeline.load(tmp_path / "run.jsonl.gz")):
-        with pytest.raises(ReplayDiverged):
-            replay(timeline, machine=notebook.Strict)
+    loaded = Timeline.load(tmp_path / "run.jsonl.gz")
+    with pytest.raises(ReplayDiverged):
+        replay(loaded, machine=notebook.Strict)
+    for timeline in (live, loaded):
         again = fork(timeline, at=0, machine=notebook.Strict)
         await again.clock.advance(timeline.end)
         assert again["a"].node.machine.texts == ["box member 1"]

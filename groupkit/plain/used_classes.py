@@ -1,0 +1,77 @@
+"""Decides which of two definitions of a command's class a state machine or a protocol expects."""
+
+from __future__ import annotations
+
+import enum
+import sys
+from collections.abc import Iterator
+from dataclasses import is_dataclass
+from types import FunctionType, ModuleType, UnionType
+from typing import Any, Final, Union, get_args, get_origin
+
+from groupkit.plain.definitions import Scope, definitions, used_by
+from groupkit.plain.text import is_named_tuple
+from groupkit.plain.user_code import UserCode, module_of, under_test
+
+ANNOTATIONS: Final = "__annotat"  # the start of ``__annotations__``, and of the names that Python 3.14 adds for them
+
+
+class UsedClasses:
+    """The classes that ``code`` refers to. ``code`` is the ``machine`` or ``node`` of a ``replay`` or a ``fork``.
+
+    ``recorded_code`` is the corresponding argument of the recorded cluster, or None if it is unknown.
+    """
+
+    def __init__(self, code: Any, recorded_code: Any) -> None:
+        roots = list(under_test([code]))
+        self.is_new_code = next(under_test([recorded_code]), None) not in roots
+        self._homes = [sys.modules.get(name) for name in ("__main__", *map(module_of, roots))]
+        self._references = list(_class_references(roots))
+        self._indirect = [definition for definition, _ in definitions(roots).values()]
+
+    def uses_recorded(self, recorded: type, current: type) -> bool:
+        """Whether the code still needs instances of ``recorded``, although ``current`` has replaced that class."""
+        names = [name for name, kind in self._references if kind is recorded]
+        if not self.mentions(current):
+            return bool(names) or not self.is_new_code
+        # The code refers to both classes. This is deliberate only if the recorded one has a name, as in ``OldPay``.
+        # Otherwise, the reference is left over from an earlier cell, for example in a base class.
+        has_variable = any(value is recorded for home in self._homes if home for value in vars(home).values())
+        return bool(names) and (has_variable or (self.is_new_code and any(names)))
+
+    def mentions(self, kind: type) -> bool:
+        """Whether the code refers to this class in any way, including through another class of commands."""
+        return kind in self._indirect or any(used is kind for _, used in self._references)
+
+
+def is_record(kind: type) -> bool:
+    """Whether a class is a dataclass or a named tuple."""
+    return is_dataclass(kind) or is_named_tuple(kind)
+
+
+def _class_references(roots: list[Any]) -> Iterator[tuple[str, type]]:
+    """Yields each reference to a class, as the name of its variable or attribute ("" if it has none) and the class.
+
+    It skips annotations and the insides of the commands' classes, because an earlier cell leaves references there.
+    """
+    waiting: list[tuple[str, Any, Scope]] = [("", root, {}) for root in roots]
+    user_code, seen = UserCode(roots), set()
+    for name, value, scope in waiting:  # The list grows during the iteration.
+        if name.startswith(ANNOTATIONS):
+            continue
+        if isinstance(value, type):
+            yield name, value
+            if value not in roots and (is_record(value) or issubclass(value, enum.Enum)):
+                continue
+        is_library = isinstance(value, type | FunctionType | ModuleType) and module_of(value) not in user_code
+        if id(value) not in seen and not is_library:
+            seen.add(id(value))
+            waiting += used_by(value, scope)
+            waiting += [("", member, scope) for member in _members(value) if isinstance(member, type)]
+
+
+def _members(value: Any) -> Any:
+    """Returns the keys of a dict, or the members of a set or a union, all of which ``used_by`` omits."""
+    if type(value) in (dict, set, frozenset):
+        return value
+    return get_args(value) if get_origin(value) in (Union, UnionType) else ()
