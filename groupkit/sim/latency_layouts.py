@@ -3,9 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Any
+from typing import Any, Final
 
-from groupkit.sim.latency_table import has_unexplained_numbers, matching_name, whole_number, without_empty_lines
+from groupkit.sim.latency_table import (
+    has_shifted_numbers,
+    has_unexplained_numbers,
+    matching_name,
+    whole_number,
+    without_empty_lines,
+)
+
+SHIFTED_NUMBERS: Final = (
+    "The table seems to number the same sites differently in its rows and in its columns. To use the numbers of the "
+    "rows for both, pass frame.set_axis(frame.index, axis=1)."
+)
 
 
 def layout_advice(frame: Any, peers: Sequence[str], places: Collection[str]) -> str:
@@ -20,7 +31,7 @@ def layout_advice(frame: Any, peers: Sequence[str], places: Collection[str]) -> 
             continue
         if advice := _title_advice(frame, names) or _links_advice(frame, names):
             return advice
-    return ""
+    return SHIFTED_NUMBERS if has_shifted_numbers(without_empty_lines(frame)) else ""
 
 
 def _numbers_advice(frame: Any, peers: Sequence[str]) -> str:
@@ -34,10 +45,13 @@ def _numbers_advice(frame: Any, peers: Sequence[str]) -> str:
 
 def _title_advice(frame: Any, names: Collection[str]) -> str:
     """Returns advice if the header is one of the rows, because ``read_csv`` has taken a title for the header."""
-    rows = _with_index_as_columns(frame).to_numpy(dtype=object).tolist()
+    table = _with_index_as_columns(frame)
+    if len(table.columns) <= len(names):  # too narrow for a header with a corner and all names
+        return ""
+    rows = table.to_numpy(dtype=object).tolist()
     for position, (corner, *cells) in enumerate(rows):
-        below = [label for label, *_ in rows[position + 1 :]]
         if matching_name(corner, names) is None and _spellings(cells, names).keys() == set(names):
+            below = [label for label, *_ in rows[position + 1 :]]
             if not _spellings(below, names):
                 return ""
             header = position + isinstance(frame.columns[0], str)  # with header=None, the columns are integers
@@ -79,12 +93,14 @@ def _links_advice(frame: Any, names: Collection[str]) -> str:
 
 def _with_index_as_columns(frame: Any) -> Any:
     is_default = frame.index.names == [None] and list(frame.index) == list(range(len(frame)))
-    return frame if is_default else frame.reset_index(allow_duplicates=True)
+    # The copy joins the columns that ``read_csv`` stores separately. Otherwise, pandas warns about a wide table.
+    return frame if is_default else frame.copy().reset_index(allow_duplicates=True)
 
 
 def _spellings(cells: Sequence[Any], names: Collection[str]) -> dict[str, Any]:
     """Returns the cell that spells each name, for the names that occur in ``cells``."""
-    return {name: cell for cell in cells if (name := matching_name(cell, names)) is not None}
+    distinct = {repr(cell): cell for cell in cells}.values()  # A long table repeats each site many times.
+    return {name: cell for cell in distinct if (name := matching_name(cell, names)) is not None}
 
 
 def _holds_names(cells: Sequence[Any], names: Collection[str]) -> bool:

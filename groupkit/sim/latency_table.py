@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Sequence
 from difflib import get_close_matches
 from typing import Any, Final
@@ -20,7 +21,7 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     If the DataFrame has no labels, its rows and columns are named after ``peers``, unless each of their numbers
     is the name of a place.
     """
-    frame = without_empty_lines(frame)
+    frame = given = without_empty_lines(frame)
     rows, columns = _labels(frame, peers, places)
 
     known = {*peers, *places}
@@ -35,12 +36,7 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         frame = frame.loc[[name in known for name in rows], [name in known for name in columns]]
         rows, columns = ([name for name in names if name in known] for names in (rows, columns))
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
-        raise _name_error(
-            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place "
-            "must appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it "
-            "is not comma-separated",
-            missing=[] if known.isdisjoint(rows) else missing,
-        )
+        raise _name_error(_labels_text(rows, columns), missing=[] if known.isdisjoint(rows) else missing)
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
         for b, value, is_filled in zip(columns, values, filled):
@@ -51,7 +47,44 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         nearest, *_ = get_close_matches(missing[0], set(unknown), n=1) or unknown
         raise _name_error(unknown_name_text(nearest, peers, places), missing)
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
+    if has_shifted_numbers(given):
+        raise ValueError(_labels_text(list(given.index), list(given.columns)))
     return cells
+
+
+def _labels_text(rows: Sequence[Any], columns: Sequence[Any]) -> str:
+    return (
+        f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place must "
+        "appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it is not "
+        "comma-separated"
+    )
+
+
+def has_shifted_numbers(frame: Any) -> bool:
+    """Whether a square matrix numbers its rows and its columns differently, such as from 1 and from 0.
+
+    Reading it by its labels would take the latencies from the wrong cells. The result of ``pivot`` can correctly have
+    such labels, if each link is listed in one direction. It differs from a matrix in having a latency on its diagonal,
+    or else in having one in each row and none between a site and itself.
+    """
+    if len(frame.index) != len(frame.columns) or len(frame.index) < 2:
+        return False
+    rows, columns = (list(map(whole_number, labels)) for labels in (frame.index, frame.columns))
+    if None in rows or None in columns or set(rows) == set(columns):
+        return False
+    filled = [list(map(_has_latency, values)) for values in frame.to_numpy(dtype=object, na_value="").tolist()]
+    if any(row[position] for position, row in enumerate(filled)):
+        return False
+    links_to_itself = any(row[columns.index(number)] for number, row in zip(rows, filled) if number in columns)
+    return links_to_itself or not all(map(any, filled))
+
+
+def _has_latency(value: Any) -> bool:
+    """Whether a cell holds anything but zero or a blank."""
+    try:
+        return bool(_in_seconds(value, "", "") != 0)
+    except TypeError:
+        return not _is_blank(value)
 
 
 def without_empty_lines(frame: Any) -> Any:
@@ -62,7 +95,8 @@ def without_empty_lines(frame: Any) -> Any:
 
 def _labels(frame: Any, peers: Sequence[str], places: Collection[str]) -> tuple[list[Any], list[Any]]:
     """Returns the labels of the rows and of the columns, with numbers replaced by the places or peers they refer to."""
-    rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
+    known = {*peers, *places}
+    rows, columns = ([_name(label, known) for label in labels] for labels in (frame.index, frame.columns))
     if _follows_peers(frame, peers, places):
         rows = columns = list(peers)
     elif _missing_names(rows, columns, peers, places) and _lists_numbered_places(frame, places):
@@ -72,9 +106,12 @@ def _labels(frame: Any, peers: Sequence[str], places: Collection[str]) -> tuple[
 
 def _follows_peers(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
     """Whether the table has one unlabelled row and column per peer, and the places are not exactly their numbers."""
-    positions = list(range(len(peers)))
-    is_unlabelled = list(frame.index) == list(frame.columns) == positions
-    return is_unlabelled and {whole_number(place) for place in places} != set(positions)
+    has_row_per_peer = _is_unlabelled(frame) and len(frame.index) == len(peers)
+    return has_row_per_peer and {whole_number(place) for place in places} != set(range(len(peers)))
+
+
+def _is_unlabelled(frame: Any) -> bool:
+    return list(frame.index) == list(frame.columns) == list(range(len(frame.index)))
 
 
 def _lists_numbered_places(frame: Any, places: Collection[str]) -> bool:
@@ -92,13 +129,19 @@ def _lists_numbered_places(frame: Any, places: Collection[str]) -> bool:
 
 
 def _has_numbers_of(labels: Sequence[Any], places: Collection[str]) -> bool:
-    return {_numbered(label, places) for label in labels}.issuperset(places)
+    return {_numbered(number, places) for number in set(map(whole_number, labels))}.issuperset(places)
 
 
 def may_mean_places(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
     """Whether a table follows the peers' order, although each place is named after one of its numbers."""
     frame = without_empty_lines(frame)
     return _follows_peers(frame, peers, places) and _lists_numbered_places(frame, places)
+
+
+def is_read_by_place(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
+    """Whether a table has no labels, and the positions of its rows and columns are taken for the names of places."""
+    frame = without_empty_lines(frame)
+    return _is_unlabelled(frame) and not _follows_peers(frame, peers, places) and _lists_numbered_places(frame, places)
 
 
 def has_unexplained_numbers(frame: Any, peers: Sequence[str], places: Collection[str]) -> bool:
@@ -118,13 +161,16 @@ def whole_number(label: Any) -> int | None:
 def _numbered(label: Any, names: Collection[str]) -> str | None:
     """Returns the only name that spells the same number as ``label``, or None."""
     number = whole_number(label)
-    matches = [name for name in names if number is not None and whole_number(name) == number]
+    matches = [] if number is None else [name for name in names if whole_number(name) == number]
     return matches[0] if len(matches) == 1 else None
 
 
 def matching_name(label: Any, names: Collection[str]) -> str | None:
     """Returns a name that differs from ``label`` at most in case, in spaces or in the type of its number, or None."""
-    return next((name for name in names if _folded(name) == _folded(label)), None) or _numbered(label, names)
+    folded = _folded(label)
+    return next((name for name in names if folded is not None and _folded(name) == folded), None) or _numbered(
+        label, names
+    )
 
 
 def unknown_name_text(name: str, peers: Sequence[str], places: Collection[str]) -> str:
@@ -146,9 +192,8 @@ def _respelt(labels: list[Any], known: Collection[str]) -> list[Any]:
     """Replaces each label with the name that differs only in case or spaces, if neither has another such match."""
     folded_labels, folded_names = list(map(_folded, labels)), list(map(_folded, known))
     names = {key: name for key, name in zip(folded_names, known) if folded_names.count(key) == 1}
-    return [
-        names.get(key, label) if folded_labels.count(key) == 1 else label for key, label in zip(folded_labels, labels)
-    ]
+    counts = Counter(folded_labels)
+    return [names.get(key, label) if counts[key] == 1 else label for key, label in zip(folded_labels, labels)]
 
 
 def _folded(label: Any) -> str | None:

@@ -6,11 +6,13 @@ The tables are generated from a known latency for each pair of sites. The advice
 import re
 from io import StringIO
 from itertools import combinations, permutations
+from operator import gt, lt, ne
 from random import Random
 
 import pandas as pd
 import pytest
 
+from benchmarks.latency_tables import seconds_to_refuse
 from groupkit import Cluster
 from groupkit.sim.links import DEFAULT_LATENCY
 from groupkit.sim.places import checked_latencies
@@ -173,3 +175,59 @@ def test_table_with_a_single_column_of_places_gets_no_advice_about_its_layout():
 def test_integers_in_the_key_of_a_dict_are_refused_unless_they_are_places():
     with pytest.raises(TypeError, match=r"each key of latency must be a pair .* not \(0, 5\)"):
         checked_latencies({(0, 5): 0.04}, {"0": ["a"], "1": ["b"]}, PEERS)
+
+
+@pytest.mark.parametrize(("sites", "peers"), [([2, 0, 3, 1], 4), ([2, 0], 2)])
+@virtual
+async def test_table_without_labels_that_is_read_by_place_gets_one_hint_whose_code_ends_it(caplog, sites, peers):
+    table, places = random_table(Random(1), SITES[0]), {site: [peer] for peer, site in zip(PEERS, sites)}
+    Cluster(peers, latency=table, places=places).close()
+    (advice,) = caplog.messages
+    assert "taken to be the places" in advice
+    labelled = eval(re.search("`latency=(.*)`", advice)[1], {"frame": table})
+    async with Cluster(peers, latency=labelled, places=places) as cluster:
+        assert cluster.link("a", "b").latency[0] == table.loc[2, 0] and caplog.messages == [advice]
+
+
+@pytest.mark.parametrize("diagonal", [0, "0", "-", None, pd.Timedelta(0)], ids=repr)
+def test_matrix_whose_rows_and_columns_are_numbered_differently_is_refused_with_advice_that_works(diagonal):
+    for seed in range(12):
+        random = Random(seed)
+        rows, columns = random.sample(SITES[:2], 2)
+        table, (site_of, places) = random_table(random, rows), random_places(random, rows)
+        kept = random.choice([ne, gt, lt])  # the whole matrix, or one triangle
+        cells = [[table.loc[a, b] if kept(a, b) else diagonal for b in rows] for a in rows]
+        frame = pd.DataFrame(cells, rows, list(map(random.choice([int, str]), columns)), dtype=object)
+        relabelled = eval(advised_code(frame, places)).rename(index=str, columns=str)
+        assert_follows(table, site_of, relabelled, places)
+
+
+@pytest.mark.parametrize("ends", [["low", "high"], ["high", "low"]])
+def test_pivoted_triangle_is_read_by_its_labels(ends):
+    for seed in range(6):
+        random = Random(seed)
+        table, (site_of, places) = random_table(random, SITES[0]), random_places(random, SITES[0])
+        links = pd.DataFrame([{"low": a, "high": b, "seconds": table.loc[a, b]} for a, b in combinations(SITES[0], 2)])
+        assert_follows(table, site_of, links.pivot_table("seconds", *ends), places)
+
+
+def test_pivoted_links_are_read_by_their_labels_even_if_the_diagonal_is_empty():
+    links = pd.DataFrame({"from": [1, 2, 3, 3], "to": [2, 0, 0, 1], "seconds": [0.01, 0.02, 0.03, 0.04]})
+    frame = links.pivot(index="from", columns="to", values="seconds")
+    assert checked_latencies(frame, {1: ["a"], 2: ["b"]}, PEERS).between("a", "b") == (0.01, 0.01)
+
+
+@pytest.mark.parametrize("index_col", [0, [0, 1]])
+def test_wide_table_from_a_file_is_refused_without_a_warning(index_col):
+    names = [f"site {number}" for number in range(120)]
+    frame = pd.read_csv(StringIO(pd.DataFrame(0.1, names, names).to_csv()), index_col=index_col)
+    with pytest.raises((TypeError, ValueError), match="latency"):
+        checked_latencies(frame, {"east": ["a"], "west": ["b"]}, PEERS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("index_col", [None, 0])
+def test_long_table_of_links_is_refused_in_linear_time(index_col):
+    """With a quadratic step, eight times as many rows take about 60 times as long."""
+    short, long = (seconds_to_refuse(rows, index_col) for rows in (2_000, 16_000))
+    assert long < 25 * short
