@@ -46,7 +46,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         return _check(options)
     except (OSError, ValueError) as error:
-        _print(f"groupkit check: {error}", sys.stderr)
+        _print("\n".join([f"groupkit check: {error}", *getattr(error, "__notes__", ())]), sys.stderr)
         return REFUSED
     except KeyboardInterrupt:
         reason = "the check was interrupted"
@@ -122,7 +122,9 @@ def _check(options: argparse.Namespace) -> int:
         progress=ProgressPrinter(summary),
         max_memory=options.max_memory,
     )
-    verdict = report(result, budget_option="--budget or --seconds", initial_option=_initial_option)
+    verdict = report(
+        result, budget_option="--budget or --seconds", seconds_option="--seconds", initial_option=_initial_option
+    )
     if all(operation.ret is None for operation in result.history):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."
     elif result.unknown:

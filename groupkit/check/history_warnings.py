@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 import warnings
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from contextlib import suppress
 from math import inf
 from traceback import walk_stack
@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from groupkit.check.models import IMPOSSIBLE, READS, Model, Operation, key_in, start_of
 from groupkit.history.operation import model_input
+from groupkit.history.short_text import brief_repr
 from groupkit.history.values import frozen
 from groupkit.internal.bases import GroupkitWarning
 
@@ -140,6 +141,18 @@ def coarse_times(history: Sequence[Operation]) -> str:
             "Most calls start and end at the same time as another call, so their order is not checked: use more "
             "precise times."
         )
+    return ""
+
+
+def similar_keys(keys: Iterable[Any]) -> str:
+    """Returns a sentence about the first two of these distinct keys that differ only in letter case, or else ""."""
+    first_spellings: dict[str, str] = {}
+    for key in keys:
+        if isinstance(key, str) and (first := first_spellings.setdefault(key.lower(), key)) != key:
+            return (
+                f"The keys {brief_repr(first)} and {brief_repr(key)} differ only in letter case, and were checked as "
+                "two keys. If they are one key, spell it in one way."
+            )
     return ""
 
 

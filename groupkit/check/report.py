@@ -28,14 +28,20 @@ USUAL_DECIMALS: Final = 3
 MAX_DECIMALS: Final = 6  # a cluster separates simultaneous events by a nanosecond, which would only be noise
 
 
-def report(result: LinearizabilityResult, *, budget_option: str = "budget=", initial_option: Show | None = None) -> str:
+def report(
+    result: LinearizabilityResult,
+    *,
+    budget_option: str = "budget=",
+    seconds_option: str = "seconds=",
+    initial_option: Show | None = None,
+) -> str:
     """Returns the whole report.
 
-    Its advice refers to Python arguments. The command line passes its own options instead: ``budget_option`` is the
-    name of the search limit, and ``initial_option(value)`` is the option that sets the initial value.
+    Its advice refers to Python arguments. The command line passes its own options instead: ``budget_option`` and
+    ``seconds_option`` name the search's limits, and ``initial_option(value)`` sets the initial value.
     """
     verdict = headline(result, budget_option)
-    remarks = [line for note in notes(result, initial_option) for line in paragraph(note)]
+    remarks = [line for note in notes(result, initial_option, seconds_option) for line in paragraph(note)]
     if result.failure is None:
         return "\n".join([*paragraph(verdict), *remarks])
     return join_sections(
@@ -75,10 +81,25 @@ def expected_text(result: LinearizabilityResult, show: Show = brief_repr) -> str
     return ("" if lists_all else "e.g. ") + _alternatives(outputs, show)
 
 
-def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> list[str]:
+def notes(
+    result: LinearizabilityResult, initial_option: Show | None = None, seconds_option: str = "seconds="
+) -> list[str]:
     """Returns the sentences that follow the evidence, or that say why a linearizable history proves little."""
     if result.failure is None:
-        return [result.doubt] if result.history and result.doubt else []
+        sentences = [result.doubt] if result.history else []
+    else:
+        sentences = _failure_notes(result, initial_option)
+    return list(filter(None, [*sentences, time_limit_hint(result, seconds_option), result._findings.similar_keys]))
+
+
+def time_limit_hint(result: LinearizabilityResult, seconds_option: str = "seconds=") -> str:
+    """Returns advice if the time limit has ended a search, and "" otherwise."""
+    if result._findings.is_out_of_time:
+        return f"The search ran out of time. To search for longer, pass a larger {seconds_option} or omit it."
+    return ""
+
+
+def _failure_notes(result: LinearizabilityResult, initial_option: Show | None) -> list[str]:
     sentences = []
     if not result.shortest:
         sentences.append("A shorter prefix may fail, too; the search for it took too long.")

@@ -21,6 +21,7 @@ from groupkit.check.report import (
     seen_and_expected,
     shown_numbers,
     table_title,
+    time_limit_hint,
 )
 from groupkit.check.svg import WIDTH, svg
 from groupkit.internal.bases import GroupkitError
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 BARS_SHOWN = 30  # how many operations the HTML output shows
+_HINTS = ("failed_write", "similar_keys", "is_out_of_time")  # the ``Findings`` that a pickle stores if they are set
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -72,12 +74,14 @@ class Expected:
 
 @dataclass
 class Findings:
-    """What only the report of a failure needs. The conflicting requests are searched for when they are first needed."""
+    """What only the report needs. The conflicting requests are searched for when they are first needed."""
 
     expected: Expected = Expected()
     model: Model | None = None  # None once ``conflict`` is known
     conflict: tuple[int, ...] = ()  # the positions in the prefix of the requests that contradict the failed one
     failed_write: str = ""  # a hint, if the failed request has read the value of a write that is logged as failed
+    similar_keys: str = ""  # a hint, if two keys differ only in letter case
+    is_out_of_time: bool = False  # whether ``seconds`` has ended a search before it was finished
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -141,8 +145,7 @@ class LinearizabilityResult:
         # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
         findings = self._findings
         state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
-        if findings.failed_write:
-            state["failed_write"] = findings.failed_write
+        state.update({name: value for name in _HINTS if (value := getattr(findings, name))})
         is_built_in = type(findings.model) in (RegisterModel, KeyValueModel, CounterModel)
         if is_built_in and not any(map(callable, vars(findings.model).values())):
             state["_model"] = findings.model
@@ -165,7 +168,8 @@ class LinearizabilityResult:
         fields = dict(state)
         # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
         expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
-        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, fields.pop("failed_write", "")))
+        hints = {name: fields.pop(name) for name in _HINTS if name in fields}
+        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, **hints))
         vars(self).update(fields)
 
     @property
@@ -182,7 +186,10 @@ class LinearizabilityResult:
 
     def __bool__(self) -> bool:
         if self.linearizable is None:
-            raise Undecided(self.explanation)
+            error = Undecided(self.explanation)
+            if hint := time_limit_hint(self):
+                error.add_note(hint)
+            raise error
         if text := self.doubt:
             warn_user(text)
         return self.linearizable

@@ -3,6 +3,7 @@
 The expected texts are written by hand. The results that a report calls expected are verified by brute force.
 """
 
+import pickle
 import random
 import re
 from dataclasses import replace
@@ -121,3 +122,19 @@ def test_linearizability_result_pickled_by_release_0_17_shows_its_expected_value
     result = linearizable(LOST_WRITE, RegisterModel)
     result.__setstate__({**vars(result), "_expected": Expected((7,), is_complete=True)})
     assert "expected 7." in seen_and_expected(result) and "_expected" not in vars(result)
+
+
+@pytest.mark.parametrize("limits", [{"seconds": 1e-9}, {"budget": 5}, {"budget": 5, "seconds": 1e6}], ids=str)
+def test_report_and_exception_name_seconds_only_if_the_search_ran_out_of_time(limits):
+    result = linearizable(busy("register", 2000, 5), RegisterModel, **limits)
+    with pytest.raises(Undecided) as undecided:
+        bool(result)
+    notes = "".join(getattr(undecided.value, "__notes__", ()))
+    for text in str(result), result._repr_html_(), str(pickle.loads(pickle.dumps(result))), notes:
+        assert ("seconds=" in text) == ("budget" not in limits)
+    assert "seconds=" not in str(undecided.value)
+
+
+@pytest.mark.parametrize("history", [LOST_WRITE[:2], LOST_WRITE[1:2]], ids=["linearizable", "not linearizable"])
+def test_report_does_not_name_seconds_if_the_search_finished_in_its_last_turn(history):
+    assert "seconds=" not in str(linearizable(history, RegisterModel, seconds=1e-9))

@@ -6,7 +6,10 @@ The tables are generated from sequential runs of a dict, which provides the expe
 import copy
 import json
 import pickle
+import re
 from dataclasses import asdict, replace
+from html import unescape
+from itertools import combinations
 from random import Random
 
 import pandas as pd
@@ -267,3 +270,25 @@ def test_dataframe_of_operations_is_refused_with_the_advice_to_pass_the_history_
     with pytest.raises(ValueError, match="0 columns are called start") as refusal:
         linearizable(table(("read", "")).drop(columns="start"), RegisterModel)
     assert not hasattr(refusal.value, "__notes__")
+
+
+@pytest.mark.parametrize(("start", "is_named"), [(1, True), (3, True), (4, True), (5, False)])
+def test_failed_write_is_named_unless_it_began_after_the_read_had_ended(start, is_named):
+    history = [Operation("ann", 2, 4, ("read",), 3), FailedOperation("bob", start, 6, ("write", 3), "lost")]
+    assert ("bob's write 3" in report(history, RegisterModel)) == is_named
+
+
+def test_report_names_keys_that_differ_only_in_case_and_checks_them_separately():
+    random, outcomes = Random(1), set()
+    for _ in range(20):
+        keys = random.sample(["x", "X", "y", "seat", "Seat", "é", "É", 1], 3)
+        is_correct = random.random() < 0.5
+        reads = [(f"get {key}", value if is_correct else -1) for value, key in enumerate(keys)]
+        result = linearizable(table(*[(f"put {key} {n}", "ok") for n, key in enumerate(keys)], *reads), KeyValueModel)
+        assert (bool(result), result.parts, result.doubt) == (is_correct, 3, "") and "case" not in result.explanation
+
+        pairs = [(a, b) for a, b in combinations(keys, 2) if str(a).upper() == str(b).upper()]
+        for text in str(result), unescape(result._repr_html_()), str(pickle.loads(pickle.dumps(result))):
+            assert re.findall(r"keys '(\w+)' and '(\w+)' differ only in letter case", " ".join(text.split())) == pairs
+        outcomes.add((is_correct, bool(pairs)))
+    assert len(outcomes) == 4

@@ -131,6 +131,10 @@ def read_history(
     starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
     A date may also contain the English name of its month, as in ``4 Mar 2026 12:00:01`` or ``March 4, 2026``.
 
+    A time of day may omit its seconds (``9:58``) or end with AM or PM (``9:58 AM``), and each of these forms is a
+    separate kind. Missing seconds are read as 0. The header may give both time columns the same unit, as in
+    ``start (ms)`` and ``end (ms)``. The times are not converted.
+
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
     a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the
     order in which they appear in the file.
@@ -185,6 +189,8 @@ def read(
             history = _from_text(text, notation, monitor)
     except ValueError as error:
         refusal = ValueError(f"{name}, {error}")
+        for note in getattr(error, "__notes__", ()):
+            refusal.add_note(note)
         if text is None and {"ret", "input", "output"} <= set(source.columns):
             refusal.add_note(
                 "Pass the history itself, as in check.linearizable(cluster.history(), model). A DataFrame that is made "
@@ -213,8 +219,9 @@ def _from_text(text: str, notation: table.Notation, monitor: WorkMonitor) -> Par
             return events.pair_events("Jepsen's log", jepsen_log.items(text), monitor)
         if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
-            raise ValueError(
+            raise table.header_error(
                 f"line 1 is {brief_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
-                f"with the columns {', '.join(table.COLUMNS)}"
+                f"with the columns {', '.join(table.COLUMNS)}",
+                header=text,
             )
     return events.pair_events("EDN", edn.items(text), monitor)

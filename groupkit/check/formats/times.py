@@ -19,7 +19,9 @@ from groupkit.history.short_text import brief_repr
 
 Time = int | Decimal
 NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})?")
-TIME_OF_DAY: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
+TIME_OF_DAY: Final = re.compile(r"(?:(\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
+WITHOUT_SECONDS: Final = re.compile(r"(\d{1,3}):([0-5]\d)")
+TWELVE_HOURS: Final = re.compile(r"(0?\d|1[0-2]):([0-5]\d)(?::([0-5]\d))?\s*([ap])\.?m\.?", re.IGNORECASE)
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 MONTHS: Final = (
@@ -27,14 +29,21 @@ MONTHS: Final = (
     "july", "august", "september", "october", "november", "december",
 )  # fmt: skip
 _DAY, _MONTH = r"(?P<day>\d\d?)(?:\.|st|nd|rd|th)?", r"(?P<month>[a-z]{3,9})\.?"
-_YEAR_AND_TIME = r"(?P<year>\d{4})(?:,?\s+(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])m)?)?"
+_TIME = r",?\s+(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])\.?m\.?)?"
+_YEAR_AND_TIME = rf"(?P<year>\d{{4}})(?:{_TIME})?"
 DATES_WITH_MONTH_NAME: Final = [
     re.compile(rf"{first}[\s/-]+{second},?[\s/-]+{_YEAR_AND_TIME}", re.IGNORECASE)
     for first, second in ((_DAY, _MONTH), (_MONTH, _DAY))
 ]
+DATE_WITH_MONTH_NUMBER: Final = re.compile(
+    rf"(?P<year>\d{{4}})[-/](?P<month>\d\d)[-/](?P<day>\d\d){_TIME}", re.IGNORECASE
+)
+HOUR: Final = 3600  # seconds
 # A time has at most 60 characters, so 130 digits are enough for its seconds and its fraction. The default precision of
 # 28 digits could round them.
 EXACT_ARITHMETIC: Final = Context(prec=130)
+# 9:58 is a kind of its own, because beside 1:00:05 it could be minutes and seconds, as on a stopwatch.
+SHORT_TIME: Final = "a time with one colon"
 
 
 class _Doubtful(Decimal):
@@ -87,14 +96,14 @@ class Times:
             return "a number", Decimal(text.replace(",", "."))
         decimals = FRACTION.search(text)  # parsed separately, because datetime would truncate nanoseconds
         whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
-        if clock := TIME_OF_DAY.fullmatch(whole):
-            days, hours, minutes, seconds = map(int, clock.groups("0"))
-            time = EXACT_ARITHMETIC.add(((days * 24 + hours) * 60 + minutes) * 60 + seconds, fraction)
-            if clock["days"] is None:
+        if clock := _clock_time(whole, has_fraction=bool(decimals)):
+            kind, seconds = clock
+            time = EXACT_ARITHMETIC.add(seconds, fraction)
+            if "day" not in whole:
                 self._of_day.append(time)
-            return "a time of day", time
+            return kind, time
         with suppress(ValueError):
-            date = datetime.fromisoformat(_with_month_number(whole).replace(" UTC", "Z").replace("/", "-"))
+            date = datetime.fromisoformat(_in_iso_format(whole).replace(" UTC", "Z").replace("/", "-"))
             stamp = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
             return f"a date {'with' if date.tzinfo else 'without'} a time zone", EXACT_ARITHMETIC.add(
                 Decimal(stamp), fraction
@@ -109,9 +118,17 @@ class Times:
             mixed = len(self._decimal_marks | self._doubtful.keys()) > 1
             if mixed or (mark == "," and not self._decimal_marks and not self._decimal_comma):
                 raise _may_be_thousands(mark, where)
-        if any(later - earlier > 12 * 3600 for earlier, later in pairwise(sorted(self._of_day))):
+        longest_gap = max((later - earlier for earlier, later in pairwise(sorted(self._of_day))), default=0)
+        if longest_gap > 12 * HOUR:
             raise ValueError(
                 "the times of day have a gap of more than 12 hours, so the history may cross midnight: add the dates"
+            )
+        # On a 12-hour clock, 1:02 follows 12:58.
+        may_wrap = SHORT_TIME in self._kinds and all(HOUR <= time < 13 * HOUR for time in self._of_day)
+        if may_wrap and longest_gap > 6 * HOUR:
+            raise ValueError(
+                "the times have a gap of more than 6 hours, so they may be from a 12-hour clock, on which 1:00 follows "
+                "12:59: add AM or PM, or write hours, minutes and seconds, as in 13:00:00"
             )
 
     @property
@@ -138,21 +155,48 @@ class Times:
                 raise _may_be_thousands(*min(self._doubtful.items()))
 
 
-def _with_month_number(text: str) -> str:
-    """Rewrites a date such as "4 Mar 2026 9:30" or "March 4, 2026" in ISO format. Other text is returned unchanged.
+def _clock_time(text: str, has_fraction: bool) -> tuple[str, int] | None:
+    """Returns the kind of a time of day and its whole seconds since midnight, or None if the text is not one.
+
+    ``has_fraction`` says whether decimals were removed from the text. They are allowed only after seconds.
+    """
+    if clock := TIME_OF_DAY.fullmatch(text):
+        days, hours, minutes, seconds = map(int, clock.groups("0"))
+        return "a time of day", (days * 24 + hours) * HOUR + minutes * 60 + seconds
+    if has_fraction and text.count(":") == 1:
+        return None
+    if clock := WITHOUT_SECONDS.fullmatch(text):
+        hours, minutes = map(int, clock.groups())
+        return SHORT_TIME, hours * HOUR + minutes * 60
+    if clock := TWELVE_HOURS.fullmatch(text):
+        *numbers, half = clock.groups("0")
+        hours, minutes, seconds = map(int, numbers)
+        return "a time with AM or PM", _hour_of_day(hours, half) * HOUR + minutes * 60 + seconds
+    return None
+
+
+def _in_iso_format(text: str) -> str:
+    """Rewrites a date such as "4 Mar 2026 9:30" or "2026-03-04 9:30 PM" in ISO format. Other text is left unchanged.
 
     ``strptime`` is not used, because its names of months depend on the locale.
     """
-    date = next(filter(None, (pattern.fullmatch(text) for pattern in DATES_WITH_MONTH_NAME)), None)
+    patterns = (DATE_WITH_MONTH_NUMBER, *DATES_WITH_MONTH_NAME)
+    date = next(filter(None, (pattern.fullmatch(text) for pattern in patterns)), None)
     if date is None:
         return text
-    month = next((number for number, name in enumerate(MONTHS, 1) if name.startswith(date["month"].lower())), None)
+    named = (f"{number:02}" for number, name in enumerate(MONTHS, 1) if name.startswith(date["month"].lower()))
+    month = date["month"] if date["month"].isdigit() else next(named, None)
     hour = int(date["hour"] or 0)
     if month is None or (date["half"] and hour > 12):
         return text
     if date["half"]:
-        hour = hour % 12 + (12 if date["half"].lower() == "p" else 0)
-    return f"{date['year']}-{month:02}-{int(date['day']):02} {hour:02}{date['rest'] or ':00'}"
+        hour = _hour_of_day(hour, date["half"])
+    return f"{date['year']}-{month}-{int(date['day']):02} {hour:02}{date['rest'] or ':00'}"
+
+
+def _hour_of_day(hour: int, half: str) -> int:
+    """Converts an hour of a 12-hour clock to one from 0 to 23. ``half`` is the first letter of AM or PM."""
+    return hour % 12 + (12 if half.lower() == "p" else 0)
 
 
 def _may_be_thousands(mark: str, where: str) -> ValueError:

@@ -27,6 +27,7 @@ class Budget:
         self._monitor = monitor
         self.left = steps
         self.spent = spent
+        self.is_out_of_time = False
         self._began, self._seconds = monotonic(), seconds
         self._progress = progress
 
@@ -37,7 +38,8 @@ class Budget:
         self.left -= search.steps - before
         self.spent += search.steps - before
         self._monitor.poll("Searching: {:,} steps", self.spent)
-        if self._monitor.out_of_memory or monotonic() - self._began >= self._seconds:
+        self.is_out_of_time = monotonic() - self._began >= self._seconds
+        if self._monitor.out_of_memory or self.is_out_of_time:
             self.left = 0
         if self._progress is not None:
             self._progress(self.spent)
