@@ -92,7 +92,7 @@ class Renewer:
         kind = self._class_for(type(member))
         if kind is type(member):
             return member
-        renewed = _member_of(kind, member)
+        renewed: enum.Enum = _member_of(kind, member)
         self._shared_fields[_name_of(kind)] = []
         return renewed
 
