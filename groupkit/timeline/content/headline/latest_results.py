@@ -117,21 +117,21 @@ class IncidentResults(Results):
 
     def _stopped_texts(self) -> list[str]:
         """Names a write as the cause, since "d killed: b crashed" would blame the action."""
-        peers = self._experiment.stopped
-        if not self._actions or peers != mechanisms.stopped_by_their_machines(self._window):
+        if not (self._actions and self._machines_have_raised()):
             return super()._stopped_texts()
-        so_far = requests_in(self._window._replace(start=self._run.start))
-        suspects = [one for one in so_far if one.kind == "write" and one.outcome != "committed"]
-        if not (suspects or mechanisms.stops_each_leader(self._window)):  # A machine can also fail to restore itself.
-            return super()._stopped_texts()
+        peers = self._named_stops()
+        had = "" if self._stopped_since_last_action() else "had "
+        texts = [f"{write} {had}stopped {named_peers(peers)}" for write in self._names_of_stopping_write()]
+        return texts or [f"{named_peers(peers)} {had}crashed"]
 
-        # A write is quoted only if no other one, not even of an earlier incident, can have raised the exception.
-        names = ["a write"]
-        has_clients = self._attempts.clients_between(self._run.start, self._window.end)
-        write = self._write_that_stopped_peers()
-        if write and [one.start for one in suspects] == [write.start] and not has_clients:
-            names.insert(0, requests.request_name(write))
-        return [f"{name} stopped {named_peers(peers)}" for name in names]
+    def _named_stops(self) -> frozenset[str]:
+        """Returns the stopped peers to name. One that stopped before the last action would read as its result."""
+        return self._stopped_since_last_action() or self._experiment.stopped
+
+    def _stopped_since_last_action(self) -> frozenset[str]:
+        if not (self._actions and self._machines_have_raised()):
+            return frozenset()
+        return frozenset(mechanisms.stopped_by_their_machines(self._window._replace(start=self._actions[-1].start)))
 
     # -- outages and leaders
 
@@ -162,7 +162,7 @@ class IncidentResults(Results):
             return result
 
         faults = mechanisms.faults_against_majority(self._window, self._experiment.faults)
-        stopped = self._experiment.stopped if self._began_with_self_stops([outage]) else frozenset()
+        stopped = self._named_stops() if self._began_with_self_stops([outage]) else frozenset()
         is_older = outage.start < self._window.start
         # Of an older outage, the reader needs to know the faults that the opening does not name.
         named = self._actions if is_older and are_all_named(self._run, self._actions) else ()

@@ -28,6 +28,9 @@ class Result(NamedTuple):
     alarm: str = ""  # The words that report an ongoing outage.
     is_total: bool = False  # It reports no harm, or describes the whole window, so it can follow any action.
     is_routine: bool = False  # Its sentence comes last.
+    # For an outage that began when state machines raised: the wordings of that cause, the longest first. A figure names
+    # it in place of an action.
+    stops: Sequence[str] = ()
 
     def can_follow(self, actions: Sequence[Action]) -> bool:
         """Whether ``phrases`` may follow these actions and a colon, which readers take as a claim of cause and effect.
