@@ -191,8 +191,9 @@ class IncidentResults(Results):
                 return result
             # In "c restarted: a elected after 5 s", the time would seem to count from the restart.
             ended = f"outage ended after {service.outage_length(outage, is_live=True)}"
-            explained = [f"{result.phrases[0]} that began when {cause}" for cause in cause_texts(outage)]
-            return result._replace(phrases=[result.phrases[0], ended], explained=[*explained, *result.explained])
+            lead_ins = f"{result.phrases[0]} that", f"{ended}; it"
+            explained = [f"{lead_in} began when {cause}" for lead_in, cause in product(lead_ins, cause_texts(outage))]
+            return result._replace(phrases=[result.phrases[0], ended], explained=explained)
         deposed = mechanisms.leader_at(self._run, outage.start - TIME_TOLERANCE)
         if outage.reason == "later_term" and deposed:
             explained = [f"a higher term deposed {deposed}; {phrase}" for phrase in result.phrases]
