@@ -14,6 +14,7 @@ from typing import Final
 
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.analysis.derived_rows import is_outdated_copy
 from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.analysis.outages import Outage
 from groupkit.timeline.content.findings import Findings, Window, findings_of, mechanisms, results
@@ -317,6 +318,8 @@ class IncidentResults(Results):
         if self._discarded is None or len(self._discarded.entries) > 1:
             return
         [entry] = self._discarded.entries
+        if is_outdated_copy(self._run.recorder, entry):
+            return
         winner = committed_instead(self._run, entry.at, self._discarded.time)
         if winner and winner not in self._earlier and is_write(entry.command):
             yield self._remark(f"{requests.request_name(winner)} was committed instead")
