@@ -138,6 +138,28 @@ def test_downtime_gives_a_reason_for_an_unusually_long_election_or_timeout(seed)
             assert re.search("running since|disk|clock|frozen|Meanwhile|stepped down", row.why), row
 
 
+@pytest.mark.parametrize("seed", seeds(3))
+def test_card_says_when_the_timer_began_if_the_wait_was_below_the_election_timeout(seed):
+    async def main():
+        async with Cluster(5, seed=seed) as cluster:
+            for _ in range(3):
+                await cluster.clock.advance(5)
+                cluster.recover()
+                await cluster.clock.advance(1)
+                cluster.kill(cluster.leader())
+            await cluster.clock.advance(5)
+            return cluster.timeline
+
+    timeline = run(main)
+    waits = timeline.downtime().query("phase == 'timeout'")
+    assert (waits.duration < 2).any()
+    for row in waits.itertuples():
+        card = " ".join(str(timeline.explain(row.start + EPSILON)).split())
+        since = re.search(r"election timer \(2–2.5 s\), which had been running since ([\d.]+) s", card)
+        assert bool(since) == (row.duration < 2), card
+        assert not since or 2 - ROUNDING <= row.end - float(since[1]) <= 2.5 + ROUNDING, card
+
+
 @on_random_runs
 def test_explain_counts_the_same_writes_with_an_unknown_outcome_as_commands(seed):
     timeline = watched_run(seed).timeline

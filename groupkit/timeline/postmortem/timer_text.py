@@ -65,7 +65,9 @@ def late_start(analysis: Analysis, phase: Phase) -> str:
 
 def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
     is_offset = abs(timer.start - phase.start) > NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout
-    if not is_offset and timeouts.reset_cause(analysis, timer) != "step_down":
+    # Without the timer's start, a wait below the range of the election timeout would look impossible.
+    is_short = phase.duration < min(analysis.evidence.timeouts, default=0) - TIME_TOLERANCE
+    if not (is_offset or is_short) and timeouts.reset_cause(analysis, timer) != "step_down":
         return ""
     return f", which had been running since {_reset(analysis, timer)}"
 
