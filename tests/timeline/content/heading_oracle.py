@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 EPS = 1e-5
 LENGTH = r"(?:at least |up to |about |under )*[\d.]+ m?s(?: so far)?"
+NAMES = r"\b((?:[a-e](?:, | and ))*[a-e])\b"
 FATAL = {"kill", "isolate", "freeze", "partition", "cut"}
 HINDERING = {"link", "set_latency", "slow_disk", "drift"}
 SUCCESSES = ("committed", "answered", "reverted")
@@ -149,11 +150,17 @@ class Causes(Checks):
             if length := re.match(f" for ({LENGTH})", opening[position:]):
                 faults = [fault for fault in faults if not fault.duration or fits(length[1], fault.duration)]
             if is_repair:
-                new, older = {one.number for one in faults if not one.open and self.has(one.end)}, set()
+                new, older = {one.number for one in faults if self.was_repaired(one)}, set()
             else:
                 new = {fault.number for fault in faults if self.has(fault.start)}
                 older = {fault.number for fault in faults if fault.start < self.start <= fault.end}
             yield Deed(f"{subject}{match[0]}", new, older, is_repair, follows_pause)
+
+    def was_repaired(self, fault):
+        """Whether a fault was repaired in the period. A kill ends a freeze, but does not repair it."""
+        kills = {(one.peer, one.start) for one in self.new_faults if one.verb == "kill"}
+        is_ended_by_kill = fault.verb == "freeze" and (fault.peer, fault.end) in kills
+        return not fault.open and self.has(fault.end) and not is_ended_by_kill
 
     @staticmethod
     def can_mean(subject, verbs, fault):
@@ -240,6 +247,35 @@ class Causes(Checks):
             named = set().union(*(deed.new for deed in deeds))
             if missing := [fault.verb for fault in done if fault.verb in FATAL and fault.number not in named]:
                 yield f"an action is missing: {missing}"
+
+    def check_thawed_peers(self):
+        thawed = {one.peer for one in self.tables.faults if one.verb == "freeze" and self.was_repaired(one)}
+        for names in re.findall(rf"{NAMES} thawed", self.text):
+            if not peers_in(names) <= thawed:
+                yield f"only {sorted(thawed)} thawed"
+
+    def check_crashes_are_blamed_on_the_write(self):
+        crashes = [fault for fault in self.new_faults if kind_of(fault) == "crash" and "KeyError" in fault.args]
+        for opening, effect in self.clauses() if crashes else ():
+            deeds = list(self.deeds_in(opening))
+            if deeds and re.match(rf"(?:{NAMES}|\d peers) crashed; ", effect):
+                yield "an action is blamed for what a write did"
+            if match := re.match(r"(?:a )?write .*?(?<!had )stopped (.*?); ", effect):
+                done = [self.tables.faults[number] for deed in deeds[-1:] for number in deed.new - {PLANNED}]
+                acted_at = min((one.end if deeds[-1].is_repair else one.start for one in done), default=self.start)
+                if not peers_in(match[1]) <= {crash.peer for crash in crashes if crash.time >= acted_at}:
+                    yield "a peer had stopped before the action"
+            if match := re.match(rf"(?:a )?write .*?stopped {NAMES}", opening):
+                if peers_in(match[1]) != {crash.peer for crash in crashes}:
+                    yield "the write stopped other peers"
+
+    def check_repair_says_that_an_older_outage_ended(self):
+        for opening, effect in self.clauses():
+            follows_repair = any(deed.is_repair for deed in self.deeds_in(opening))
+            outages = self.reported_by(effect)[0] if "outage of" in effect else ()
+            has_ended = any(one.start < self.start and not one.open and self.has(one.end) for one in outages)
+            if self.is_live and follows_repair and has_ended and not re.search("elected|ended", effect):
+                yield "the end of the outage is not reported"
 
     def check_actions_are_not_counted(self):
         if match := re.search(r"\d+ (actions|restarts|repairs)", self.text):
@@ -358,6 +394,13 @@ class Numbers(Checks):
         longest = max((one.duration for one in self.waits if self.has(one.start) and one.reason != "start"), default=0)
         if stated and longest > 1.5 * max(*stated, sum(outage.duration for outage in self.outages)):
             yield f"understated wait; a client waited for {longest:.3f} s"
+
+    def check_who_waited(self):
+        pattern = f"([Cc]lient|[Rr]equest) (?:was |has been )?(?:stuck|failing) for ({LENGTH})"
+        for noun, length in re.findall(pattern, self.text):
+            alike = [wait for wait in self.waits if fits(length, wait.duration)]
+            if noun.lower() not in {"client" if "client" in str(wait.client) else "request" for wait in alike}:
+                yield f"no {noun.lower()} waited for {length}"
 
     def check_mean_wait(self):
         """A heading does not say which intervals it compares, so any that begin or end with an action are accepted."""
@@ -489,6 +532,13 @@ class Requests(Checks):
             ]
             if len(copies) != 2:
                 yield "it was not committed twice"
+
+    def check_discarded_write(self):
+        for words, seat in re.findall(r"discarded ([\w ]*)“[^”]*?\b(S\d+)\b", self.text):
+            writes = [one for one in self.tables.requests if f"'{seat}'" in one.command]
+            is_committed = any(f"'{seat}'" in one.command and one.outcome == "committed" for one in self.tables.entries)
+            if len(writes) == 1 and is_committed != ("copy" in words):
+                yield f"the write {seat} was {'' if is_committed else 'not '}committed"
 
     def check_winner_replaced_the_discarded_write(self):
         if match := re.search(r"(S\d+)[^”]*” at \w was committed instead", self.text):

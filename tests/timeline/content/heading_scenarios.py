@@ -2,7 +2,8 @@
 
 A scenario is a few notebook cells on one cluster, with ``clock.settle()`` after each. It ends with the live heading of
 the last cell, or with the headline of a window. To cover a new action, add a lesson to ``Scenario`` and to ``LESSONS``,
-and its words to ``DEEDS`` in ``heading_oracle``.
+and its words to ``DEEDS`` in ``heading_oracle``. A lesson that chance would rarely play to its end belongs in
+``SITUATIONS`` instead, which also leaves the scenario of each seed as it is.
 """
 
 import asyncio
@@ -271,6 +272,72 @@ class Scenario:
         self.cluster.recover()
         yield
 
+    async def typo_after_fault(self):
+        verb, [peer] = self.dice.choice(["partition", "kill", "isolate"]), self.followers()
+        getattr(self.cluster, verb)({peer} if verb == "partition" else peer)
+        yield
+        self.write(self.leader, who="Typo")
+        yield
+
+    async def typo_before_action(self):
+        self.write(who="Typo")
+        if self.dice.random() < 0.5:
+            yield
+        else:
+            await patiently(lambda: self.sleep(self.dice.choice([1, 3, 6])))
+        down = [peer.id for peer in self.cluster if not peer.alive]
+        if down and self.dice.random() < 0.7:
+            self.cluster.restart(*self.dice.choice([down, down[:1]]))
+        else:
+            self.cluster.isolate(self.dice.choice(self.names))
+        yield
+
+    async def stuck_write(self):
+        [peer] = self.followers()
+        self.cluster.isolate(peer)
+        yield
+        self.write(peer)
+        yield
+
+    async def write_that_outlasts_a_repair(self):
+        [peer] = self.followers()
+        self.cluster.client(every=0.2, peer=self.leader, command=Book("any", "Bot"))
+        self.cluster.set_latency(0.1)
+        yield
+        self.cluster.freeze(peer)
+        yield
+        self.write(peer)
+        await self.sleep(self.dice.choice([5, 20]))
+        yield
+        self.cluster.recover()
+        yield
+
+    async def repair_of_crashes_and_a_split(self):
+        down = self.dice.sample(self.names, len(self.names) // 2 + 1)
+        self.cluster.kill(*down)
+        yield
+        self.cluster.partition(set(self.names) - set(down))
+        yield
+        self.cluster.recover()
+        yield
+
+    async def kill_of_frozen_peers(self):
+        frozen, killed = (self.dice.sample(self.names, self.dice.choice([1, 2])) for _ in range(2))
+        self.cluster.freeze(*frozen)
+        yield
+        self.cluster.kill(*sorted({frozen[0], *killed}))
+        if self.dice.random() < 0.5 and (others := sorted(set(frozen[1:]) - set(killed))):
+            self.cluster.thaw(*others)
+        yield
+
+    async def write_forwarded_twice(self):
+        old = self.leader
+        self.cluster.freeze(old)
+        self.write(*self.followers(leader=old))
+        yield
+        self.cluster.thaw(old)
+        yield
+
     async def gossip(self):
         self.cluster.partition(set(self.names[:2]))
         yield
@@ -310,16 +377,30 @@ LESSONS = {  # with their weights
     "retry": 2,
     "failing_disk": 1,
 }
+SITUATIONS = (
+    "typo_after_fault",
+    "typo_before_action",
+    "stuck_write",
+    "write_that_outlasts_a_repair",
+    "repair_of_crashes_and_a_split",
+    "kill_of_frozen_peers",
+    "write_forwarded_twice",
+)
 
 
-async def play_scenario(cluster, dice, is_gossip):
-    """Plays one or two random lessons, the last of them perhaps only in part, and returns the ``Scenario``."""
+async def begin_scenario(cluster, dice, is_gossip):
+    """Returns a ``Scenario`` whose cluster has settled, perhaps with a client."""
     scenario = Scenario(cluster, dice)
     if not is_gossip and dice.random() < 0.4:
         pace = dice.choice([{"every": 0.2}, {"every": 0.5}, {"rate": 10}])
         cluster.client(**pace, command=Book("any", "Bot"), query="all", reads=0.2)
     await cluster.clock.settle()
+    return scenario
 
+
+async def play_scenario(cluster, dice, is_gossip):
+    """Plays one or two random lessons, the last of them perhaps only in part, and returns the ``Scenario``."""
+    scenario = await begin_scenario(cluster, dice, is_gossip)
     *earlier, last = dice.choices(list(LESSONS), list(LESSONS.values()), k=dice.choice([1, 2, 2]))
     if is_gossip:
         earlier, last = [], "gossip"
@@ -335,11 +416,10 @@ async def play_scenario(cluster, dice, is_gossip):
     return scenario
 
 
-async def read_heading(scenario):
-    """Chooses a view at random, and returns its heading and the period that the heading is about."""
+async def read_heading(scenario, view):
+    """Returns the heading of a "live", "window" or "whole" view, and the period that the heading is about."""
     cluster, dice = scenario.cluster, scenario.dice
     timeline, start, end = cluster.timeline, 0, cluster.clock.now
-    view = dice.choices(["live", "window", "whole"], [70, 24, 6])[0]
     if view == "live" and (focus := latest_focus(timeline, bands_of(timeline))):
         start = next((cell for cell in scenario.starts if abs(cell - focus.start) < 1e-3), focus.start)
         return SimpleNamespace(is_live=True, start=start, end=focus.end, headline=latest_headline(focus))
@@ -377,8 +457,29 @@ def observe(seed):
         protocol = {"node": Highest} if is_gossip else {"machine": Seats}
         async with Cluster(5 if is_gossip else dice.choice([3, 5]), seed=seed, **protocol) as cluster:
             scenario = await play_scenario(cluster, dice, is_gossip)
-            return await read_heading(scenario), scenario, tables_of(cluster.timeline, is_gossip)
+            [view] = dice.choices(["live", "window", "whole"], [70, 24, 6])
+            return await read_heading(scenario, view), scenario, tables_of(cluster.timeline, is_gossip)
 
+    return run_quietly(main)
+
+
+def observe_situation(situation, seed):
+    """Plays one of the ``SITUATIONS``, and returns what ``observe`` does for each of the three views."""
+
+    async def main():
+        dice, observed = random.Random(seed), []
+        async with Cluster(dice.choice([3, 5]), seed=seed, machine=Seats) as cluster:
+            scenario = await begin_scenario(cluster, dice, is_gossip=False)
+            await scenario.play(situation)
+            for view in ("live", "whole", "window"):  # The last of them advances the clock.
+                heading = await read_heading(scenario, view)
+                observed.append((heading, scenario, tables_of(cluster.timeline, is_gossip=False)))
+        return observed
+
+    return run_quietly(main)
+
+
+def run_quietly(main):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # Peers stop, and requests are left waiting.
         return run(main)

@@ -21,6 +21,7 @@ STEPS = SimpleNamespace(
     write=lambda cluster: ignore(cluster[cluster.leader()].group.execute(ADD)),
     batch=lambda cluster: ignore(cluster["d"].group.execute_many([ADD] * 3)),
     feed=lambda cluster: ignore(cluster["d"].group.feed(ADD)),
+    write_at=lambda cluster, peer: ignore(cluster[peer].group.execute(ADD)),
     read=lambda cluster: ignore(cluster["a"].group.query(Counter.Value())),
     client=lambda cluster: cluster.client(every=0.5),
     kill_leader=lambda cluster: cluster.kill(cluster.leader()),
@@ -81,8 +82,8 @@ WHOLE_RUNS = {
     "split de; 5": "Leader d and peer e split off: ? elected after an outage of # s",
     "split ab cd e; 5": "Network split into 3 parts: outage for 5 s so far",
     "isolate d; feed; 9; heal; 3": "Leader d isolated * / Peer d discarded * write “+1”. 1 request failed.",
-    "isolate d; write; 9": "Leader d isolated: a client has been stuck for 9 s so far / Peer ? was elected after *",
-    "isolate d; write; 5; heal; 2": "Leader d isolated for 5 s: ? elected after * A client was stuck for # s.",
+    "isolate d; write; 9": "Leader d isolated: a request has been stuck for 9 s so far / Peer ? was elected after *",
+    "isolate d; write; 5; heal; 2": "Leader d isolated for 5 s: ? elected after * A request was stuck for # s.",
     "client; 5; set_loss 0.3; 48": "30 % packet loss: mean wait rose from # ms to # ms / *",
     "client; 5; set_loss 0.6; 40": "60 % packet loss: outage for * / An election failed because votes were lost.*",
     "client; 5; slow_disk d 0.3; 9": "Slow disk on leader d: mean wait rose from # ms to # ms / *",
@@ -110,6 +111,9 @@ WINDOWS = {
     "kill a b; 1; kill d; 30": "The leader d was killed while a and b were down: outage for 30 s so far",
     "kill a b; write; 12; recover; 3": "Peers a and b restarted: a and b caught up on 1 entry",
     "kill a b c; 12; recover; 6": "Peers a, b and c restarted: * / The outage began when a, b and c were killed.",
+    "freeze d; write_at a; 12; thaw d; 3": "Peer d thawed: d discarded an outdated copy of “+1”*",
+    "isolate d; write; 12; heal; 3": "Peer d reconnected: d discarded the uncommitted write “+1”*",
+    "freeze a b; 12; kill a; thaw b; 3": "Peer b thawed and peer a killed: no outage",
     "12; client; 3": "Client started: # writes committed",
     "kill a; 12; administer remove_voter a; 3": "a removed from the voters: no outage",
     "kill a b c; 12; freeze e; 3": "Peer e frozen *: outage for 15 s so far, since a, b and c were killed",
@@ -212,7 +216,7 @@ async def test_summary_dates_a_wait_that_is_not_part_of_the_longest_outage():
     cluster.isolate(leader := cluster.leader())
     ignore(cluster[leader].group.execute(ADD))
     await cluster.clock.advance(11)
-    assert f"From 45 s, the client is stuck because its peer {leader}" in summary_of(cluster.timeline).cause
+    assert f"From 45 s, the request is stuck because its peer {leader}" in summary_of(cluster.timeline).cause
 
 
 def sent_headlines(cluster):
