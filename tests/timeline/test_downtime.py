@@ -154,7 +154,7 @@ def test_card_says_when_the_timer_began_if_the_wait_was_below_the_election_timeo
     waits = timeline.downtime().query("phase == 'timeout'")
     assert (waits.duration < 2).any()
     for row in waits.itertuples():
-        card = " ".join(str(timeline.explain(row.start + EPSILON)).split())
+        card = " ".join(str(timeline.explain(at=row.start + EPSILON)).split())
         since = re.search(r"election timer \(2–2.5 s\), which had been running since ([\d.]+) s", card)
         assert bool(since) == (row.duration < 2), card
         assert not since or 2 - ROUNDING <= row.end - float(since[1]) <= 2.5 + ROUNDING, card

@@ -265,9 +265,9 @@ class Causes(Checks):
                 acted_at = min((one.end if deeds[-1].is_repair else one.start for one in done), default=self.start)
                 if not peers_in(match[1]) <= {crash.peer for crash in crashes if crash.time >= acted_at}:
                     yield "a peer had stopped before the action"
-            if match := re.match(rf"(?:a )?write .*?stopped {NAMES}", opening):
-                if peers_in(match[1]) != {crash.peer for crash in crashes}:
-                    yield "the write stopped other peers"
+            stopped = re.match(rf"(?:a )?write .*?stopped {NAMES}", opening)
+            if stopped and peers_in(stopped[1]) != {crash.peer for crash in crashes}:
+                yield "the write stopped other peers"
 
     def check_repair_says_that_an_older_outage_ended(self):
         for opening, effect in self.clauses():

@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import ApplyFailed, Cluster, Counter, KeyValue, Node, Rules, StateMachine, textbook
 from groupkit.pictures.page.outage_data import outages_as_json
+from groupkit.timeline.content.headline import headline_of
 from tests.helpers import virtual
 from tests.timeline.content.heading_scenarios import Highest, patiently
 from tests.timeline.headline_ledger import ignore
@@ -218,6 +219,11 @@ async def test_several_lost_writes_are_counted_instead_of_quoted():
         ("write a", "Write “+1” at a: * crashed; no majority"),
         ("write a | recover", "Peers * restarted: a write stopped *; no majority"),
         ("kill d; 3; write b", "Leader d killed: write “+1” at b stopped ? and ?; no majority with peer d down"),
+        ("write d; 9; isolate d", "Peer d isolated: write “+1” at d had stopped ?, ? and ?; no majority"),
+        (
+            "write d; 9; restart d",
+            "Peer d restarted: write “+1” at d stopped ?; no majority with peers ? and ? down",
+        ),
     ],
 )
 @virtual
@@ -227,6 +233,26 @@ async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outag
     assert_reads(headline, f"{opening}, outage for * so far / {reason}")
     assert all("write" in text.lower() for text in headline["texts"])
     assert headline["red"].startswith("outage for") and all(headline["red"] in text for text in headline["texts"])
+
+
+@pytest.mark.parametrize(
+    ("script", "start", "opening"),
+    [
+        ("write a", 0, "Write “+1” at a stopped ?, ? and ?"),
+        ("split ab | write d", 0, "Write “+1” at d stopped d with peers a and b split off"),
+        ("kill a b | write d | isolate e", 0, "Write “+1” at d stopped d with peers a and b down"),
+        ("write a | recover", 0, "Write “+1” at a stopped *"),
+        ("write a; write b", 0, "A write stopped ?, ? and ?"),
+        ("write a; 12; recover; write e", 20, "A write stopped ?, ? and ?"),
+    ],
+)
+@virtual
+async def test_headline_of_a_figure_begins_with_the_write_that_stopped_peers(script, start, opening):
+    cluster = await cluster_after(script, machine=Faulty)
+    for headline in headline_of(cluster.timeline, start), headline_of(cluster.timeline.between(start, None)):
+        assert_reads(headline.as_json(), f"{opening}: outage for # s so far / * raised KeyError('typo').*")
+    with pytest.raises(ApplyFailed, match="typo"):
+        await [peer for peer in cluster if not peer.alive][-1].group.execute(ADD)
 
 
 @pytest.mark.parametrize("script", ["kill d; 3; write b; write a", "write a | recover; write e"])
