@@ -301,7 +301,7 @@ class Scenario:
 
     async def write_that_outlasts_a_repair(self):
         [peer] = self.followers()
-        self.cluster.client(every=0.2, peer=self.leader, command=Book("any", "Bot"))
+        self.cluster.client(every=0.213, peer=self.leader, command=Book("any", "Bot"))  # avoids ties with edges
         self.cluster.set_latency(0.1)
         yield
         self.cluster.freeze(peer)

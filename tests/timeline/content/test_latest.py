@@ -243,7 +243,7 @@ async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outag
         ("kill a b | write d | isolate e", 0, "Write “+1” at d stopped d with peers a and b down"),
         ("write a | recover", 0, "Write “+1” at a stopped *"),
         ("write a; write b", 0, "A write stopped ?, ? and ?"),
-        ("write a; 12; recover; write e", 20, "A write stopped ?, ? and ?"),
+        ("write a; 12; recover; write e", 20, "A write stopped ? and ?"),
     ],
 )
 @virtual
