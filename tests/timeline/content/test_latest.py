@@ -243,7 +243,7 @@ async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outag
         ("kill a b | write d | isolate e", 0, "Write “+1” at d stopped d with peers a and b down"),
         ("write a | recover", 0, "Write “+1” at a stopped *"),
         ("write a; write b", 0, "A write stopped ?, ? and ?"),
-        ("write a; 12; recover; write e", 20, "A write stopped ? and ?"),
+        ("write a; 12; recover; 0.3; write e", 17.4, "A write stopped ?, ? and ?"),
     ],
 )
 @virtual
@@ -253,6 +253,16 @@ async def test_headline_of_a_figure_begins_with_the_write_that_stopped_peers(scr
         assert_reads(headline.as_json(), f"{opening}: outage for # s so far / * raised KeyError('typo').*")
     with pytest.raises(ApplyFailed, match="typo"):
         await [peer for peer in cluster if not peer.alive][-1].group.execute(ADD)
+
+
+@virtual
+async def test_headline_of_a_figure_names_no_action_even_if_the_write_behind_a_crash_is_unknown():
+    cluster = await cluster_after("split ab", machine=Faulty)
+    cluster.client(every=1, peer="d", command=ADD)
+    await patiently(lambda: cluster.clock.advance(2))
+    assert_reads(headline_of(cluster.timeline).as_json(), "Peer d crashed with peers a and b split off: outage for *")
+    with pytest.raises(ApplyFailed, match="typo"):
+        await cluster["d"].group.execute(ADD)
 
 
 @pytest.mark.parametrize("script", ["kill d; 3; write b; write a", "write a | recover; write e"])
