@@ -51,11 +51,13 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     count, sides = len(peers), _sides(list(peers), links)
     size = RADIUS if count <= MAX_PEERS_WITH_LABELS else CROWD_RADIUS
     radius = max(2.5, min(22.0, size * math.sin(math.pi / max(2, count)) * (0.7 if size == RADIUS else 0.85)))
+    side_of = {name: number for number, side in enumerate(sides) for name in side}
+    seats = _seated({name: side_of[name] for name in peers})
     spots = {}
-    for number, name in enumerate(name for side in sides for name in side):
+    for number, name in enumerate(seats):
         spots[name] = CENTRE + cmath.rect(size if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
     elements = [f'<rect class="fill-card" x="4" y="38" width="{RING - 8}" height="{HEIGHT - 42}" rx="10"/>']
-    for first, *_ in sides if len(sides) > 1 else ():  # Draw a wall from the centre before each side.
+    for first in _first_of_sides(seats, side_of):  # Draw a wall from the centre before each side.
         outwards = (spots[first] - CENTRE) * cmath.rect(1.3, -math.pi / count)
         elements.append(svg.element(Line([_xy(CENTRE), _xy(CENTRE + outwards)], "amber", 1.8, dashed=True)))
     for a, b in (pair for side in sides for pair in combinations(side, 2)) if count <= MAX_LINKS else ():
@@ -97,6 +99,38 @@ def _sides(names: Sequence[str], links: Links) -> list[list[str]]:
         linked = [side for side in sides if any({(name, peer), (peer, name)} - links.cut.keys() for peer in side)]
         sides = [side for side in sides if side not in linked] + [[*chain(*linked), name]]
     return sorted((sorted(side, key=names.index) for side in sides), key=lambda side: names.index(side[0]))
+
+
+def _first_of_sides(seats: Sequence[str], side_of: Mapping[str, int]) -> list[str]:
+    """Returns the peers whose anticlockwise neighbour is on another side."""
+    return [name for seat, name in enumerate(seats) if side_of[name] != side_of[seats[seat - 1]]]
+
+
+def _seated(side_of: Mapping[str, int]) -> list[str]:
+    """Returns the peers in clockwise order, with each side on adjacent seats.
+
+    ``side_of`` maps the peers, in their usual order, to the numbers of their sides. If peers have to move, this tries
+    both directions around the ring and every starting seat, and picks the arrangement with the fewest moves. The live
+    ring follows the same rule; see ``seated`` in js/ring/ring_layout.js.
+    """
+    names = list(side_of)
+    if len(_first_of_sides(names, side_of)) <= len(set(side_of.values())):
+        return names
+
+    def movers(plan: Sequence[int]) -> list[str]:
+        return [name for name, side in zip(names, plan) if side_of[name] != side]
+
+    plans = []  # Each plan assigns a side to each seat.
+    for order in (sorted(side_of.values()), sorted(side_of.values(), reverse=True)):
+        plans += [order[first:] + order[:first] for first in range(len(order))]
+    best = min(plans, key=lambda plan: len(movers(plan)))
+
+    seats, unseated = list(names), movers(best)
+    for seat, side in enumerate(best):
+        if side_of[names[seat]] != side:
+            seats[seat] = next(name for name in unseated if side_of[name] == side)
+            unseated.remove(seats[seat])
+    return seats
 
 
 def _xy(point: complex) -> Point:
