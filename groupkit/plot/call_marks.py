@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from math import inf
 from typing import Final, NamedTuple
 
 from groupkit.plain import opened, short_repr
 from groupkit.plain.text import cut
-from groupkit.plot.axes import literal
+from groupkit.plot.free_labels import FreeLabels
 from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_marks
 from groupkit.sim.recorder import Row
 from groupkit.timeline.schema import TIME
@@ -19,9 +18,11 @@ CALL, ANSWER, FAILURE = "client request", "response", "error or no response"
 MARK_OFFSET: Final = 0.13  # the distance between a mark and its peer's line, as a fraction of a lane's height
 FONT_SIZE: Final = 8
 MAX_LABEL_CHARS: Final = 24
+# The candidate positions of a label, in points from its mark: to the right, and away from the peer's line. The left
+# comes first, because the messages that a request triggers are drawn to the right.
+LABEL_OFFSETS: Final = ((-1, 10), (1, 10), (-5, 10), (5, 10), (-5, 2), (5, 2))
 MAX_LABELS: Final = 40
 MAX_LABELLED_PEERS: Final = 12
-CHAR_WIDTH: Final = 0.55  # the average width of a character, as a fraction of the font size
 
 
 class CallMark(NamedTuple):
@@ -67,9 +68,8 @@ def _call_text(value: object) -> str:
 
 
 def draw_calls(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
-    """Draws the visible requests and responses, with labels if there are not too many. Returns the legend entries."""
-    rows = [row for row in scene.rows if scene.start <= row[TIME] <= scene.end]
-    marks = [mark for mark in call_marks(rows) if mark.peer in lane_of]
+    """Draws the visible requests and responses. Returns the legend entries."""
+    marks = _visible_marks(scene, lane_of)
     theme, legend = scene.theme, []
     for kind, colour in ((CALL, theme.accent), (ANSWER, theme.paper), (FAILURE, theme.slate)):
         points = [_point(mark, lane_of) for mark in marks if mark.kind == kind]
@@ -77,30 +77,33 @@ def draw_calls(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
             legend += draw_marks(
                 scene, points, kind, clip=False, color=colour, marker="v", markersize=6, markeredgewidth=0.7
             )
-    if len(marks) <= MAX_LABELS and len(scene.peers) <= MAX_LABELLED_PEERS:
-        _label(scene, marks, lane_of)
     return legend
+
+
+def label_calls(scene: Scene, lane_of: dict[str, int], labels: FreeLabels) -> None:
+    """Labels the visible requests and responses where there is space, unless there are too many."""
+    marks = _visible_marks(scene, lane_of)
+    if len(marks) > MAX_LABELS or len(scene.peers) > MAX_LABELLED_PEERS:
+        return
+    for mark in marks:
+        if mark.text:
+            _label(scene, mark, _point(mark, lane_of), labels)
+
+
+def _visible_marks(scene: Scene, lane_of: dict[str, int]) -> list[CallMark]:
+    rows = [row for row in scene.rows if scene.start <= row[TIME] <= scene.end]
+    return [mark for mark in call_marks(rows) if mark.peer in lane_of]
 
 
 def _point(mark: CallMark, lane_of: dict[str, int]) -> tuple[float, float]:
     return mark.time, lane_of[mark.peer] + (-MARK_OFFSET if mark.kind == CALL else MARK_OFFSET)
 
 
-def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> None:
-    """Labels each mark, skipping any label that would overlap the previous one."""
-    free_from: dict[float, float] = {}  # maps the y of a mark to the time at which the last label at that y ends
-    for mark in marks:
-        time, y = _point(mark, lane_of)
-        text = cut(mark.text, MAX_LABEL_CHARS)
-        width = scene.seconds(len(text) * FONT_SIZE * CHAR_WIDTH * scene.dpi / 72)  # converts pixels to seconds
-        # The label extends to the left, because the messages that the request triggers are drawn to the right.
-        left = max(scene.start, time + scene.seconds(6) - width)
-        if not text or left < free_from.get(y, -inf):
-            continue
-        free_from[y], is_above = left + width, mark.kind == CALL
-        style: StyleOptions = {"ha": "center", "va": "bottom" if is_above else "top", "fontweight": "bold", "zorder": 7}
-        style["bbox"] = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
-        scene.ax.annotate(
-            literal(text), (left + width / 2, y), (0, 7 if is_above else -5), textcoords="offset points",
-            fontsize=FONT_SIZE, color=scene.theme.slate if mark.kind == FAILURE else scene.theme.ink, **style,
-        )  # fmt: skip
+def _label(scene: Scene, mark: CallMark, point: tuple[float, float], labels: FreeLabels) -> None:
+    """Labels one mark, if there is space."""
+    outwards = 1 if mark.kind == CALL else -1
+    offsets = [(right, away * outwards) for right, away in LABEL_OFFSETS]
+    colour = scene.theme.slate if mark.kind == FAILURE else scene.theme.ink
+    backing: StyleOptions = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
+    text = cut(mark.text, MAX_LABEL_CHARS)
+    labels.write(text, [point], offsets, fontsize=FONT_SIZE, fontweight="bold", color=colour, bbox=backing)

@@ -69,6 +69,8 @@ def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str
     left, right = scene.clip(start, end)
     if text := scene.fitting(choices, 8, scene.pixels(right - left)):
         style: StyleOptions = {"ha": "left", "va": "bottom", "color": scene.theme.ink, "fontsize": 8}
+        # The red line of a violation passes behind the label.
+        style |= {"zorder": 8, "bbox": {"facecolor": scene.theme.paper, "edgecolor": "none", "pad": 0}}
         scene.ax.text(
             left + scene.seconds(3), LABEL_Y, literal(text), transform=scene.ax.get_xaxis_transform(), **style
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.transforms import Bbox
 
@@ -22,6 +23,10 @@ class FreeLabels:
         if layout := figure.figure.get_layout_engine():  # ``ax.figure`` may be a subfigure
             layout.execute(figure.figure)
         self._taken = [text.get_window_extent() for text in ax.texts]
+
+    def avoid(self, artist: Artist) -> None:
+        """Keeps further labels out of the bounding box of ``artist``."""
+        self._taken.append(artist.get_window_extent())
 
     def write(self, text: str, points: Sequence[Point], offsets: Sequence[Point], **style: Any) -> bool:
         """Writes ``text`` at the first free position. Returns False if there is none.

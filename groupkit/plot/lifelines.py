@@ -19,6 +19,7 @@ OWN_ROLE = 0.15  # for any other role; thick enough to hold the role's name
 FAULT = 0.38  # for the hatching behind a line
 HATCHES = ("////", "....", "\\\\\\\\", "xxxx", "||||")
 LAST_ROLE = 50  # in pixels: the length drawn for a role that begins just as the run ends, as at a violation
+NAME_SHIFTS = range(0, 100, 10)  # in pixels: the candidate positions of a role's name, from the start of the role
 FONT_SIZE = 7
 
 
@@ -53,10 +54,14 @@ def name_roles(scene: Scene, lane_of: dict[str, int], labels: FreeLabels) -> Non
         start, end = scene.clip(span.start, span.end)
         if thickness < OWN_ROLE or thickness * lane_points < FONT_SIZE * 0.7:
             continue
-        if scene.fitting([f" {span.role} "], FONT_SIZE, scene.pixels(end - start)):
+        # If the start of the role is taken, such as by the red line of a violation, the name moves to the right.
+        times = [start + scene.seconds(shift) for shift in NAME_SHIFTS]
+        times = [time for time in times if scene.fitting([f" {span.role} "], FONT_SIZE, scene.pixels(end - time))]
+        if times:
             ink = ink_on_term(colours.get(span.role, span.term), scene.theme.dark)
             ink = scene.theme.paper if span.role == "leader" else ink
-            labels.write(span.role, [(start, lane_of[span.peer])], [(5, 0)], fontsize=FONT_SIZE, color=ink)
+            points = [(time, lane_of[span.peer]) for time in times]
+            labels.write(span.role, points, [(5, 0)], fontsize=FONT_SIZE, color=ink)
 
 
 def _visible_roles(scene: Scene, lane_of: dict[str, int]) -> list[RoleSpan]:

@@ -22,7 +22,7 @@ from matplotlib.patches import FancyArrowPatch
 from groupkit.internal.arguments import is_whole
 from groupkit.internal.colours import term_colour
 from groupkit.plot.axes import literal, theme_of
-from groupkit.plot.call_marks import draw_calls
+from groupkit.plot.call_marks import draw_calls, label_calls
 from groupkit.plot.checks import check_run, window
 from groupkit.plot.fault_marks import draw_cuts
 from groupkit.plot.free_labels import FreeLabels
@@ -171,19 +171,21 @@ def _diagram(
         scene, f"Messages: {len(arrows)} from {scene.start:.4g} to {scene.end:.4g} s{left_out}", shows_messages=True
     )
     add_legend(scene, legend)
-    if moment is not None:
-        _mark_moment(scene, *moment)
+    red_line = None if moment is None else _mark_moment(scene, *moment)
     labels = FreeLabels(scene.ax)
+    if red_line is not None:
+        labels.avoid(red_line)
     name_roles(scene, lane_of, labels)
+    label_calls(scene, lane_of, labels)
     _label_changes(scene, labels)
     _label_arrows(scene, arrows, labels)
     return scene.ax
 
 
-def _mark_moment(scene: Scene, time: float, text: str) -> None:
-    """Draws a red line at ``time``, with ``text`` at its top."""
+def _mark_moment(scene: Scene, time: float, text: str) -> Line2D:
+    """Draws a red line at ``time``, with ``text`` at its top. Returns the line."""
     ax, red = scene.ax, scene.theme.red
-    ax.axvline(time, color=red, linewidth=1.6, zorder=7)
+    line = ax.axvline(time, color=red, linewidth=1.6, zorder=7)
     left = time > (scene.start + scene.end) / 2
     ax.annotate(
         literal(text), (time, 1.0), (-4 if left else 4, -3), xycoords=("data", "axes fraction"),
@@ -191,6 +193,7 @@ def _mark_moment(scene: Scene, time: float, text: str) -> None:
         fontsize=9, fontweight="bold", zorder=8,
         bbox={"facecolor": ax.get_facecolor(), "edgecolor": "none", "alpha": 0.85, "pad": 1.5},
     )  # fmt: skip
+    return line
 
 
 def number_steps(ax: Axes, step: float, count: int) -> Axes:
