@@ -53,7 +53,34 @@ def test_heatmap_labels_each_cell_with_its_aggregated_value():
 
 def test_cdf_title_counts_the_runs_that_ended_in_an_error():
     axes = plot.cdf(quiet(sometimes, {}, 5), "square")
-    assert axes.get_title("left") == "square: 4 runs, 1 ended in an error"
+    assert axes.get_title("left") == "Distribution of square: 4 runs, 1 ended in an error"
+
+
+@pytest.mark.parametrize(
+    ("sizes", "counts", "legend"),
+    [
+        ([3], "3 runs", ["a"]),
+        ([1, 1], "1 run per curve", ["a", "b"]),
+        ([200, 200, 200], "200 runs per curve", ["a", "b", "c"]),
+        ([120, 1000, 1], "1 to 1,000 runs per curve", ["a (120 runs)", "b (1,000 runs)", "c (1 run)"]),
+    ],
+)
+def test_cdf_counts_the_runs_of_each_curve_instead_of_adding_them_up(sizes, counts, legend):
+    systems = [name for name, size in zip("abc", sizes) for _ in range(size)]
+    _, ax = plt.subplots()
+    ax.axvline(1.0, label="limit")
+    plot.cdf(pd.DataFrame({"system": systems, "seconds": 1.0}), "seconds", by="system", ax=ax)
+    assert ax.get_title("left") == f"Distribution of seconds: {counts}"
+    assert [text.get_text() for text in ax.get_legend().get_texts()] == ["limit", *legend]
+    assert [line.get_label() for line in ax.lines] == ["limit", *"abc"[: len(sizes)]]
+
+
+def test_cdf_title_says_that_the_omitted_runs_of_several_curves_are_a_total():
+    frame = pd.DataFrame({"system": [*"aaabbb"], "seconds": [1, 2, None, 1, 2, None], "error": [None] * 5 + ["Oops"]})
+    frame.attrs["interrupted"] = True
+    assert plot.cdf(frame, "seconds", by="system").get_title("left") == (
+        "Distribution of seconds: 2 runs per curve; in total, 1 ended in an error, 1 without a value, interrupted"
+    )
 
 
 def test_sweep_plots_reject_a_missing_non_numeric_or_empty_column():
@@ -127,7 +154,7 @@ def test_heatmap_rejects_an_aggregation_that_gives_no_single_finite_number():
 def test_cdf_title_counts_infinite_values():
     frame = quiet(won, {}, [0, 2, 3])
     infinite = plot.cdf(frame.assign(time=[1.0, float("inf"), 2.0]), "time", scale=np.int64(10))
-    assert infinite.get_title(loc="left") == "time: 3 runs, 1 infinite"
+    assert infinite.get_title(loc="left") == "Distribution of time: 3 runs, 1 infinite"
 
 
 def test_logarithmic_cdf_has_several_ticks_within_a_narrow_range():
@@ -143,7 +170,8 @@ def test_dollar_signs_in_sweep_plot_labels_are_not_parsed_as_mathtext():
     for axes in (plot.cdf(frame, "$t_$", by="$by_$"), plot.heatmap(frame, "$t_$", "$by_$", "seed")):
         axes.figure.canvas.draw()
     legend = plot.cdf(frame, "$t_$", by="$by_$").get_legend()
-    assert [text.get_text().replace(r"\$", "$").strip() for text in legend.get_texts()] == names
+    labels = [text.get_text().replace(r"\$", "$").strip() for text in legend.get_texts()]
+    assert labels == ["node_$1_$2 (2 runs)", "_$a_$ (1 run)"]
 
 
 @pytest.mark.parametrize("length", [39, 40, 41, 80])
@@ -163,7 +191,7 @@ def test_sweep_plots_drop_failed_runs_from_derived_columns(no_error):
     assert (ax.get_title("left"), ax.texts[0].get_text()) == ("mean of slow: 3 runs, 2 ended in an error", "0.667")
     ax = plot.cdf(runs, "filled", errors="drop")
     assert (ax.get_title("left"), list(ax.lines[0].get_xdata())) == (
-        "filled: 3 runs, 2 ended in an error",
+        "Distribution of filled: 3 runs, 2 ended in an error",
         [1, 1, 3, 5],
     )
 
@@ -212,7 +240,7 @@ def test_sweep_plots_drop_or_count_failed_runs_with_values_and_warn_if_that_is_a
 
 def test_cdf_title_counts_included_failed_runs_and_an_unknown_errors_option_is_rejected():
     title = plot.cdf(FAILED.fillna({"took": 30}), "took", errors="count").get_title("left")
-    assert title == "took: 4 runs (1 of them with an error)"
+    assert title == "Distribution of took: 4 runs, 1 included despite an error"
     with pytest.raises(ValueError, match=r'errors must be "drop" or "count", not .ignore.'):
         plot.cdf(FAILED, "took", errors="ignore")
 
