@@ -27,8 +27,10 @@ def end_gc(world, peer):
         _resume(world, "end_gc", peer)
 """,
         '    "drift": Verb(': """
-    "deafen": Verb(deafen, check_peer), "line_up": Verb(line_up, check_nothing),
-    "gc_pause": Verb(gc_pause, check_peer), "end_gc": Verb(end_gc, check_peer),
+    "deafen": Verb(deafen, check_peer, accepts_several_peers=True),
+    "line_up": Verb(line_up, check_nothing),
+    "gc_pause": Verb(gc_pause, check_peer, accepts_several_peers=True),
+    "end_gc": Verb(end_gc, check_peer, accepts_several_peers=True),
 """,
     },
     "sim/verbs.py": {
@@ -69,21 +71,21 @@ def end_gc(world, peer):
     },
     "cluster/network.py": {
         "    def heal(": '''
-    def deafen(self, peer):
-        """Cut all links into one peer."""
-        self._run.apply_fault("deafen", peer)
+    def deafen(self, peer=NO_PEER, *more):
+        """Cut all links into one or more peers."""
+        self._apply_to_each_peer("deafen", peer, *more)
 
     def line_up(self):
         """Cut all links except those between neighbours in the alphabet."""
         self._run.apply_fault("line_up")
 
-    def gc_pause(self, peer):
-        """Pause a peer for a garbage collection."""
-        self._run.apply_fault("gc_pause", peer)
+    def gc_pause(self, peer=NO_PEER, *more):
+        """Pause one or more peers for a garbage collection."""
+        self._apply_to_each_peer("gc_pause", peer, *more)
 
-    def end_gc(self, peer):
-        """End a peer's garbage collection."""
-        self._run.apply_fault("end_gc", peer)
+    def end_gc(self, peer=NO_PEER, *more):
+        """End the garbage collection of one or more peers."""
+        self._apply_to_each_peer("end_gc", peer, *more)
 ''',
     },
 }
@@ -92,7 +94,9 @@ def end_gc(world, peer):
 def test_contributor_guide_to_adding_a_fault_lists_the_same_steps_as_the_test_that_follows_it():
     section = (ROOT / "docs/contributing/extending.md").read_text(encoding="utf-8").partition("## Add a fault")[2]
     assert re.findall(r"^\| \d\..*? \| `(\S+)` \|", section, re.MULTILINE) == list(STEPS)
-    assert all(f"`{name}`" in section for name in ("_cut_as_described", "EACH_OTHER_PEER", "_pause", "_resume"))
+    names = ["_cut_as_described", "EACH_OTHER_PEER", "_pause", "_resume"]
+    names += ["accepts_several_peers=True", "_apply_to_each_peer"]
+    assert [name for name in names if f"`{name}`" not in section] == []
 
 
 @pytest.mark.further
