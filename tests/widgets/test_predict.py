@@ -83,6 +83,17 @@ def test_student_can_choose_none_and_a_question_without_a_tick_is_unanswered(see
     assert none not in buttons(Predict("Who?", PEERS))
 
 
+@pytest.mark.parametrize(("choice", "marks"), [("a", ["✗", "✗"]), ("b", ["✓", "✓"]), (None, [])])
+def test_mark_is_on_the_first_and_the_last_line_because_either_may_be_off_the_screen(choice, marks, reveal):
+    guess = Predict("Who?", PEERS, WHY)
+    if choice:
+        buttons(guess)[choice].click()
+    paragraphs = re.findall("<p .*?</p>", reveal(guess, "b", "html", measured="3 votes"))
+    first, *_, last = [re.sub("<.*?>", "", paragraph) for paragraph in paragraphs]
+    assert re.findall("[✓✗]", first + last) == marks
+    assert last == (f"{marks[0]} The result was “b”." if choice else "reply-b")
+
+
 def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):
     guess = Predict("Who?", PEERS, WHY)
     hint = guess.children[2]

@@ -136,6 +136,8 @@ class Predict(VBox):
         ``result`` is not among the choices, nothing is marked or locked. Without a choice, the answer is folded so
         that *Run All* does not give it away. It is not folded if a tool such as nbconvert executes the notebook.
 
+        Make this call the last output of its cell, because JupyterLab may scroll earlier output off the screen.
+
         Parameters
         ----------
         result : object
@@ -147,19 +149,20 @@ class Predict(VBox):
         actual, chosen = self._labels(result), self._guess.chosen
         is_choice = actual.issubset(self._choices)
         colour, heading = BLUE, f"<b>The result was {self._quote(actual)}.</b>"
+        footer = ""
         if chosen is not None and is_choice:
             colour, symbol = (GREEN, "✓") if chosen == actual else (ORANGE, "✗")
-            heading = (
-                f'<b><span style="color: {colour}; font-size: 1.3em">{symbol}</span> '
-                f"You chose {self._quote(chosen)}; the result was {self._quote(actual)}.</b>"
-            )
+            mark = f'<span style="color: {colour}; font-size: 1.3em">{symbol}</span>'
+            # After Shift+Enter, JupyterLab may show only the end of this output, so the last line repeats the mark.
+            footer = _paragraph(f"{mark} The result was {self._quote(actual)}.")
+            heading = f"<b>{mark} You chose {self._quote(chosen)}; the result was {self._quote(actual)}.</b>"
             self._guess.locked, self._guess.revealed_in = True, _execution_count()
             self._draw_guess()
         paragraphs = [heading, f"<i>{_markup_lines(self._question)}</i>"]
         if measured is not None:
             paragraphs.append(f"<b>In this run:</b> {_markup_lines(str(measured))}")
         paragraphs += self._feedback(actual) if is_choice else [NOT_A_CHOICE]
-        output = _output(paragraphs, colour)
+        output = _output(paragraphs, colour, footer)
         if is_choice and chosen is None and not in_document_cell():
             summary = f'<summary style="cursor: pointer">{FOLDED}</summary>'
             output["text/html"] = f"<details>{summary}{output['text/html']}</details>"
@@ -313,9 +316,9 @@ def _paragraph(content: str) -> str:
     return f'<p style="margin: 6px 0; font-size: 14px; line-height: 1.5">{content}</p>'
 
 
-def _output(paragraphs: list[str], colour: str) -> dict[str, str]:
-    """Returns paragraphs of HTML as an output that is keyed by MIME type."""
-    content = "".join(map(_paragraph, paragraphs))
+def _output(paragraphs: list[str], colour: str, footer: str = "") -> dict[str, str]:
+    """Returns paragraphs of HTML as an output that is keyed by MIME type. The plain text omits the ``footer``."""
+    content = "".join(map(_paragraph, paragraphs)) + footer
     style = f"border-left: 4px solid {colour}; padding: 2px 12px"
     return {
         # The classes keep MathJax from treating the text between two dollar signs as a formula.
