@@ -94,6 +94,9 @@ async def test_lesson_02_freezing_the_leader_gives_two_leaders_in_different_term
     reader, cluster = await start_section("cluster.freeze(")
     reader.reads("the two leaders are in different terms", "It becomes a follower")
     assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
+    reader.reads("forwards the command to the frozen leader, and later sends it again to the new leader")
+    receivers = cluster.timeline.messages().query("src == 'b' and kind == 'forward'")["dst"].tolist()
+    assert (receivers[0], receivers[-1]) == ("e", cluster.leader()) and cluster.leader() != "e"
     await reader.run("reveal_reads")
     assert (reader["weak"].result, reader["strong"].result, cluster["e"].group.role()) == (0, 10, "follower")
 
