@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from functools import partial
 from math import inf
-from typing import Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ipywidgets import FloatSlider
 
@@ -16,6 +16,7 @@ from groupkit import (
     ConsensusConfig,
     Group,
     KeyValue,
+    Timeline,
     plot,
 )
 from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, report_stopped
@@ -23,8 +24,12 @@ from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
 from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
 from groupkit_widgets import Predict
 
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+
 __all__ = ["Lesson"]
 
+REPAIR_FIGSIZE: Final = (5.2, 2.1)  # in inches; it fits beside the dashboard without being scaled down
 
 Shop = Callable[[Group, Any], Awaitable[Any]]
 Order = Callable[[Cluster, float], Awaitable[str]]
@@ -166,7 +171,7 @@ class Lesson(BaseLesson):
             response = await order(cluster, delay)
             await cluster.clock.advance(5)
             orders = await cluster["c"].group.query(KeyValue.Items())
-        svg = draw_svg(lambda ax: plot.spacetime(cluster.timeline, ax=ax, start=cut, end=cut + 3.6), (7.5, 3))
+        svg = draw_svg(partial(plot_repair, cluster.timeline, cut), REPAIR_FIGSIZE)
         return Attempt(self._judge_repair(delay, response, orders.result), svg)
 
     def report_repair(self, delay: float, response: str, orders: Collection[str]) -> None:
@@ -192,6 +197,19 @@ class Lesson(BaseLesson):
             for after, (said, outcome) in sorted(self._attempts.items())
         }
         return f"{result} {advice}\n{list_attempts(rows, delay)}"
+
+
+def plot_repair(timeline: Timeline, cut: float, ax: Axes) -> None:
+    """Draws the messages after the time ``cut``. The axis counts from that time, as the slider does."""
+    # With fixed margins, no height is reserved for the title and the legend, which are removed below.
+    ax.set_position((0.05, 0.2, 0.94, 0.79))
+    plot.spacetime(timeline, ax=ax, start=cut, end=cut + 3.6)
+    ax.set_title("", loc="left")
+    if legend := ax.get_legend():
+        legend.remove()
+    seconds = [halves / 2 for halves in range(8)]
+    ax.set_xticks([cut + after for after in seconds], [f"{after:g}" for after in seconds])
+    ax.set_xlabel("seconds after the cut (an arrow is a message, and × marks a lost one)")
 
 
 async def let_c_lead(cluster: Cluster) -> None:

@@ -3,6 +3,7 @@
 import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
+from matplotlib.figure import Figure
 
 from groupkit import Cluster, Counter
 from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
@@ -60,6 +61,25 @@ async def test_lesson_06_shows_the_diagram_before_the_verdict(monkeypatch):
     plt.close("all")
     names["lesson"].reveal_value(await names["lose"]("server", "ann"))
     assert outputs == ["Figure", "dict"] and not plt.get_fignums()
+
+
+@virtual
+async def test_lesson_03_diagram_counts_from_the_cut_and_gives_its_height_to_the_peers():
+    cluster = Cluster(3, machine=Counter, seed=7)
+    await wait_for_a_change.let_c_lead(cluster)
+    cut = cluster.clock.now
+    cluster.isolate("c")
+    await cluster.clock.advance(5)
+
+    ax = Figure(figsize=wait_for_a_change.REPAIR_FIGSIZE, dpi=96, layout="constrained").subplots()
+    wait_for_a_change.plot_repair(cluster.timeline, cut, ax)
+    ax.figure.draw_without_rendering()
+    ticks = [(float(label.get_text()), label.get_position()[0] - cut) for label in ax.get_xticklabels()]
+    assert [shown for shown, _ in ticks] == pytest.approx([seconds for _, seconds in ticks])
+    assert ticks[0][0] == 0 and ticks[-1][0] > wait_for_a_change.Lesson().slider.max
+    assert ax.get_xlim() == pytest.approx((cut, cut + 3.6))
+    assert ax.bbox.height > 0.75 * ax.figure.bbox.height
+    assert all(ax.figure.bbox.contains(*corner) for corner in ax.get_tightbbox().corners())
 
 
 @virtual
