@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import matplotlib.pyplot as plt
 
 from groupkit.check import Operation, RegisterModel, linearizable, plot_history
-from groupkit_lessons.base import BaseLesson, display
+from groupkit_lessons.base import BaseLesson, show_figures
 from groupkit_lessons.checks import verdict_of
 from groupkit_lessons.number import READ
 from groupkit_widgets import Predict
@@ -65,8 +65,8 @@ class Lesson(BaseLesson):
             },
             explain={
                 ("a and a", "b and b"): "While the copy is on its way, the servers differ. A read at `a` returns the "
-                "new value, and a later read at `b` returns the old one, as in history C. Read the diagram below from "
-                "top to bottom. It shows a **counterexample**: a shortest run that violates the invariant.",
+                "new value, and a later read at `b` returns the old one, as in history C. Read the diagram from top "
+                "to bottom. It shows a **counterexample**: a shortest run that violates the invariant.",
             },
         )
         self.guess_reads = Predict(
@@ -109,10 +109,16 @@ def judge_repair(history: Iterable[Operation]) -> str:
     if history[2].ret is None:
         return "Not yet: the read received a response, so its end time cannot be None"
     result = linearizable(history, RegisterModel())
-    display(result)
+    result.plot(plt.figure(figsize=(7, 2.3), layout="constrained").subplots())
+    show_figures()
     changed = sum((a.call != b.call) + (a.ret != b.ret) for a, b in zip(history, old))
-    if changed != 1:
-        return f"Not yet: change exactly one of 0, 2, 3, 5, 6 and 8. You have changed {changed}"
+    if changed == 0:
+        return (
+            "Not yet: bob's write comes between ann's write and the read, so the read would have to return 2.\n"
+            "Change one of the six timestamps. You have changed none of them"
+        )
+    if changed > 1:
+        return f"Not yet: change only one of the six timestamps. You have changed {changed} of them"
     if not result:
         return "Not yet: bob's write must still take effect between ann's write and the read"
     return "Right: the triangles show an order that explains the read. Can you find a different order?"
