@@ -14,7 +14,7 @@ from groupkit import (
     Counter,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, listed
+from groupkit_lessons.base import BaseLesson, listed, show_figures
 from groupkit_lessons.checks import not_yet, verdict_of
 from groupkit_widgets import Predict
 
@@ -82,6 +82,7 @@ class Lesson(BaseLesson):
         outages = timeline.outages()
         seconds = round(outages["duration"].sum())
         causes = listed((f"{row.duration:.2f} s ({row.why})" for row in outages.itertuples()), "no outage")
+        show_figures()
         self.guess_outage.reveal("1 or 2" if seconds in (1, 2) else seconds, measured=f"{causes}.")
 
     def reveal_winners(self, winners: Sequence[str | None]) -> None:
@@ -99,6 +100,7 @@ class Lesson(BaseLesson):
             result = "it falls" if new < 0.95 * old else "it hardly changes"
         failed = after.query("phase == 'failed_election'")["duration"].sum()
         measured = f"the downtime went from {old:.1f} s to {new:.1f} s, of which failed elections took {failed:.1f} s."
+        show_figures()
         self.guess_jitter.reveal(result, measured=measured)
 
     def check_stuck(self, function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> None:
