@@ -64,3 +64,9 @@ def test_request_is_labelled_above_its_mark_and_the_response_below_both_to_the_l
     assert x - 10 < request.x1 < x and y < request.y0 < y + 15
     response, (x, y) = box_and_mark("committed")
     assert x - 10 < response.x1 < x and y - 15 < response.y1 < y
+
+
+@pytest.mark.further
+def test_only_the_label_of_a_failed_request_is_slate():
+    colours = {label.get_text(): label.get_color() for label in diagram_of("stale_ignored").texts}
+    assert (colours["+10"], colours["committed"], colours["lost"]) == (LIGHT.ink, LIGHT.ink, LIGHT.slate)
