@@ -10,8 +10,6 @@ import { BOLD, SIZE, boldLabel, label } from "../base/shapes.js";
 /** @typedef {[x: number, y: number, align: Align]} Place A candidate position for a label. */
 /** @typedef {{left: number, right: number, y: number}} LabelBox `y` is the vertical centre. */
 
-const LINE = 12.5; // The line height of a label.
-
 export class LabelRoom {
   /** @type {Point[]} Points along the lines that labels must avoid. */
   points = [];
@@ -56,21 +54,6 @@ export class LabelRoom {
   placeBold(texts, places, colour) {
     const found = this.#take(texts, places, BOLD);
     return found ? [boldLabel(found.text, found.left, found.y, colour, "left")] : [];
-  }
-
-  /**
-   * Places a multi-line label, centred on `x`, with its last line at `y`. Returns an empty array unless all lines fit.
-   * @type {(lines: string[], x: number, y: number, colour: string) => Shape[]}
-   */
-  placeLines(lines, x, y, colour) {
-    const boxes = lines.map((text, place) => {
-      const above = LINE * (lines.length - 1 - place);
-      return this.#boxAt([x, y - above, "center"], this.measure(text, SIZE));
-    });
-    if (!boxes.every((box) => this.#isFree(box))) return [];
-
-    this.boxes.push(...boxes);
-    return boxes.map((box, place) => label(lines[place], box.left, box.y, colour, "left"));
   }
 
   /** @type {(texts: string[], places: Place[], widening: number) => (LabelBox & {text: string}) | undefined} */
