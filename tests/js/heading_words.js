@@ -1,10 +1,10 @@
 // Calls a function that words a chart's heading or hint, without a browser. tests/pictures/test_heading_words.py runs it.
 
 import { createInterface } from "node:readline";
-import { ageText, redPartOf } from "../../groupkit/pictures/js/chart/period_words.js";
+import { ageText, redPartOf, splitAtQuantities } from "../../groupkit/pictures/js/chart/period_words.js";
 import { adviceText } from "../../groupkit/pictures/js/chart/timeline_panel.js";
 
-const FUNCTIONS = { adviceText, ageText, redPartOf };
+const FUNCTIONS = { adviceText, ageText, redPartOf, splitAtQuantities };
 
 createInterface({ input: process.stdin }).on("line", (line) => {
   const [name, ...values] = JSON.parse(line);

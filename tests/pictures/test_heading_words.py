@@ -35,3 +35,15 @@ def test_headline_without_red_words_is_red_as_a_whole_during_an_outage(red, is_s
 def test_hint_mentions_an_outage_only_if_there_is_one(has_outage, has_window):
     text = ask_node(["adviceText", has_outage, has_window], SCRIPT)
     assert ("Click an outage" in text, "reset" in text) == (has_outage, has_window)
+
+
+@pytest.mark.parametrize(
+    ("text", "quantities"),
+    [
+        ("30 % packet loss: mean wait rose from 51 ms to 1.8 s.", ["30 %", "51 ms", "1.8 s"]),
+        ("2 min ago, all 5 servers stopped in term 3 so far", ["2 min"]),
+    ],
+)
+def test_heading_keeps_each_number_together_with_its_unit(text, quantities):
+    pieces = ask_node(["splitAtQuantities", text], SCRIPT)
+    assert pieces[1::2] == quantities and "".join(pieces) == text

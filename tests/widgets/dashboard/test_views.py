@@ -355,7 +355,7 @@ def test_chart_and_its_static_image_are_headed_by_the_last_settled_experiment_un
             shown = chart(tab, name)
             assert re.match(r"Peer \w restarted: ", shown["headline"]) and shown["headline"] in still_texts(widget)
             assert shown["focus"] == [restart, cluster.clock.now]
-            assert shown["period"][0] == (0 if count == 2 else cluster.clock.now - 20)
+            assert shown["period"][0] == (0 if count == 2 else restart - 6)
 
         tab.do("plot", view="whole")
         assert chart(tab)["focus"] is None

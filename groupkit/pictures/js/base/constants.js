@@ -21,7 +21,6 @@ export const MAX_LABEL_CHANGES = 12;
 export const MAX_OUTAGES = 100;
 export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;
-export const MIN_PERIOD_TIMEOUTS = 10;
 export const NOW_TIMEOUTS = 15;
 export const PAUSED_SUBJECTS = [
   "frozen"

@@ -46,12 +46,16 @@ export const outageBand = (left, top, right, bottom, colour) => [
 ];
 
 /**
- * Returns the labels that fit. An ongoing outage has priority, followed by the longest ones.
+ * Returns the labels that fit. An ongoing outage has priority, and those from before the heading's period come last.
+ * Otherwise, the longest ones have priority.
  * @type {(view: View) => OutageLabel[]}
  */
 export function outageLabels(view) {
   const byImportance = view.outages.toSorted(
-    (one, other) => Number(other.open) - Number(one.open) || lengthOf(other) - lengthOf(one),
+    (one, other) =>
+      Number(other.open) - Number(one.open) ||
+      Number(isOlder(view, one)) - Number(isOlder(view, other)) ||
+      lengthOf(other) - lengthOf(one),
   );
   /** @type {OutageLabel[]} */
   const chosen = [];
@@ -93,11 +97,16 @@ function termsText(first, last) {
   return `terms ${first} ${last > first + 1 ? "to" : "and"} ${last}`;
 }
 
+/** @type {(view: View, outage: Band) => boolean} Whether an outage ended before the period that the heading describes. */
+const isOlder = ({ focus }, { end }) => focus !== undefined && end < focus.low;
+
 /** @type {(view: View, outage: Band, lines: string[]) => OutageLabel} */
-export function labelAbove({ time, width, measure }, { start, end, open }, lines) {
+export function labelAbove(view, outage, lines) {
+  const { time, width, measure } = view;
+  const { start, end, open } = outage;
   const half = Math.max(...lines.map((text, place) => measure(text, SIZE) * (place ? 1 : BOLD))) / 2;
   const x = clamp((time.clipped(start) + time.clipped(end)) / 2, time.first + half, width - half);
-  return { lines, span: [x - half, x + half], colour: open ? "red" : "ink" };
+  return { lines, span: [x - half, x + half], colour: open ? "red" : isOlder(view, outage) ? "quiet" : "ink" };
 }
 
 /**

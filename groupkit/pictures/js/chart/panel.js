@@ -30,7 +30,7 @@ import { CurveSelector } from "./curve_selector.js";
 import { ExactCommits } from "./exact_commits.js";
 import { HEADING_MARK_TEXT } from "./heading_mark.js";
 import { PeriodHeading } from "./period_heading.js";
-import { ageText, dateOf, placeOfDamage, redPartOf, stillOnNote } from "./period_words.js";
+import { ageText, dateOf, placeOfDamage, redPartOf, splitAtQuantities, stillOnNote } from "./period_words.js";
 import { describeValues } from "./value_lines.js";
 import { ViewBar } from "./view_bar.js";
 import { bandsIn, stretchText } from "./window_words.js";
@@ -123,6 +123,10 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
     now,
   };
 }
+
+/** @type {(text: string) => (string | HTMLElement)[]} Returns nodes that do not wrap between a number and its unit. */
+const withUnbrokenUnits = (text) =>
+  splitAtQuantities(text).map((piece, index) => (index % 2 ? h("span", { class: "gk-quantity" }, piece) : piece));
 
 /**
  * Returns when a branch gets its first entry of its own. Until then, its peers are merely behind.
@@ -565,7 +569,7 @@ export class ChartPanel extends CanvasPanel {
   /** @param {{start: number}} explanation The run's headline is omitted, because it could be about another outage. */
   writeReplayHeading({ start }) {
     this.fitHeadline([`Replay from ${formatTime(start)}`], "");
-    setText(this.detail, "");
+    this.writeDetail("");
     setData(this.below, { safe: false });
   }
 
@@ -583,7 +587,7 @@ export class ChartPanel extends CanvasPanel {
     /** @type {[string, Band | null][]} */
     const sentence = this.store.history.sentence;
     const inside = sentence.find(([, band]) => band && band.start <= high && bandUntil(band, now).end >= low);
-    setText(this.detail, inside ? clauseText(inside, now) : "");
+    this.writeDetail(inside ? clauseText(inside, now) : "");
   }
 
   /** @type {(period: Period, content: Content) => void} */
@@ -599,7 +603,7 @@ export class ChartPanel extends CanvasPanel {
     const { texts = [stretchText(period)], red = "", cause = "", safe = "" } = this.periodHeading.of(period) ?? {};
     const stillSafe = this.store.history.headline.red ? "" : safe; // Writes may have been lost since it was written.
     this.fitHeadline(texts, red, when === texts[0] ? "" : when, this.isStoppedAt(period.high));
-    setText(this.detail, this.lineBelow({ cause, safe: stillSafe }));
+    this.writeDetail(this.lineBelow({ cause, safe: stillSafe }));
     setData(this.below, { safe: !cause && Boolean(stillSafe) });
   }
 
@@ -616,7 +620,7 @@ export class ChartPanel extends CanvasPanel {
       "",
       this.isStoppedAt(now),
     );
-    setText(this.detail, this.lineBelow(history.headline));
+    this.writeDetail(this.lineBelow(history.headline));
   }
 
   /** @param {number} end Whether a period that ends then is about an outage that is still in progress. */
@@ -651,6 +655,11 @@ export class ChartPanel extends CanvasPanel {
     return this.framing.isLong ? ageText(now - time, Boolean(this.store.ended)) : "";
   }
 
+  /** @param {string} text the line below the headline */
+  writeDetail(text) {
+    if (this.detail.textContent !== text) this.detail.replaceChildren(...withUnbrokenUnits(text));
+  }
+
   /** @param {{cause?: string, safe: string, notes?: string}} headline */
   lineBelow({ cause, safe }) {
     return cause || safe;
@@ -670,7 +679,8 @@ export class ChartPanel extends CanvasPanel {
     setData(headline, { overflows: false });
     for (const text of texts.length ? texts : [""]) {
       const [before, alarm, after] = redPartOf(text, red, isStopped);
-      headline.replaceChildren(...badge, before, ...(alarm ? [h("em", {}, alarm), after] : []));
+      const inRed = alarm ? [h("em", {}, ...withUnbrokenUnits(alarm))] : [];
+      headline.replaceChildren(...badge, ...withUnbrokenUnits(before), ...inRed, ...withUnbrokenUnits(after));
       const hasHiddenLine = headline.scrollHeight > headline.clientHeight + SIZE / 2;
       if (headline.scrollWidth <= headline.clientWidth && !hasHiddenLine) return;
     }

@@ -46,6 +46,12 @@ export function redPartOf(text, red, isStopped) {
 }
 
 /**
+ * Splits a text around each number that has a unit, such as "1.8 s". These are the pieces at odd indexes.
+ * @type {(text: string) => string[]}
+ */
+export const splitAtQuantities = (text) => text.split(/(\d[\d.,]* (?:(?:[mµ]?s|min|h)(?![\w'’])|%))/);
+
+/**
  * Says where the run's lost writes and safety violation are: "inside" if the period contains all of them, "outside" if
  * it does not, and "" if there are none. `headline` is that of the whole run, which always reports them first.
  * @type {(headline: {kind?: string}, content: Content, period: Period) => "inside" | "outside" | ""}

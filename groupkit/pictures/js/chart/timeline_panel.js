@@ -329,11 +329,11 @@ export class TimelinePanel extends LeadershipPanel {
     const missing = this.missingData(period, content);
     if (missing) {
       this.fitHeadline(missing.texts, "", age);
-      setText(this.detail, missing.detail);
+      this.writeDetail(missing.detail);
     } else this.writeHeadlineOf(period, age || (this.isPastWindow ? stretchText(period) : ""));
 
     if (this.isPastWindow && this.store.viewTime !== null) {
-      setText(this.detail, rewoundText(this.store));
+      this.writeDetail(rewoundText(this.store));
       setData(this.below, { safe: false });
     }
   }

@@ -2,7 +2,7 @@
 // failover. groupkit/timeline/content/incident_views.py sets the bounds of that range, because it writes its headline.
 // Times are in virtual seconds.
 
-import { LEAD_TIMEOUTS, MIN_PERIOD_TIMEOUTS, NOW_TIMEOUTS } from "../base/constants.js";
+import { LEAD_TIMEOUTS, NOW_TIMEOUTS } from "../base/constants.js";
 import { clamp } from "../base/drawing.js";
 
 /**
@@ -15,9 +15,10 @@ import { clamp } from "../base/drawing.js";
  * @property {number} start
  * @property {number} end
  * @property {string} title
- * @property {{start: number, hold: number | null, max_length: number}} bounds
+ * @property {{start: number, hold: number | null, max_length: number, min_length: number, reach: number}} bounds
  * @property {Headline | null} headline
  * @property {boolean} heads_short_run whether it gives the headline even to a run that is shown whole
+ * @property {boolean} is_late_experiment whether it makes the run too long to read whole
  * @property {boolean} is_busy
  * @property {boolean} is_cut_short
  */
@@ -44,14 +45,16 @@ export function roundedUp(time, maxChange) {
 }
 
 /**
- * Returns the period that shows an incident, like `Bounds.period` in Python.
+ * Returns the period that shows an incident, like `Bounds.period` in Python. That of the latest incident is extended
+ * towards the present.
  * @type {(incident: Incident, run: Run) => Period}
  */
 export function periodOf(incident, run) {
-  const { first, now, election } = run;
-  const { start, hold, max_length: maxLength } = incident.bounds;
-  const high = Math.min(now, hold ?? now);
-  const low = Math.min(Math.max(start, high - maxLength), high - MIN_PERIOD_TIMEOUTS * election);
+  const { incidents, first, now } = run;
+  const { start, hold, reach, max_length: maxLength, min_length: minLength } = incident.bounds;
+  const end = Math.min(now, hold ?? now);
+  const low = Math.min(Math.max(start, end - maxLength), end - minLength);
+  const high = incident === incidents.at(-1) ? clamp(reach, end, now) : end;
   return focusedOn(incident, { low: Math.max(first, low), high }, run);
 }
 
