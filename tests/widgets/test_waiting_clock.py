@@ -86,6 +86,12 @@ def test_step_button_keeps_a_pause_that_the_next_await_ends(notebook):
     assert notebook.seconds_of("await cluster.clock.sleep(1)") == pytest.approx(4)
 
 
+def test_step_button_leaves_a_waiting_clock_waiting(notebook):
+    assert 0 < press(notebook, "step") < 1
+    assert notebook.value("cluster.clock.paused, status()['autopause']['waiting']") == (False, True)
+    assert notebook.seconds_of("await cluster.clock.sleep(1)") == pytest.approx(4)
+
+
 def test_fork_of_a_dashboard_inherits_autopause(notebook):
     press(notebook, "fork", time=3)
     assert notebook.value("dashboard._selection.network is cluster") is False

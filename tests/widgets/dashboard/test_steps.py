@@ -4,7 +4,9 @@ The expected messages come from ``in_flight()``, and the expected states from th
 in Node.js, with ``tests/js/steps.js``.
 """
 
+import math
 import re
+from operator import itemgetter
 from pathlib import Path
 
 import pytest
@@ -14,10 +16,12 @@ from groupkit_widgets import Dashboard
 from tests.helpers import virtual
 from tests.page import ask_node
 from tests.seeds import seeds
-from tests.widgets.dashboard.wire import Wire, click
+from tests.simulated_notebook import simulated_notebook
+from tests.widgets.dashboard.wire import Wire, click, is_kind
 
 pytestmark = pytest.mark.further
 
+ENDS = ("src", "dst")
 PAGE = Path(__file__).parents[2] / "js" / "steps.js"
 LATENCIES = [0.01, (0.01, 0.015)]  # A fixed latency makes many events simultaneous.
 
@@ -328,3 +332,170 @@ async def test_reloaded_page_gets_the_last_step_of_each_time():
     assert [one["text"] for one in ask_node({"messages": wire.sent}, PAGE)["back"]] == [
         step["text"] for step in steps[:3:-1]
     ]
+
+
+# -- the ring
+
+
+def label_of(ring, number):
+    """Returns the text that the ring has drawn in full colour at a message, or None."""
+    [message] = [one for one in ring["drawn"] if one["number"] == number]
+    texts = [text for text in ring["texts"] if math.dist((text["x"], text["y"]), (message["x"], message["y"])) < 1]
+    return next((text["text"] for text in reversed(texts) if text["opacity"] == 1), None)
+
+
+def distance_from_link(ring, message):
+    source, target = (complex(ring["spots"][message[end]]["x"], ring["spots"][message[end]]["y"]) for end in ENDS)
+    position = (complex(message["x"], message["y"]) - source) / (target - source)
+    return abs(position.imag) * abs(target - source) if 0 < position.real < 1 else math.inf
+
+
+# For a caption, the label of the message that it describes.
+LABELS = {
+    r"(?P<src>\w) (voted|would vote) for (?P<dst>\w):? ": "yes",
+    r"(?P<src>\w) refused (?P<dst>\w): ": "no",
+    r"(?P<dst>\w) learns that (?P<src>\w) (voted|would vote) for it": "yes",
+    r"(?P<dst>\w) learns that (?P<src>\w) (refused to|would not) vote for it": "no",
+    r"(?P<dst>\w) learns that (?P<src>\w) has everything": "ok",
+    r"(?P<dst>\w) receives a heartbeat from (?P<src>\w)": "heartbeat",
+    r"(?P<src>\w) starts an election": "vote?",
+}
+
+
+@pytest.mark.parametrize(
+    ("latency", "pre_vote", "slow_motion"), [(0.01, False, False), ((0.01, 0.015), True, False), (0.01, True, True)]
+)
+@pytest.mark.parametrize("seed", seeds(2))
+@virtual
+async def test_ring_labels_the_message_of_the_caption_on_its_link_and_keeps_each_tally(
+    seed, latency, pre_vote, slow_motion
+):
+    cluster = await led(5, seed=seed, latency=latency, rules=Rules(pre_vote=pre_vote))
+    cluster.kill(cluster.leader())
+    cluster.align_timers()
+    wire, states = opened(cluster), []
+    await click(wire, "slow_motion", on=slow_motion)
+    while "only heartbeats" not in (step := await press(wire))["text"]:
+        candidates = {name for name, peer in cluster.view()["peers"].items() if peer["role"] == "candidate"}
+        states.append((step, {one.number: one for one in cluster.in_flight()}, candidates))
+
+    labels = set()
+    for (step, in_flight, candidates), shown in zip(states, ask_node({"messages": wire.sent}, PAGE)["live"][1:]):
+        ring, (time, _, caption) = shown["ring"], step["text"].partition(": ")
+        drawn = {one["number"]: one for one in ring["drawn"]}
+        assert shown["clock"] == time and candidates <= set(ring["tallies"])
+        assert all(distance_from_link(ring, one) < 4 for one in drawn.values()), caption
+        assert drawn.keys() - in_flight.keys() <= {(step["message"] or {}).get("number")}
+        assert {number for number, one in in_flight.items() if cluster[one.dst].alive} <= drawn.keys()
+
+        for pattern, label in LABELS.items():
+            if found := re.match(pattern, caption):
+                ends = found.groupdict().items()
+                on_link = [number for number, one in drawn.items() if ends <= one.items()]
+                assert label in [label_of(ring, number) for number in on_link], caption
+                labels.add(label)
+    assert labels >= {"yes", "no", "heartbeat"}
+
+
+@virtual
+async def test_ring_labels_a_refused_entry_as_the_refusal_and_shows_the_retry_beside_that_label():
+    cluster = await led()
+    cluster.isolate("a")
+    lost = cluster["a"].group.execute(Counter.Increment(5))
+    await cluster.clock.advance(6)
+    await cluster[cluster.leader()].group.execute(Counter.Increment(2))
+    cluster.heal()
+    wire = opened(cluster)
+    await captions(wire, until="receives a refusal from a")
+    lost.cancel()
+
+    steps = ask_node({"messages": wire.sent}, PAGE)["live"]
+    refusing = next(step["ring"] for step in steps[1:] if "a refuses" in step["text"])
+    assert "no" in [label_of(refusing, one["number"]) for one in refusing["drawn"] if one["src"] == "a"]
+    ring = steps[-1]["ring"]
+    refusal, retry = (max((one for one in ring["drawn"] if one[end] == "a"), key=itemgetter("number")) for end in ENDS)
+    assert label_of(ring, refusal["number"]) == "no" and distance_from_link(ring, retry) < 4
+    assert math.dist((refusal["x"], refusal["y"]), (retry["x"], retry["y"])) > 15
+
+
+@virtual
+async def test_ring_labels_the_arrival_at_a_node_rather_than_what_the_node_sends():
+    wire = opened(Cluster(2, node=Beating))
+    await captions(wire, until="b receives heartbeat")
+    assert ask_node({"messages": wire.sent}, PAGE)["present"]["ring"]["texts"][0]["text"] == "heartbeat"
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+@virtual
+async def test_ring_omits_the_message_at_whose_arrival_the_clock_has_stopped(seed):
+    cluster = await led(5, seed=seed)
+    await cluster[cluster.leader()].group.execute(Counter.Increment(1))  # It returns when the deciding reply arrives.
+    wire = opened(cluster)
+    await wire.until(is_kind("full"))
+    drawn = ask_node({"messages": wire.sent}, PAGE)["present"]["ring"]["drawn"]
+    assert {one["number"] for one in drawn} == {one.number for one in cluster.in_flight()} != set()
+
+
+@virtual
+async def test_one_press_of_play_resumes_the_clock_from_an_earlier_step():
+    wire = opened(await split_vote())
+    await captions(wire, until="refused")
+    assert ask_node({"messages": wire.sent}, PAGE)["afterPlay"] == {"request": "resume", "viewTime": None}
+
+
+# -- a waiting clock
+
+WAITING = """
+from groupkit_widgets import Dashboard
+from tests.widgets.dashboard.wire import Wire
+cluster = Cluster(3, machine=Counter, seed=7, latency=0.01, autopause=True, pace=100)
+wire = Wire(Dashboard(cluster))
+wire.ask(do="open")
+"""
+
+
+def step_while_waiting(notebook, count):
+    """Clicks *Step* ``count`` times, and returns the captions."""
+    found = []
+    for number in range(1, count + 1):
+        notebook.click(f"wire.ask(do='step', id={number})")
+        notebook.read(1)
+        wire = notebook.peek("wire")
+        found.append(last(wire, "step")["step"]["text"])
+        assert last(wire, "full", "delta")["caption"] == found[-1]
+    return found
+
+
+def test_steps_from_a_waiting_clock_leave_it_waiting_so_that_the_next_cell_plays_out():
+    with simulated_notebook() as notebook:
+        notebook.run(WAITING)
+        notebook.read(2)
+        said = step_while_waiting(notebook, 6)
+        assert ["receives a heartbeat" in text for text in said] == [False, True, True, False, False, False]
+        assert "only heartbeats for" in said[-1] and float(said[-1].split()[-2]) > 1
+        cluster = notebook.peek("cluster")
+        leader, now = cluster.leader(), cluster.clock.now
+        notebook.read(2)
+        assert cluster.clock.now == now
+        assert ask_node({"messages": notebook.peek("wire.sent")}, PAGE)["afterPlay"]["request"] == "run"
+
+        notebook.run("cluster.kill(cluster.leader())")
+        notebook.read(2)
+        assert cluster.leader() not in (None, leader)
+
+
+def test_copied_cell_repeats_the_steps_from_a_waiting_clock_and_does_not_leave_it_paused():
+    with simulated_notebook() as notebook:
+        notebook.run(WAITING)
+        notebook.read(2)
+        step_while_waiting(notebook, 2)
+        notebook.click("wire.ask(do='script', id=9)")
+        notebook.read(1)
+        cell = next(message["text"] for message in notebook.peek("wire.sent") if message.get("id") == 9)
+
+        before = "original = cluster; cluster = Cluster(3, machine=Counter, seed=7, latency=0.01, pace=100)"
+        after = "was_paused = cluster.clock.paused; cluster.clock.pause()"
+        notebook.run("\n".join([before, cell, after]))
+        original, copied = notebook.peek("original, cluster")
+        assert not notebook.peek("was_paused") and copied.clock.now == original.clock.now
+        assert [one.number for one in copied.in_flight()] == [one.number for one in original.in_flight()]

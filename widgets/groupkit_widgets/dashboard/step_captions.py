@@ -79,17 +79,38 @@ def caption(cause: Arrival | str, effects: Sequence[str], sent: Sequence[Sent]) 
     return "; ".join(filter(None, clauses))
 
 
+def described_messages(arrival: Arrival | None, effects: Sequence[str], sent: Sequence[Sent]) -> list[int]:
+    """Returns the numbers of the messages that the caption of an event is about, the most important first.
+
+    If the caption says how a Raft peer has answered, as in "b refused e", it is about the reply, not the request.
+    """
+    numbers = [number for number, *_ in sent]
+    if arrival is None:
+        return numbers
+    if sent and (_is_vote_decision(arrival, effects) or _refusal_in(sent)):
+        return numbers
+    return [arrival.number, *(number for number, *_ in _without_acknowledgements(sent))]
+
+
+def _is_vote_decision(arrival: Arrival, effects: Sequence[str]) -> bool:
+    return isinstance(arrival.message, raft.Vote) and bool(effects)
+
+
+def _refusal_in(sent: Sequence[Sent]) -> raft.AppendReply | None:
+    return next((reply for *_, reply in sent if isinstance(reply, raft.AppendReply) and not reply.ok), None)
+
+
+def _without_acknowledgements(sent: Sequence[Sent]) -> list[Sent]:
+    return [record for record in sent if not isinstance(record[-1], raft.AppendReply)]
+
+
 def _raft_clauses(arrival: Arrival, effects: Sequence[str], sent: Sequence[Sent]) -> list[str]:
     """Describes the arrival of a message of groupkit's Raft. A routine reply is not mentioned."""
-    if isinstance(arrival.message, raft.Vote) and effects:
+    if _is_vote_decision(arrival, effects):
         return list(effects)  # The sentence of a vote names both peers, and gives the reason.
-
-    for *_, reply in sent:
-        if isinstance(reply, raft.AppendReply) and not reply.ok:
-            return [_refusal_text(arrival, reply), *effects]
-
-    onward = [record for record in sent if not isinstance(record[-1], raft.AppendReply)]
-    return [_arrival_text(arrival), *(effects or _sending_texts(onward))]
+    if (refusal := _refusal_in(sent)) is not None:
+        return [_refusal_text(arrival, refusal), *effects]
+    return [_arrival_text(arrival), *(effects or _sending_texts(_without_acknowledgements(sent)))]
 
 
 def _refusal_text(arrival: Arrival, reply: raft.AppendReply) -> str:

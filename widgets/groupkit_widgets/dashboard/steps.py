@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from groupkit import Network
@@ -27,7 +27,7 @@ from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.content.feed import FeedWriter
 from groupkit.timeline.protocols import kind_of, recorded
 from groupkit_widgets.dashboard.message_updates import message_count
-from groupkit_widgets.dashboard.step_captions import Arrival, caption, effects_of
+from groupkit_widgets.dashboard.step_captions import Arrival, caption, described_messages, effects_of
 from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, Step
 
 MAX_EVENTS: Final = 200  # for one click, because heartbeats and silent timers can repeat forever
@@ -55,14 +55,25 @@ class Series:
         self.routine.clear()
         return self.add(run_of(network).world, "before the first step")
 
-    def add(self, world: World, text: str, peer: str | None = None, arrival: Arrival | None = None) -> Step:
+    def add(
+        self,
+        world: World,
+        text: str,
+        peer: str | None = None,
+        arrival: Arrival | None = None,
+        described: Sequence[int] = (),
+    ) -> Step:
         """Appends a step that has just ended, and returns it."""
+        time, clock = round(world.now, TIME_DIGITS), f"{world.now:.4f} s"
         step = Step(
             number=self.steps[-1]["number"] + 1 if self.steps else 0,
-            time=round(world.now, TIME_DIGITS),
-            text=f"{world.now:.4f} s: {text}",
+            time=time,
+            clock=clock,
+            text=f"{clock}: {text}",
             peer=peer,
             message=None if arrival is None else {"number": arrival.number, "src": arrival.src},
+            described=list(described),
+            due=sorted(_messages_due(world, time)),
             serial=world.serial,
         )
         self.steps.append(step)
@@ -103,7 +114,8 @@ class Press:
             self._series.shown_rounds.update(filter(None, map(_round_of, sent)))
             actors = [peer, *(src for _, _, _, src, _, _ in sent), *(name for _, _, name, *_ in rows)]
             actor = next(filter(None, actors), None)
-            return self._series.add(self._world, caption(cause, effects, sent), actor, arrival)
+            text, described = caption(cause, effects, sent), described_messages(arrival, effects, sent)
+            return self._series.add(self._world, text, actor, arrival, described)
 
         self._series.routine.update(number for number, *_ in sent)
         self._has_skipped_heartbeats |= any(map(_round_of, sent))
@@ -164,11 +176,19 @@ class Press:
         """Returns the caption for a click that has to end without a visible event, or "" if it can go on."""
         if self._world.next_time() == math.inf:
             return "nothing more is scheduled"
-        if self._event_count < MAX_EVENTS and self._pump.paused and not self._pump.closed:
+        if self._event_count < MAX_EVENTS and self._pump.is_stopped and not self._pump.closed:
             return ""
         if self._has_skipped_heartbeats:
             return f"only heartbeats for {self._world.now - self._began_at:.3g} s"
         return f"nothing visible happened in {counted(self._event_count, 'event')}"
+
+
+def _messages_due(world: World, time: float) -> Iterator[int]:
+    """Yields the numbers of the messages in flight whose arrival is rounded to ``time``."""
+    for event in world.heap:
+        match event:
+            case (arrival, _, _, (_, _, SimLink(), int(number))) if round(arrival, TIME_DIGITS) == time:
+                yield number
 
 
 def _round_of(sent: Sent) -> tuple[str, int] | None:

@@ -28,9 +28,12 @@ class Step(TypedDict):
 
     number: int  # The position in its series. The item with number 0 is the state before the first click.
     time: float
+    clock: str  # The time as the caption and the ring show it.
     text: str  # The caption.
     peer: str | None  # The peer to mark, which is the receiver if a message has arrived.
     message: StepMessage | None
+    described: list[int]  # The numbers of the messages that the caption is about, the most important first.
+    due: list[int]  # The numbers of the messages that arrive at this very time, but in a later step.
     serial: int  # Messages with a higher number had not been sent yet.
 
 

@@ -7,6 +7,7 @@ import { latencyText } from "../parts/ring_texts.js";
 import { progressOf } from "../run/messages.js";
 import { groupOf } from "./ring_layout.js";
 import { cutDirections, isOdd, latencyOf, oddDirections, usualLatency } from "../run/state.js";
+import { stepsOf } from "../run/steps.js";
 import { storyOf } from "../run/story.js";
 
 // -- Places --------------------------------------------------------------------------------------------------------
@@ -344,8 +345,9 @@ export function drawTraffic(context, ring, theme, store, time) {
 // Draws the bursts of lost messages, and returns where the others are: see `Drawn` in message_words.js.
 export function placeMessages(context, ring, theme, store, time, { reducedMotion, wordFor, wall, isShown = () => true }) {
   const messages = store.inFlight(time, BURST * store.rate).filter((message) => isDart(message, store.rate));
+  const isOnItsWay = ({ arrival }) => time < arrival || (time === arrival && stepsOf(store).shown !== undefined);
   const counts = new Map();
-  for (const message of messages) if (time <= message.arrival) counts.set(linkOf(message), (counts.get(linkOf(message)) ?? 0) + 1);
+  for (const message of messages) if (isOnItsWay(message)) counts.set(linkOf(message), (counts.get(linkOf(message)) ?? 0) + 1);
   const [drawn, cluster] = [[], store.cluster()];
   for (const message of messages) {
     const [from, to] = [ring.spots.get(message.src), ring.spots.get(message.dst)];
@@ -362,11 +364,11 @@ export function placeMessages(context, ring, theme, store, time, { reducedMotion
     const end = dropped ? lost.time : message.sent + (message.arrival - message.sent) * lostAt;
     if (lost && time > end - 1e-6) { // times are rounded: a message dropped while the clock is paused bursts at once
       if (!reducedMotion) drawBurst(context, theme, lane, lostAt, Math.max(0, time - end) / (store.rate || 1) / BURST);
-    } else if (time <= message.arrival) {
+    } else if (isOnItsWay(message)) {
       const [x, y] = lane.at(progress);
       const colour = lost && progress / lostAt > 0.5 ? theme.amber : deepColour(theme, message.term);
       const [[nextX, nextY], isCrowded] = [lane.at(progress + 0.01), (counts.get(linkOf(message)) - 1) * DART_ROOM > lane.length / 2];
-      drawn.push({ x, y, message, word, colour, isCrowded, isCut: Boolean(isCut), angle: lane.angle ?? Math.atan2(nextY - y, nextX - x) });
+      drawn.push({ x, y, lane, message, word, colour, isCrowded, isCut: Boolean(isCut), angle: lane.angle ?? Math.atan2(nextY - y, nextX - x) });
     }
   }
   return drawn;

@@ -9,9 +9,12 @@
  * @typedef {object} Step
  * @property {number} number
  * @property {number} time
+ * @property {string} clock
  * @property {string} text
  * @property {string | null} peer
  * @property {{number: number, src: string} | null} message
+ * @property {number[]} described
+ * @property {number[]} due
  * @property {number} serial
  * @property {any} [cluster] the state of the peers after the step
  * @property {Store["states"]["present"]} [table] the content of the *State* tab after the step
@@ -60,7 +63,7 @@ class Steps {
     return { ...step, cluster: this.#store.latest.clone(), table: this.#store.states.present };
   }
 
-  /** @returns {boolean} whether the clock is still paused at the last step */
+  /** @returns {boolean} whether the clock is still paused, or waiting, at the last step */
   get isActive() {
     const { time, paused, ended } = this.#store;
     return this.#list.at(-1)?.time === time && paused && !ended;
@@ -110,7 +113,8 @@ class Steps {
   }
 
   /**
-   * Removes the messages that another step with the same time has delivered already, or has yet to send.
+   * Removes the messages that have been delivered, unless the caption describes them, and those that a later step with
+   * the same time has yet to send.
    * @template {{number: number, arrival: number}} Message
    * @param {Message[]} messages those that are in flight at the time shown
    * @returns {Message[]}
@@ -119,8 +123,8 @@ class Steps {
     const step = this.shown;
     if (!step) return messages;
 
-    const marked = step.message?.number ?? 0;
-    const isDelivered = (/** @type {Message} */ { number, arrival }) => arrival === step.time && number < marked;
+    const kept = new Set([...step.due, ...step.described]);
+    const isDelivered = (/** @type {Message} */ { number, arrival }) => arrival === step.time && !kept.has(number);
     const isUnsent = (/** @type {Message} */ { number }) => step === this.earlier && number > step.serial;
     return messages.filter((message) => !isDelivered(message) && !isUnsent(message));
   }
