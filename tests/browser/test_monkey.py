@@ -108,10 +108,13 @@ def any_of(rng, root, css):
 def act(rng, root, used):
     """Perform a random action. Return its description and a pattern for the requests that it must send."""
     page, is_past = root.page, root.locator(".gk-controls[data-shows=past]").count()
+    is_earlier_step = root.locator(".gk-badge", has_text="earlier step").count()  # From there, Play runs the clock.
     kind = rng.choice(["click"] * 4 + ["key", "key", "menu", "menu", "more", "drag", "field", "select", "time"])
     if kind == "click" or root.locator(".gk-menu").count():
         button, label = root.evaluate(CLICK, [rng.random(), used])
         used.append(button)
+        if button == "pause" and is_earlier_step:
+            return label, "resume|run"
         for pattern, request in (ALWAYS if is_past else ALWAYS | IN_THE_PRESENT).items():
             if match := re.fullmatch(pattern, label):
                 return label, match.expand(request)
@@ -121,6 +124,8 @@ def act(rng, root, used):
         any_of(rng, root, ".gk-ring, .gk-panels [tabindex='0']").press(key)
         if key == " " and can_watch:
             return key, ALWAYS["Watch"]
+        if key == " " and is_earlier_step:
+            return key, "resume|run"
         return key, "" if is_past else ACTING_KEYS.get(key, "")
     if kind == "menu":
         any_of(rng, root, rng.choice([".gk-peer", ".gk-peer", ".gk-bond"])).press("m")
