@@ -17,6 +17,16 @@ SCREENS = Path(__file__).parents[2] / ".screens"
 OUTPUT = ".jp-OutputArea-output:not(.jp-OutputArea-output *)"  # without those inside an Output widget
 PANEL = "window.jupyterapp.shell.currentWidget"
 WAIT_SECONDS = 60  # how long tests wait for something to appear in the page; a busy computer may need many of them
+# The text that a reader sees in an element. JupyterLab does not paint cells outside the window, and `innerText` is empty
+# there, so the cell is made visible while it is read. `textContent` would include hidden text and style sheets.
+SHOWN_TEXT = """(element => {
+  const style = element.closest('.jp-Cell')?.style ?? {};
+  const before = style.contentVisibility;
+  style.contentVisibility = 'visible';
+  const text = element.innerText ?? element.textContent;
+  style.contentVisibility = before;
+  return text;
+})"""
 # JupyterLab draws outputs shortly after it has received them. Whether all are drawn: plain text must be equal, and
 # other outputs must not be empty.
 DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
@@ -28,7 +38,7 @@ DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
     const text = one.text ?? (kinds.length === 1 ? one.data['text/plain'] : undefined);
     if (text === undefined) return drawn[place].childNodes.length > 0;
     const whole = [text].flat().join('');
-    return /[\\r\\b]/.test(whole) || plain(drawn[place].innerText) === plain(whole);
+    return /[\\r\\b]/.test(whole) || plain({SHOWN_TEXT}(drawn[place])) === plain(whole);
   }});
 }})"""
 # `gc.freeze` excludes everything that remains, such as imported modules, from the next search and garbage collection.
@@ -141,7 +151,7 @@ class Notebook:
         self.page.wait_for_function(DRAWN, timeout=WAIT_SECONDS * 1000)
         texts: list[str] = self.page.evaluate(
             f"() => {PANEL}.content.widgets.map(c => [...c.node.querySelectorAll('{OUTPUT}')]"
-            ".map(o => o.innerText.trim()).filter(t => t).join('\\n'))"
+            f".map(o => {SHOWN_TEXT}(o).trim()).filter(t => t).join('\\n'))"
         )
         return texts
 
@@ -151,21 +161,21 @@ class Notebook:
 
     def text(self, css: str, nth: int = 0) -> str:
         """The text of an element in an output; works for SVG as well."""
-        found: str = self.locator(css).nth(nth).evaluate("e => e.innerText ?? e.textContent")
+        found: str = self.locator(css).nth(nth).evaluate(SHOWN_TEXT)
         return found
 
     def wait_text(self, css: str, pattern: str, timeout: float = WAIT_SECONDS) -> str:
         """Wait until an element in an output shows text that matches `pattern`, and return the text."""
         match = self.locator(css).filter(has_text=re.compile(pattern)).first
         match.wait_for(timeout=timeout * 1000)
-        found: str = match.evaluate("e => e.innerText ?? e.textContent")
+        found: str = match.evaluate(SHOWN_TEXT)
         return found
 
     def wait_output(self, index: int, pattern: str, timeout: float = WAIT_SECONDS) -> str:
         """Wait until the outputs of one cell show text that matches `pattern`, and return the text."""
         self.page.wait_for_function(
             f"([i, p]) => new RegExp(p).test([...{PANEL}.content.widgets[i]?.node"
-            ".querySelectorAll('.jp-OutputArea-output') ?? []].map(o => o.innerText).join('\\n'))",
+            f".querySelectorAll('.jp-OutputArea-output') ?? []].map({SHOWN_TEXT}).join('\\n'))",
             arg=[index, pattern],
             timeout=timeout * 1000,
         )

@@ -14,10 +14,9 @@ from pathlib import Path
 
 START_SECONDS = 180
 
-# All cells are in the page; there is no question about news, no search for releases, no automatic saving,
-# no blinking cursor and no status bar. Everything else has its default, as for users.
+# There is no question about news, no search for releases, no automatic saving, no blinking cursor and no status bar.
+# Everything else has its default, as for users. In particular, cells outside the window are not painted.
 SETTINGS = {
-    "@jupyterlab/notebook-extension/tracker": {"windowingMode": "none"},
     "@jupyterlab/statusbar-extension/plugin": {"visible": False},
     "@jupyterlab/apputils-extension/notification": {"fetchNews": "false", "checkForUpdates": False},
     "@jupyterlab/docmanager-extension/plugin": {"autosave": False},

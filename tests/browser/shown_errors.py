@@ -4,6 +4,8 @@ from typing import Any
 
 from playwright.sync_api import Locator, Page
 
+from tests.browser.notebook import SHOWN_TEXT
+
 ERROR_ELEMENTS = [
     ".gk-error",  # an exception in the kernel's side of a widget
     ".gk-page-error",  # an exception in its JavaScript
@@ -14,11 +16,11 @@ ERROR_ELEMENTS = [
     "[data-mime-type='application/vnd.jupyter.stderr']",  # JupyterLab also uses this type for tracebacks
 ]
 EXCEPTION = r"^\w+(Error|Exception): .*"  # The stepper and the card of an outage show one as an ordinary caption.
-SHOWN_ERRORS = """([css, exception]) => {
-  const texts = (css) => [...document.querySelectorAll(css)].map((element) => element.innerText.trim());
+SHOWN_ERRORS = f"""([css, exception]) => {{
+  const texts = (css) => [...document.querySelectorAll(css)].map((element) => {SHOWN_TEXT}(element).trim());
   const inCaptions = texts(".gk, .gk-stepper").flatMap((text) => text.match(new RegExp(exception, "gm")) ?? []);
   return [...texts(css), ...inCaptions].filter(Boolean);
-}"""
+}}"""
 
 
 def screenshot_without_errors(subject: Page | Locator, **options: Any) -> bytes:
