@@ -17,8 +17,8 @@ SCREENS = Path(__file__).parents[2] / ".screens"
 OUTPUT = ".jp-OutputArea-output:not(.jp-OutputArea-output *)"  # without those inside an Output widget
 PANEL = "window.jupyterapp.shell.currentWidget"
 WAIT_SECONDS = 60  # how long tests wait for something to appear in the page; a busy computer may need many of them
-# The text that a reader sees in an element. JupyterLab does not paint cells outside the window, and `innerText` is empty
-# there, so the cell is made visible while it is read. `textContent` would include hidden text and style sheets.
+# The text that a reader sees in an element. JupyterLab does not paint cells outside the window, and `innerText` is
+# empty there, so the cell is made visible while it is read. `textContent` would include hidden text and style sheets.
 SHOWN_TEXT = """(element => {
   const style = element.closest('.jp-Cell')?.style ?? {};
   const before = style.contentVisibility;
@@ -238,6 +238,12 @@ class Notebook:
         self.save()
         self.page.reload()
         self.wait_open()
+
+    def reopen(self) -> None:
+        """Save, close the notebook's tab in JupyterLab, and open it again. The page and the kernel continue."""
+        self.save()
+        self.page.evaluate(f"() => {PANEL}.dispose()")
+        self.lab.open(self.name)
 
     def theme(self, name: Literal["light", "dark"]) -> None:
         """Change the theme of JupyterLab and wait until the page has it."""

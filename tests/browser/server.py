@@ -27,6 +27,8 @@ SETTINGS = {
 class Server:
     """One JupyterLab server that serves `root`; everything it writes goes below `home`."""
 
+    settings = SETTINGS
+
     def __init__(self, root: Path, home: Path):
         self.root, self.home = root, home
         self.token = secrets.token_hex(24)
@@ -90,7 +92,7 @@ class Server:
             self._process.stdout.close()
 
     def _write_settings(self) -> None:
-        for name, value in SETTINGS.items():
+        for name, value in self.settings.items():
             file = self.home / "settings" / f"{name}.jupyterlab-settings"
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(json.dumps(value), encoding="utf-8")

@@ -2,14 +2,11 @@
 
 import importlib.util
 import re
-import sys
 
 import pytest
 
 from tests.browser.dashboards import BUILD, LEADER, SLOW, WAIT, wait_attribute
-from tests.browser.lab import Lab
-from tests.browser.notebook import Notebook
-from tests.browser.server import Server
+from tests.browser.front_ends import Seven
 
 pytestmark = [
     pytest.mark.browser,
@@ -22,37 +19,6 @@ pytestmark = [
 # What Notebook 7 itself prints on every page, also without any output: its keyboard shortcuts get settings
 # before they are loaded.
 HARMLESS = re.compile(r"/lsp/status|uncaught: Cannot read properties of undefined \(reading 'schema'\)")
-
-
-class NotebookServer(Server):
-    """A server that starts Notebook 7 instead of JupyterLab."""
-
-    def _command(self):
-        command = [sys.executable, "-m", "notebook", "--no-browser", "--allow-root"]
-        command += ["--ServerApp.ip=127.0.0.1", f"--ServerApp.port={self.port}", "--ServerApp.port_retries=0"]
-        command += [f"--ServerApp.root_dir={self.root}", "--LabApp.news_url=None"]
-        command += ["--LanguageServerManager.autodetect=False"]
-        return [*command, "--JupyterNotebookApp.expose_app_in_browser=True"]
-
-    def _read_log(self):
-        for line in self._process.stdout:
-            self.log.append(line)
-            if f"127.0.0.1:{self.port}/tree" in line:
-                self._ready.set()
-        self._ready.set()
-
-
-class Seven(Lab):
-    """A Notebook 7 server and a browser."""
-
-    serve = NotebookServer
-
-    def open(self, name):
-        self.page.goto(f"{self.server.url}/notebooks/{name}?token={self.server.token}")
-        notebook = Notebook(self, name)
-        notebook.wait_open()
-        self.theme("light")
-        return notebook
 
 
 @pytest.fixture

@@ -56,6 +56,11 @@ REFUSED = """async (source) => {
 REPLAY = (
     """async ([source, data]) => { (await import(`${source}/replay/replay.js`)).startReplay(document.body, data); }"""
 )
+COUNT_FRAMES = """() => {
+  const request = requestAnimationFrame;
+  window.requested = 0;
+  window.requestAnimationFrame = (callback) => ((window.requested += 1), request(callback));
+}"""
 VISIBLE = """() => ["ring", "spacetime", "sentences", "timeline", "leadership", "logs"]
   .filter((name) => document.querySelector(`.gk-${name}`)?.checkVisibility())"""
 TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[aria-label], [title]")]
@@ -196,3 +201,37 @@ def test_an_exported_notebook_does_not_ask_to_run_a_cell(page):
     expect(page.locator(".gk-run")).to_be_hidden()
     page.evaluate("document.body.className = 'jp-NotebookPanel'")
     expect(page.locator(".gk-run")).to_be_visible()
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    ("classes", "content", "advice"),
+    [
+        ("", "Loading widget...", ".gk-wait"),
+        ("", "<div></div>", ".gk-wait"),  # a view whose module is loading
+        ("jupyter-widgets", "<div></div>", ".gk-wait"),  # the same, after ipywidgets had missed its model
+        ("jupyter-widgets", "Error displaying widget: model not found", ".gk-run"),
+        ("", '<div class="jupyter-widgets-disconnected"></div>', ".gk-run"),
+    ],
+)
+def test_static_image_advises_running_all_cells_only_if_its_widget_has_no_kernel(page, classes, content, advice):
+    widget = f'<div class="jp-OutputArea-output lm-Panel {classes}">{content}</div>'
+    picture = PICTURE.format(uid="1", alt="", svg="")
+    page.set_content(f'<body class="jp-NotebookPanel"><div class="jp-OutputArea">{widget}{picture}</div></body>')
+    page.evaluate("document.getAnimations().forEach((animation) => animation.finish())")
+    assert page.locator("p:visible").count() == 1 and page.locator(advice).is_visible()
+
+
+def test_paused_dashboard_requests_no_animation_frames_until_something_changes(page):
+    page.clock.install()
+    page.add_style_tag(content=str(Dashboard._css))
+    page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), FULL])
+    page.locator(".gk[data-state=paused]").wait_for()
+    page.clock.run_for(3000)
+    page.evaluate(COUNT_FRAMES)
+    page.clock.run_for(5000)
+    assert page.evaluate("requested") == 0
+
+    page.get_by_role("tab", name="What happened").click()
+    expect(page.locator(".gk")).to_have_attribute("data-open", "feed")
+    assert page.evaluate("requested") > 0

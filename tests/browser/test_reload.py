@@ -21,7 +21,7 @@ PAUSED, FAULTY, ENDED, REPLAY, LIVE, WAITING, LAST = range(7)
 
 def shown(nb, number, css=".gk[data-term='1']"):
     """Wait for `css` in one cell, and scroll to it, because a widget is not updated while it is out of view."""
-    cell = nb.page.locator(".jp-NotebookPanel .jp-Cell").nth(number)
+    cell = nb.page.locator(f".jp-Cell[data-windowed-list-index='{number}']")  # Earlier cells may be attached later.
     nb.page.wait_for_function(
         "([cell, css]) => { cell.scrollIntoView({ block: 'end' }); return cell.querySelector(css); }",
         arg=[cell.element_handle(), css],

@@ -61,6 +61,11 @@ def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_it
     nb.click_on("[data-do=to-side] >> visible=true")
     nb.locator(".gk-logs-panel").first.wait_for()
 
+    nb.command("notebook:toggle-virtual-scrollbar")
+    minimap = nb.page.locator(".jp-WindowedPanel-scrollbar").bounding_box()
+    assert minimap["x"] + minimap["width"] == pytest.approx(side.bounding_box()["x"], abs=2)
+    nb.command("notebook:toggle-virtual-scrollbar")
+
     size = nb.page.viewport_size
     try:
         nb.page.set_viewport_size({"width": 900, "height": 700})  # with the file browser, 572 pixels are left
@@ -131,7 +136,7 @@ def test_reopened_notebook_without_its_kernel_shows_a_static_image_of_each_widge
     for number in range(3):
         pictures.nth(number).wait_for()
         assert pictures.nth(number).evaluate("image => image.naturalWidth") > 300
-    assert "To start again, use Run All Above, and run this cell." in nb.text("[data-gk-still]")
+    nb.page.get_by_text("use Run All Above to start again, and run this cell.").first.wait_for()
     assert "a: down" in nb.saved().cells[0].outputs[1].data["text/plain"], "as it was after the last cell"
     assert not nb.page.get_by_text("Error displaying widget").locator("visible=true").count()
     nb.run_cell(0)

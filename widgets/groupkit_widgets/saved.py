@@ -32,22 +32,27 @@ LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 
 # The CSS rules do the following, in order:
 # - Hide the advice to run the cell (``gk-run``) outside a notebook, for example in a notebook exported to HTML.
-# - Show ``gk-wait`` instead of ``gk-run`` while the widget is loading. During that time, the widget's output is plain
-#   text with no child elements.
+# - Show ``gk-wait`` instead of ``gk-run`` while the widget is loading, because running all cells would restart a live
+#   run. The output of a widget is an ``lm-Panel``. ipywidgets adds ``jupyter-widgets`` to it if the widget is missing.
+# - Delay ``gk-run``, since a widget may only seem to be missing (see ``showLostOutputs`` in ``revive.js``).
 # - Hide the error message of a widget that has no kernel.
 # - Show ``gk-reload`` in Voila, which has no cells to run, and may give up on a widget if the computer is slow.
 # - Delay the image by 1.5 s, so that it does not flash up before a live widget hides it. Do not delay it in print,
 #   because nbconvert prints a page to PDF as soon as it has loaded.
 PICTURE = """<div data-gk-still="{uid}">
-<p class="gk-run">This is a saved picture. To start again, use <i>Run All Above</i>, and run this cell.
-If you have just installed groupkit, reload this page first.</p>
+<p class="gk-run">This is a saved picture. If the live widget does not appear, use <i>Run All Above</i> to start again,
+and run this cell. If you have just installed groupkit, reload this page first.</p>
 <p class="gk-wait" hidden>This is a saved picture. The page waits for the kernel.</p>
 <p class="gk-reload" hidden>This is a static image. If the live widget does not appear, reload this page.</p>
 <img alt="{alt}" src="data:image/svg+xml;base64,{svg}">
 <style>
-.gk-run:not(.jp-NotebookPanel *) {{ display: none; }}
-.gk-wait, .jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-run {{ display: none; }}
-.jp-OutputArea:has(.jp-OutputArea-output:not(.jupyter-widgets):not(:has(*))) .gk-wait {{ display: block; }}
+[data-gk-still] > .gk-run:not(.jp-NotebookPanel *) {{ display: none; }}
+.jp-NotebookPanel .jp-OutputArea:not(:has(.jupyter-widgets-disconnected)):has(
+.jp-OutputArea-output.lm-Panel:not(.jupyter-widgets), .jp-OutputArea-output.lm-Panel > *)
+{{ --gk-run: none; --gk-wait: block; }}
+[data-gk-still] > .gk-run {{ display: var(--gk-run, block); animation: gk-run 0s 3s backwards; }}
+[data-gk-still] > .gk-wait {{ display: var(--gk-wait, none); }}
+@keyframes gk-run {{ from {{ visibility: hidden; }} }}
 .jp-OutputArea:has([data-gk-still]) .jupyter-widgets:not(:has(*), [class*="widget-"]),
 .jupyter-widgets-disconnected:has(> .gk[hidden]) {{ display: none; }}
 [data-voila] .gk-reload {{ display: block; }}

@@ -24,6 +24,7 @@ export class SidePanel {
     this.cells = notebook.querySelector(".jp-Notebook");
     this.places = new Set();
     this.chosen = null; // the place whose dashboard is in the panel if there is room
+    this.isScrollPending = false; // see `keepPlace`
     this.edge = h("div", { class: "gk-edge", role: "separator", tabindex: "0", "aria-orientation": "vertical", "aria-valuemin": "0", "aria-valuemax": "100",
       "aria-label": "Width of the panel", title: "Drag to change the width. A double click resets it",
       onpointerdown: (event) => this.drag(event), onkeydown: (event) => this.moveEdge(event), ondblclick: () => this.setWidth(null) });
@@ -43,7 +44,8 @@ export class SidePanel {
     this.places.add(place);
     const { chosen } = this;
     const first = !chosen || chosen.closed || (chosen.over && !place.over);
-    if (first || (place.over === chosen.over && place.shownAt >= chosen.shownAt)) this.chosen = place;
+    const takesPanel = first || (place.over === chosen.over && place.shownAt >= chosen.shownAt);
+    if (takesPanel && !place.closed) this.chosen = place;
     this.arrange();
   }
 
@@ -106,7 +108,16 @@ export class SidePanel {
     const cell = visible.find((one) => one.matches(".jp-mod-active")) ?? visible[0];
     const before = cell && topOf(cell);
     change();
-    if (cell) scroller.scrollTop += topOf(cell) - before;
+    if (!cell || this.isScrollPending) return;
+    const scrollBack = () => {
+      this.isScrollPending = false;
+      if (cell.offsetParent) scroller.scrollTop += topOf(cell) - before;
+    };
+    // With `windowingMode: "full"`, JupyterLab positions the cells itself, and scrolls during the next frame to make up
+    // for those above the window. Scrolling before that would count their change twice.
+    this.isScrollPending = cell.parentElement.style.position === "absolute";
+    if (this.isScrollPending) requestAnimationFrame(() => setTimeout(scrollBack));
+    else scrollBack();
   }
 
   // -- its width ---------------------------------------------------------------------------------------------------

@@ -2,9 +2,14 @@
 // that are no longer shown on any page; see `get_state` in live_widget.py. If such a widget is displayed after all,
 // this module requests the real bundle, and anywidget renders the widget again with it.
 
-import { showLostOutputs } from "./revive.js";
+import { revive, showLostOutputs } from "./revive.js";
 
 export default {
   initialize: (/** @type {{model: any}} */ { model }) => showLostOutputs(model),
-  render: (/** @type {{model: any}} */ { model }) => model.send({ do: "load" }),
+
+  /** @param {{model: any}} view */
+  async render({ model }) {
+    await revive(model);
+    model.send({ do: "load" });
+  },
 };

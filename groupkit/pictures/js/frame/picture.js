@@ -7,7 +7,7 @@ import { catchPageError, showPageError } from "../base/page_errors.js";
 import { HealthLine } from "../parts/health_line.js";
 import { Legend } from "./legend.js";
 
-// Animation frames keep the browser busy even if nothing is drawn, so a picture of a waiting clock uses a timer instead.
+// Animation frames keep the browser busy even if nothing is drawn, so a picture that does not change uses a timer instead.
 const IDLE_AFTER = 1000; // milliseconds without a change
 const IDLE_INTERVAL = 80;
 
@@ -77,6 +77,7 @@ export class Picture {
     keepReadersCell(root);
     root.addEventListener("keydown", (event) => routeKey(root, event, () => this.escape()));
     root.addEventListener("keydown", (event) => this.key(event));
+    for (const name of ["pointermove", "pointerdown", "keydown"]) root.addEventListener(name, () => this.wake(), { capture: true, passive: true });
     this.observer = new IntersectionObserver((entries) => this.updateVisibility(entries.at(-1).isIntersecting));
     this.observer.observe(root);
     this.pageChanged = () => this.updateVisibility(this.inView);
@@ -97,15 +98,21 @@ export class Picture {
     if (visible === this.visible) return;
     this.visible = visible;
     this.dirty = true;
+    this.wake();
+  }
+
+  // Returns to animation frames, so that the response to the reader's input does not wait for the timer.
+  wake() {
+    this.activeAt = performance.now();
     clearTimeout(this.idleTimer);
-    cancelAnimationFrame(this.request); // hidden and visible again within one frame: do not draw twice from then on
-    if (visible) this.request = requestAnimationFrame((time) => this.frame(time));
+    cancelAnimationFrame(this.request); // or each frame would be drawn twice from then on
+    if (this.visible) this.request = requestAnimationFrame((time) => this.frame(time));
   }
 
   frame(time) {
     if (!this.visible) return;
     const { store } = this;
-    if (!store.autopause?.waiting || store.rate || this.dirty || this.drawnVersion !== store.version) this.activeAt = time;
+    if (store.rate || store.shown.speed || this.dirty || this.drawnVersion !== store.version) this.activeAt = time;
     if (time - this.activeAt > IDLE_AFTER) this.idleTimer = setTimeout(() => this.frame(performance.now()), IDLE_INTERVAL);
     else this.request = requestAnimationFrame((next) => this.frame(next));
     if (this.root.isConnected) catchPageError(store, () => this.update(time)); // it may be off the page for a moment, before `visible` says so
