@@ -77,6 +77,17 @@ def test_repair_shows_a_recent_fault_from_its_start():
     in_wall_time(main)
 
 
+def test_run_that_never_settles_stays_whole_after_a_late_fault():
+    async def main(_):
+        cluster = Cluster(3, seed=7, pace=inf)
+        await cluster.clock.advance(40)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(5)
+        assert chart(Tab(plot=TimelinePlot(cluster)))["period"] == [0, 45]
+
+    in_wall_time(main)
+
+
 def test_run_stays_whole_while_only_time_passes_even_if_a_scheduled_fault_occurs():
     async def main(_):
         cluster = Cluster(5, machine=Counter, seed=7, pace=inf)

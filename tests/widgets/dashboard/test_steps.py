@@ -283,7 +283,7 @@ async def test_quick_clicks_equal_slow_ones_and_each_becomes_one_call_in_the_cop
         wire.ask(do="step")
     cell = (await click(wire, "script"))["text"]
     assert [message["step"] for message in wire.sent if message["k"] == "step"][1:] == expected
-    assert cell.count(".step(") == 20
+    assert cell.count(".step(") == 20 and ".resume(" not in cell
 
     scope = {"cluster": copied}
     exec("\n    ".join(["async def cell():", *cell.splitlines()]), scope)
