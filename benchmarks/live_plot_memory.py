@@ -1,7 +1,7 @@
 """``python -m benchmarks.live_plot_memory``: whether the memory stays level while a ``LivePlot`` is redrawn.
 
 The plot uses the backend of ``%matplotlib widget``, which creates several widgets for each figure. Install it with
-``pip install ipympl``, or pass ``--backend agg``. The benchmark takes about two minutes.
+``pip install ipympl``, or pass ``--backend agg``. The benchmark takes about three minutes.
 """
 
 from __future__ import annotations
