@@ -5,10 +5,10 @@ import re
 import nbformat
 import pytest
 
+from tests.browser.first_lesson import hurried
 from tests.browser.front_ends import FullWindowing, Seven
 from tests.browser.lab import KERNELSPEC, Lab
 from tests.browser.notebook import PANEL, WAIT_SECONDS
-from tests.browser.test_lesson_01 import hurried
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
