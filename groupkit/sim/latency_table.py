@@ -64,9 +64,11 @@ def has_shifted_numbers(frame: Any) -> bool:
     """Whether a square matrix numbers its rows and its columns differently, such as from 1 and from 0.
 
     Reading it by its labels would take the latencies from the wrong cells. The result of ``pivot`` can correctly have
-    such labels, if each link is listed in one direction. It differs from a matrix in having a latency on its diagonal,
-    or else in having one in each row and none between a site and itself.
+    such labels, if each link is listed in one direction. It differs from a matrix in having names for both axes. If it
+    has lost these, it still has a latency on its diagonal, or else one in each row and none between a site and itself.
     """
+    if frame.index.name is not None and frame.columns.name is not None:
+        return False
     if len(frame.index) != len(frame.columns) or len(frame.index) < 2:
         return False
     rows, columns = (list(map(whole_number, labels)) for labels in (frame.index, frame.columns))

@@ -217,6 +217,13 @@ def test_pivoted_links_are_read_by_their_labels_even_if_the_diagonal_is_empty():
     assert checked_latencies(frame, {1: ["a"], 2: ["b"]}, PEERS).between("a", "b") == (0.01, 0.01)
 
 
+def test_pivoted_links_are_read_by_their_labels_even_if_their_latencies_are_zero():
+    links = pd.DataFrame({"from": [0, 0, 1], "to": [1, 2, 2], "seconds": [0, 0.05, 0]})
+    frame = links.pivot(index="from", columns="to", values="seconds")
+    latencies = checked_latencies(frame, {0: ["a"], 1: ["b"], 2: ["c"]}, PEERS)
+    assert [latencies.between(*pair)[0] for pair in ("ab", "ac", "bc")] == [0, 0.05, 0]
+
+
 @pytest.mark.parametrize("index_col", [0, [0, 1]])
 def test_wide_table_from_a_file_is_refused_without_a_warning(index_col):
     names = [f"site {number}" for number in range(120)]
