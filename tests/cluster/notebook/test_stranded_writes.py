@@ -127,6 +127,7 @@ def test_bad_write_through_a_follower_ends_the_cell_and_does_not_change_the_run(
         "await asyncio.gather(b.execute('cake'), b.execute('tea'))",
         "write = b.execute('cake'); await cluster.clock.advance(20); await write",
         "cluster.kill('c'); await b.execute('cake')",
+        "cluster.client(commands=['tea'], rate=20, peer='b'); await b.execute('cake')",
         "cluster.at(30, 'drift', 'b', 2); await b.execute('cake')",
         "task = asyncio.create_task(asyncio.sleep(3)); await b.execute('cake')",
         "write = b.execute('cake'); await cluster.clock.sleep(0.1); cluster.kill('c'); await write",
@@ -258,11 +259,18 @@ def test_write_that_no_cell_awaits_stays_pending(notebook):
     assert notebook.peek("index.result") == 998
 
 
+def test_only_the_write_that_the_cell_awaits_fails(notebook):
+    notebook.run("async def write(): await b.execute('tea')")
+    with pytest.raises(ApplyFailed):
+        notebook.run(FAST + "task = asyncio.create_task(write()); await b.execute('cake')")
+    assert not notebook.peek("task.done()")
+
+
 def test_write_that_is_in_no_stopped_peers_log_keeps_waiting(notebook):
     notebook.run(FAST + "await cluster.clock.advance(1); cluster.isolate('c'); await b.execute('tea')")
     notebook.run("await cluster.clock.advance(1); failures_left = 1; cluster.heal(); await cluster.clock.advance(5)")
     assert notebook.peek("[peer.alive for peer in cluster]") == [True, True, False]
-    assert_hangs(notebook, "cluster.kill('b'); await cluster['a'].group.execute('tea')")
+    assert_hangs(notebook, "write = cluster['a'].group.execute('tea'); cluster.kill('b'); await write")
 
 
 def test_checks_neither_end_a_step_early_nor_keep_an_idle_simulation_busy(notebook):
