@@ -109,7 +109,7 @@ class Renewer:
         if dropped and kind is not type(record) and not self._used.mentions(kind):
             raise _NotConvertible(f"that class lacks {_listed(dropped)}, which the machine may still read")
         if missing := [name for name in _required_fields(kind) if name not in values]:
-            raise _NotConvertible(f"that class has no default for {_listed(missing)}")
+            raise _NotConvertible(f"that class has no default for {_listed(missing)}. To convert it, add a default")
         try:
             renewed = _copy_as(kind, record, values) if has_same_fields else _constructed(kind, values)
             checked(renewed)
