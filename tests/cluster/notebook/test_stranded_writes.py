@@ -260,9 +260,10 @@ def test_write_that_no_cell_awaits_stays_pending(notebook):
 
 
 def test_only_the_write_that_the_cell_awaits_fails(notebook):
-    notebook.run("async def write(): await b.execute('tea')")
+    notebook.run("from groupkit import ConsensusConfig\nasync def write(): await b.execute('tea')")
+    start = START.format("pace=20, config=ConsensusConfig(pipelining=True)")  # Both writes reach the leader in time.
     with pytest.raises(ApplyFailed):
-        notebook.run(FAST + "task = asyncio.create_task(write()); await b.execute('cake')")
+        notebook.run(start + "task = asyncio.create_task(write()); await b.execute('cake')")
     assert not notebook.peek("task.done()")
 
 
