@@ -105,6 +105,20 @@ def dashboard(lab: Lab, path: Path) -> None:
     screenshot_without_errors(picture, path=path)
 
 
+def quickstart(lab: Lab, path: Path) -> None:
+    """The cells of quickstart.md, up to its first failover."""
+    cells = cells_of("quickstart.md")
+    last = next(index for index, cell in enumerate(cells) if "leader_changed()" in cell)
+    lab.page.set_viewport_size({"width": 1500, "height": 760})
+    notebook = lab.open(lab.write("quickstart.ipynb", cells[: last + 1]))
+    notebook.run_all()
+    notebook.wait_text(".gk-health", "d is down")
+    picture = notebook.locator(".gk[data-state=waiting]")
+    picture.wait_for()
+    lab.page.wait_for_timeout(3000)  # the last frame arrives
+    screenshot_without_errors(picture, path=path)
+
+
 def machine(lab: Lab, path: Path) -> None:
     """The bank of machines.md, with a different transfer on each side of a partition."""
     partition = """
@@ -151,6 +165,8 @@ def main(folder: Path) -> None:
         live_plots(lab, folder / "live-plots.png")
         lab.shut()
         dashboard(lab, folder / "dashboard.png")
+        lab.shut()
+        quickstart(lab, folder / "quickstart.png")
         lab.shut()
         machine(lab, folder / "machine.png")
         lab.shut()
