@@ -143,6 +143,24 @@ async def test_machine_that_names_no_class_gets_the_new_class_unless_a_field_wou
     assert ("lacks the field `cents`, which the machine may still read" in caplog.text) == is_kept
 
 
+@virtual
+async def test_unchanged_machine_that_names_no_class_keeps_the_recorded_class(notebook, caplog):
+    notebook.run(pay("cents: int") + BANK)
+    command = notebook.Pay(2)
+    timeline = await recorded(notebook, command)
+    notebook.run(pay("cents: int", "note: str = ''"))
+    assert await seen_again("replay", timeline, notebook) == [command] and not caplog.messages
+
+
+@virtual
+async def test_command_with_a_list_gets_the_new_default_and_keeps_its_earlier_attribute(notebook):
+    notebook.run(pay("payers: list", "cents: int") + BANK)
+    timeline = await recorded(notebook, notebook.Pay(["ann"], 250))
+    notebook.run(pay("payers: list", "amounts: tuple = field(default_factory=tuple)") + BANK)
+    (seen,) = await seen_again("fork at 0", timeline, notebook)
+    assert (seen.payers, seen.cents, seen.amounts) == (["ann"], 250, ())
+
+
 @pytest.mark.parametrize(
     ("new", "reason"),
     [
