@@ -276,7 +276,9 @@ def test_notebook_shows_a_machine_error_exactly_once(tmp_path):
             front.run(NOTEBOOK)
             request = front.finish(front.start(cell))
             later = front.run("await cluster.clock.sleep(5)")
-            assert (front.text(request) + later).count("has stopped: its Fragile raised") == 1, cell
+            shown = front.text(request) + later
+            in_errors, in_notes = shown.count("stopped: its Fragile raised"), shown.count("because Fragile raised")
+            assert in_errors + in_notes == 1, cell
 
 
 @pytest.mark.parametrize("way", ["the last of many", "returned by a task", "as the cause"])

@@ -40,6 +40,7 @@ anywidget.AnyWidget = AnyWidget
 traitlets.__getattr__ = lambda name: Trait  # whatever kind of trait a widget declares
 ipywidgets = ModuleType("ipywidgets")
 ipywidgets.Widget = ipywidgets.HTML = ipywidgets.Button = ipywidgets.HBox = ipywidgets.VBox = AnyWidget
+ipywidgets.DOMWidget = AnyWidget
 ipywidgets.Layout = dict  # only for annotations
 sys.modules.update(anywidget=anywidget, ipywidgets=ipywidgets, traitlets=traitlets)
 
