@@ -4,8 +4,16 @@ The benchmark starts three etcd members on 127.0.0.1, measures them for about te
 the members who their leader is every 10 ms. Three simulated peers run with the same heartbeat interval and election
 timeout. You need ``etcd`` on your ``PATH``, from Debian's ``etcd-server`` package or conda-forge's ``etcd``.
 
-To repeat the trials with ``etcdctl`` that README.md lists, start three members with the options that the class
-``Members`` uses, and wait for a leader.
+Pass ``--json docs/plots/etcd.json`` to update the data of the figure in ``docs/real-systems.md``. etcd is measured in
+wall time, so the computer should be otherwise idle.
+
+Some of the known differences on that page come from trials with ``etcdctl``. To repeat them, start three members with
+the options that the class ``Members`` uses, and wait for a leader. Then try the following:
+
+- Stop the leader with ``kill -9``, and immediately time ``etcdctl --command-timeout=20s put x 1`` at a follower.
+- Time ``etcdctl move-leader ID`` at the leader. The no-op entry increases ``raftIndex`` in the status by one.
+- After eight seconds, run ``etcdctl member add d --peer-urls=URL``, with a URL at which no member is running.
+- Kill a follower, delete its ``--data-dir``, and start it with the same options.
 """
 
 from __future__ import annotations

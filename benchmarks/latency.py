@@ -1,6 +1,10 @@
 """``python -m benchmarks.latency``: the latency of writes compared with theory, and the cost of pipelining.
 
-For the latency, a client writes for 20 s at ``rate=100``, over links with a one-way latency of 50 ms. For the cost,
+For the latency, a client writes for 20 s at ``rate=100``, over links with a one-way latency of 50 ms, with seed 1. In
+theory, a write takes one round trip if it is sent to the leader, and two if it is sent to a follower. The table shows
+virtual milliseconds, as median / 99th percentile. ``docs/real-systems.md`` quotes some of these figures.
+
+With pipelining, each write has its own messages, so the simulation takes more processor time. To measure this cost,
 three peers serve a client with ``rate=1000``, and the result is the processor time of the best of three runs.
 """
 

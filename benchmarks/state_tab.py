@@ -4,7 +4,7 @@ Five peers hold 10,000 keys, one of them is isolated, and a client writes 50 tim
 build 20 updates a second: one that does not compare states at all, one with a closed tab, and one with an open tab.
 
 The result is the extra processor time of the last two writers. The output also shows how often the table was refreshed,
-which depends on the kind of value.
+which depends on the kind of value. The results come from a single run, so they are rough.
 """
 
 from __future__ import annotations

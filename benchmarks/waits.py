@@ -3,6 +3,7 @@
 A real kernel runs the README's first plot. It then runs the cell ``1`` on a paused cluster, with and without a
 dashboard and a live plot, and stays idle for some seconds while the dashboard is in view. Finally, it plays an hour
 with a client and three faults a minute, and repeats the cell ``1``, rewinds the dashboard and replays the run.
+The results come from a single run, so they are rough.
 
 To compare two versions, run this file with the Python of each one. Start both at the same time, so that they meet the
 same load on the computer.
