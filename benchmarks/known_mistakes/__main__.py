@@ -1,6 +1,6 @@
 """``python -m benchmarks.known_mistakes``: which bugs each kind of storm finds, and what each kind costs.
 
-It prints the tables of ``benchmarks/README.md``, which takes many minutes. ``--help`` lists the options.
+It prints the results for ``benchmarks/README.md``, which takes many minutes. ``--help`` lists the options.
 """
 
 from __future__ import annotations
