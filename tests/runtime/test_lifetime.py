@@ -271,23 +271,24 @@ def test_memory_stays_flat_over_hundreds_of_successive_clusters() -> None:
 
     async def main() -> tuple[int, int]:
         objects, traced = [], []
-        for seed in range(400):
+        for seed in range(479):
             await one(seed)
             if seed == 300:
-                tracemalloc.start(1)  # start late, because tracing all 400 clusters would be slow
-            if seed in (99, 320, 399):
+                tracemalloc.start(1)  # start late, because tracing all clusters would be slow
+            if seed in (99, 320, 399, 478):
                 await asyncio.sleep(0)
                 gc.collect()
                 objects.append(len(gc.get_objects()))
                 traced.append(tracemalloc.get_traced_memory()[0])
-        return objects[-1] - objects[0], traced[-1] - traced[-2]
+        # If Python resizes a table from before the tracing, only the new block counts. A leak shows in both intervals.
+        return objects[-1] - objects[0], min(traced[-1] - traced[-2], traced[-2] - traced[-3])
 
     try:
         more_objects, more_bytes = groupkit.run(main)
     finally:
         tracemalloc.stop()
     assert more_objects < 300, "not one object for each of three hundred clusters"
-    assert more_bytes < 79 * 1000, "not one thousand bytes for each of the last seventy-nine"
+    assert more_bytes < 79 * 1000, "not one thousand bytes for each of seventy-nine clusters"
 
 
 SCRIPT = """
