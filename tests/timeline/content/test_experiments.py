@@ -113,6 +113,7 @@ WINDOWS = {
     "kill a b c; 12; recover; 6": "Peers a, b and c restarted: * / The outage began when a, b and c were killed.",
     "freeze d; write_at a; 12; thaw d; 3": "Peer d thawed: d discarded an outdated copy of “+1”*",
     "isolate d; write; 12; heal; 3": "Peer d reconnected: * / Peer d discarded the uncommitted write “+1”. *",
+    "freeze a; 12; thaw a; 1; kill a; 3": "Peer a thawed*a killed: no outage",
     "freeze a b; 12; kill a; thaw b; 3": "Peer b thawed and peer a killed: no outage",
     "12; client; 3": "Client started: # writes committed",
     "kill a; 12; administer remove_voter a; 3": "a removed from the voters: no outage",
