@@ -126,7 +126,10 @@ class IncidentResults(Results):
         return texts or [f"{named_peers(peers)} {had}crashed"]
 
     def _named_stops(self) -> frozenset[str]:
-        """Returns the stopped peers to name. One that stopped before the last action would read as its result."""
+        """Returns the stopped peers to name.
+
+        If some peers stopped after the last action, earlier ones are omitted, so that they do not read as its result.
+        """
         return self._stopped_since_last_action() or self._experiment.stopped
 
     def _stopped_since_last_action(self) -> frozenset[str]:
