@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import pandas as pd
 import pytest
 
 from groupkit import fork
@@ -87,18 +88,23 @@ async def test_lesson_04_client_outages_have_the_stated_peers_and_durations():
 async def test_lesson_04_table_of_writes_updates_to_the_time_range_selected_in_the_plot():
     reader, _ = await bad_day()
     reader.reads("from about 17 to 25 seconds", "if their outcome is *offline*", "only at `b`, `c` and `d`")
-    shown = []
-    reader.names["display"] = lambda *outputs: shown.append(outputs[0])
+    reader.names["display"] = lambda *widgets: None
     await reader.run("def count_writes")
-    assert shown[-1].loc["committed"].all()
 
+    def shown():
+        writes = reader["live_plot"].timeline.commands()
+        counts = pd.crosstab(writes["outcome"], writes["origin"])
+        assert reader["table"].value == counts.to_html()
+        return counts
+
+    assert shown().loc["committed"].all()
     for window in (17, 25), (16.2, 25.7), (19, 24):
         reader["live_plot"].window = window
-        committed = shown[-1].loc["committed"]
+        committed = shown().loc["committed"]
         assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
-        assert shown[-1].loc["offline", ["a", "e"]].all()
+        assert shown().loc["offline", ["a", "e"]].all()
     reader["live_plot"].window = (0.1, 0.2)  # no write yet
-    assert shown[-1].empty
+    assert shown().empty
 
 
 @virtual
