@@ -48,6 +48,7 @@ class Ledger:
         self.harms = []  # (kind, start, end) of each problem that ``two_harms`` has caused
         self.is_brief = False  # To save time, poll the links only after an action, and collect no ``live`` headlines.
         self.logs = {}
+        self.command_ids = {}  # by (index, term); the copies of a command share an id
         self.discards = []  # (time, peer, entry) for each entry that a running peer removed from its log
         self.done = []  # (time, what, peer) of each action that a ``Look`` does not show
         self.left, self.stopped_clients = set(), set()  # the names of peers and of clients
@@ -96,6 +97,9 @@ class Ledger:
         last = length, length and term_at(length)
         if last not in self.logs:  # By the Log Matching property, the last entry identifies a log.
             self.logs[last] = {(index, term_at(index)) for index in range(1, length + 1)}
+            for index in () if self.is_node else range(log.snapshot_index + 1, length + 1):
+                term, _, command_id = log.entry_at(index)
+                self.command_ids[index, term] = command_id
         return self.logs[last]
 
     def add_peer(self):
@@ -280,7 +284,7 @@ def ledger_of(kind, seed):
         async with fork(original.timeline, seed=seed + 1000) as cluster:
             ledger = Ledger(cluster)
             ledger.looks, ledger.stood, ledger.clients = original.looks, original.stood, original.clients
-            ledger.discards = original.discards
+            ledger.discards, ledger.command_ids = original.discards, original.command_ids
             ledger.latency, ledger.indexes, ledger.recoveries = original.latency, original.indexes, original.recoveries
             ledger.recover()
             await ledger.wait(2)

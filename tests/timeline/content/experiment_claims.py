@@ -233,6 +233,7 @@ class ExperimentReader(Reader):
                 rf"{NAMES} discarded (?:the uncommitted write )?“(?:\+1|command \d+)”",
                 lambda who: self.discarded(who, 1),
             ),
+            (rf"{NAMES} discarded (?:an outdated|a) copy of “(?:\+1|command \d+)”", self.discarded_copy),
             (rf"{NAMES} caught up(?: on (up to )?(\d+) entr(?:y|ies))?", self.caught_up),
             (rf"{NAMES} fell behind(?: by (up to )?(\d+) entr(?:y|ies))?", self.fell_behind),
             (rf"mean wait rose(?: from {TIME})? to {TIME}|slower requests", self.slowed_down),
@@ -295,6 +296,18 @@ class ExperimentReader(Reader):
     def discarded(self, names, count):
         gone = [(peer, entry) for time, peer, entry in self.ledger.discards if self.start <= time <= self.end]
         return names_in(names) == {peer for peer, _ in gone} and int(count) == len({entry for _, entry in gone})
+
+    def discarded_copy(self, names):
+        """Whether one entry was discarded, and a committed entry contains the same command."""
+        ids, last = self.ledger.command_ids, self.ledger.looks[-1]
+        gone = {ids[entry] for time, _, entry in self.ledger.discards if self.start <= time <= self.end}
+        committed = {
+            ids.get((index, term))
+            for name, log in last.logs.items()
+            for index, term in log
+            if index <= last.indexes[name]
+        }
+        return self.discarded(names, 1) and gone <= committed - {None}
 
     def lags(self, look, names, up_to, count):
         if not names_in(names) <= look.indexes.keys():  # A peer cannot lag before it has joined.

@@ -287,9 +287,8 @@ class Reader:
                 )
 
     def mean_wait(self, start, end):
-        """Returns the mean duration of the responses up to ``end``, from the first request of the interval on."""
-        first = min(call.ret for call in self.ledger.answers if call.call >= start)
-        waits = [call.ret - call.call for call in self.ledger.answers if first <= call.ret <= end]
+        """Returns the mean duration of the requests that began and were answered in the interval."""
+        waits = [call.ret - call.call for call in self.ledger.answers if start <= call.call and call.ret <= end]
         assert len(waits) >= 3
         return fmean(waits)
 
