@@ -410,3 +410,12 @@ def test_conversion_suggested_for_a_pydantic_or_attrs_command_works(value):
         checked([value])
     there, back = re.search(r"send (.*) in its place, and make .*? with (\S*\))", str(refused.value)).groups()
     assert eval(back, globals(), {"data": opened(checked(eval(there, {"attrs": attrs, "value": value})))}) == value
+
+
+@virtual
+async def test_isolate_accepts_a_list_of_one_peer_and_suggests_partition_for_several():
+    cluster = Cluster(3)
+    with pytest.raises(TypeError, match=r"isolate takes one peer, not \['a', 'b'\].* partition\(\['a', 'b'\]\)"):
+        cluster.isolate(["a", "b"])
+    cluster.isolate(["c"])
+    assert cluster.timeline.faults()[["verb", "peer"]].to_numpy().tolist() == [["isolate", "c"]]

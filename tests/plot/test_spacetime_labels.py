@@ -8,8 +8,9 @@ from itertools import combinations
 import pytest
 from matplotlib.colors import same_color
 
-from groupkit import run, schedules
+from groupkit import Cluster, Counter, plot, run, schedules
 from groupkit.internal.colours import LIGHT
+from tests.helpers import virtual
 
 # The schedules that end in a violation, with labels that a reader needs to understand it.
 NEEDED = {
@@ -70,3 +71,21 @@ def test_request_is_labelled_above_its_mark_and_the_response_below_both_to_the_l
 def test_only_the_label_of_a_failed_request_is_slate():
     colours = {label.get_text(): label.get_color() for label in diagram_of("stale_ignored").texts}
     assert (colours["+10"], colours["committed"], colours["lost"]) == (LIGHT.ink, LIGHT.ink, LIGHT.slate)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    ("peers", "writes", "is_labelled"), [(12, 1, True), (13, 1, False), (3, 20, True), (3, 21, False)]
+)
+@virtual
+async def test_requests_are_labelled_for_at_most_12_peers_and_20_answered_writes(peers, writes, is_labelled):
+    cluster = Cluster(peers, machine=Counter)
+    leader = cluster[await cluster.when().leader_elected()]
+    start = cluster.clock.now
+    for _ in range(writes):
+        await cluster.clock.advance(0.05)
+        await leader.group.execute(Counter.Increment(7))
+    await cluster.clock.advance(0.05)
+
+    ax = plot.spacetime(cluster.timeline, start=start, end=cluster.clock.now)
+    assert any(label.get_text() == "+7" for label in ax.texts) == is_labelled
