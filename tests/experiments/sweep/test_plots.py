@@ -290,3 +290,10 @@ def test_a_heatmap_writes_thousands_without_an_exponent():
     frame = pd.DataFrame({"seconds": [2.114, 0.9997, 0.01234], "x": [1, 2, 3], "y": 1})
     ax = plot.heatmap(frame, "seconds", "x", "y", scale=1000)
     assert [text.get_text() for text in ax.texts] == ["2114", "1000", "12.3"]
+
+
+@pytest.mark.parametrize(("scale", "factor"), [(1, ""), (1000, " × 1000"), (0.5, " × 0.5")])
+def test_the_title_of_a_heatmap_states_its_scale(scale, factor):
+    frame = pd.DataFrame({"seconds": [2.0, 1.0], "x": [1, 2], "y": 1})
+    ax = plot.heatmap(frame, "seconds", "x", "y", scale=scale)
+    assert ax.get_title(loc="left") == f"median of seconds{factor}: 2 runs"
