@@ -92,7 +92,7 @@ class ChangingNote:
 
 def note_html(text: str, preformatted: str = "") -> str:
     """Returns the HTML of a note, for a ``_repr_html_`` that includes one. ``text`` is plain text, as for ``hint``."""
-    body = re.sub(r"`([^`]+)`", rf'<code style="{CODE_STYLE}">\1</code>', escape(text)).replace("\n", "<br>")
+    body = re.sub(r"`([^`\n]+)`", rf'<code style="{CODE_STYLE}">\1</code>', escape(text)).replace("\n", "<br>")
     if preformatted:
         body = f'<pre style="{CODE_STYLE};margin:4px 0;white-space:pre-wrap">{escape(preformatted)}</pre>{body}'
     return _grey_box(body)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import enum
+import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import is_dataclass
 from types import FunctionType, ModuleType, UnionType
 from typing import Any, Final, Union, get_args, get_origin
@@ -14,6 +15,7 @@ from groupkit.plain.text import is_named_tuple
 from groupkit.plain.user_code import UserCode, module_of, under_test
 
 ANNOTATIONS: Final = "__annotat"  # the start of ``__annotations__``, and of the names that Python 3.14 adds for them
+CELL_OUTPUT: Final = re.compile(r"_+|_\d+")  # the variables in which IPython keeps the outputs of cells
 
 
 class UsedClasses:
@@ -26,7 +28,7 @@ class UsedClasses:
         roots = list(under_test([code]))
         self.is_new_code = next(under_test([recorded_code]), None) not in roots
         self._homes = [sys.modules.get(name) for name in ("__main__", *map(module_of, roots))]
-        self._references = list(_class_references(roots))
+        self._references = list(_class_references(roots, given=code.values() if isinstance(code, Mapping) else [code]))
         self._indirect = [definition for definition, _ in definitions(roots).values()]
 
     def uses_recorded(self, recorded: type, current: type) -> bool:
@@ -36,8 +38,11 @@ class UsedClasses:
             return bool(names) or not self.is_new_code
         # The code refers to both classes. This is deliberate only if the recorded one has a name, as in ``OldPay``.
         # Otherwise, the reference is left over from an earlier cell, for example in a base class.
-        has_variable = any(value is recorded for home in self._homes if home for value in vars(home).values())
-        return bool(names) and (has_variable or (self.is_new_code and any(names)))
+        return bool(names) and (self._has_variable(recorded) or (self.is_new_code and any(names)))
+
+    def _has_variable(self, kind: type) -> bool:
+        variables = [variable for home in self._homes if home for variable in vars(home).items()]
+        return any(value is kind and not CELL_OUTPUT.fullmatch(name) for name, value in variables)
 
     def mentions(self, kind: type) -> bool:
         """Whether the code refers to this class in any way, including through another class of commands."""
@@ -49,13 +54,15 @@ def is_record(kind: type) -> bool:
     return is_dataclass(kind) or is_named_tuple(kind)
 
 
-def _class_references(roots: list[Any]) -> Iterator[tuple[str, type]]:
+def _class_references(roots: list[Any], given: Collection[Any]) -> Iterator[tuple[str, type]]:
     """Yields each reference to a class, as the name of its variable or attribute ("" if it has none) and the class.
 
-    It skips annotations and the insides of the commands' classes, because an earlier cell leaves references there.
+    It skips annotations, the insides of the commands' classes, and overridden attributes, because an earlier cell
+    leaves references there. The classes in ``given`` run on peers themselves, so all of their attributes count.
     """
     waiting: list[tuple[str, Any, Scope]] = [("", root, {}) for root in roots]
     user_code, seen = UserCode(roots), set()
+    overridden: set[tuple[int, str]] = set()  # the id of a base class, and the name of its attribute
     for name, value, scope in waiting:  # The list grows during the iteration.
         if name.startswith(ANNOTATIONS):
             continue
@@ -66,8 +73,18 @@ def _class_references(roots: list[Any]) -> Iterator[tuple[str, type]]:
         is_library = isinstance(value, type | FunctionType | ModuleType) and module_of(value) not in user_code
         if id(value) not in seen and not is_library:
             seen.add(id(value))
-            waiting += used_by(value, scope)
+            if isinstance(value, type):
+                overridden.update(_overridden_data(value, given))
+            waiting += [use for use in used_by(value, scope) if (id(value), use[0]) not in overridden]
             waiting += [("", member, scope) for member in _members(value) if isinstance(member, type)]
+
+
+def _overridden_data(kind: type, given: Collection[Any]) -> Iterator[tuple[int, str]]:
+    """Yields the attributes of base classes that ``kind`` hides. Methods stay in use through ``super()``."""
+    for base in kind.__mro__[1:]:
+        for name in vars(base).keys() & vars(kind).keys():
+            if base not in given and not hasattr(vars(base)[name], "__get__"):
+                yield id(base), name
 
 
 def _members(value: Any) -> Any:

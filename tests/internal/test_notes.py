@@ -36,3 +36,8 @@ def test_advice_to_the_user_is_displayed_in_jupyter_instead_of_logged_unless_the
         assert output["data"] == {"text/plain": "advice", "text/html": note_html("advice")}
 
         assert page.run("logging.getLogger('groupkit').setLevel('ERROR'); hint('advice')") == ""
+
+
+def test_stray_backtick_stays_text_and_does_not_affect_the_code_on_later_lines():
+    html = note_html("it applied 'ann`s tea'\n`first()`\n`second()`")
+    assert "ann`s tea" in html and ">first()</code><br>" in html and ">second()</code>" in html

@@ -1,7 +1,7 @@
-// Says how to continue while a peer is down because its state machine raised an exception. The health line above this
-// notice names the peers and the exception. groupkit/cluster/notebook/way_back.py provides the code that goes back.
+// Says how to continue while a peer is down because its state machine raised an exception, or after a cell has defined
+// the cluster's classes again. The kernel provides the text and the code; see groupkit/cluster/notebook/way_back.py.
 
-import { h } from "../../groupkit/pictures/js/base/drawing.js";
+import { h, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { makeButton } from "./controls.js";
 
 /** @import {Store} from "../../groupkit/pictures/js/run/store.js" */
@@ -14,20 +14,18 @@ export class BugNotice {
   constructor(store, showCode) {
     this.store = store;
     const copy = () => store.query({ do: "way_back" }, (/** @type {{text: string}} */ { text }) => showCode(text));
-    const button = makeButton(
-      "way-back-code",
-      "copy the code to go back",
-      copy,
-      "A replay until just before the command",
-    );
-    button.className = "gk-link";
-    const choices = "If the machine is wrong, fix it and make a new cluster. If only the command was wrong, ";
-    this.element = h("p", { class: "gk-bug", role: "status", hidden: true }, choices, button, ".");
+    this.text = h("span");
+    this.link = makeButton("way-back-code", "", copy, "A cell that replaces the cluster with a replay of its run");
+    this.link.className = "gk-link";
+    this.element = h("p", { class: "gk-bug", role: "status", hidden: true }, this.text, " ", this.link, ".");
   }
 
   draw() {
     const { store } = this;
-    const showsPresent = store.viewTime === null && !store.meta.explanation;
-    this.element.hidden = !showsPresent || Boolean(store.ended) || !store.cluster().health.has_bug;
+    const { advice } = store;
+    const showsBug = !store.meta.explanation && store.cluster().health.has_bug;
+    this.element.hidden = !advice || store.viewTime !== null || (advice.is_about_bug && !showsBug);
+    setText(this.text, advice?.text ?? "");
+    setText(this.link, advice?.link ?? "");
   }
 }

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from groupkit.plain.user_code import OWN_PACKAGES, is_library, module_of
-from groupkit.runtime.asyncio_internals import all_waiting_for, can_inspect, combines_futures, frames_of, task_of
+from groupkit.runtime.asyncio_internals import all_waiting_for, can_inspect, combines_futures, frames_of
 from groupkit.runtime.event_loop.planned_callbacks import planned_work
 from groupkit.runtime.handles import Handle
 
@@ -33,10 +33,11 @@ def user_code_may_run(loop: asyncio.AbstractEventLoop, stuck: Iterable[asyncio.F
 def _is_users_callback(callback: Callable[..., object]) -> bool:
     function = getattr(callback, "func", callback)  # Unwraps a ``partial``.
     is_asyncio_timeout = combines_futures(function)
-    is_method_of_task = task_of(function) is not None  # As in ``loop.call_later(5, task.cancel)``.
-    is_api_call = isinstance(getattr(function, "__self__", None), Handle)  # Such as ``cluster.recover``.
+    owner = getattr(function, "__self__", None)
+    is_method_of_future = asyncio.isfuture(owner)  # As in ``loop.call_later(5, write.cancel)``.
+    is_api_call = isinstance(owner, Handle)  # Such as ``cluster.recover``.
     is_users_function = hasattr(function, "__name__") and _is_users_module(module_of(function))
-    return is_asyncio_timeout or is_method_of_task or is_api_call or is_users_function
+    return is_asyncio_timeout or is_method_of_future or is_api_call or is_users_function
 
 
 def _is_users_module(module: str) -> bool:

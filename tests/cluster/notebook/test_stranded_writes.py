@@ -227,11 +227,31 @@ def test_wait_with_a_timeout_ends_with_that_timeout(notebook, wait):
     assert sum(note.count("KeyError") for note in shown(notebook)) == 1
 
 
-def test_timer_that_cancels_the_write_counts_as_a_timeout(notebook):
+@pytest.mark.parametrize("future", ["asyncio.create_task(write())", "b.execute('cake')", "asyncio.shield(write())"])
+def test_timer_that_cancels_the_write_counts_as_a_timeout(notebook, future):
     notebook.run("async def write(): await b.execute('cake')")
-    start_timer = "task = asyncio.create_task(write()); asyncio.get_running_loop().call_later(2, task.cancel)"
-    notebook.run(f"{FAST} {start_timer}; await asyncio.wait([task])")
-    assert notebook.peek("task.cancelled()")
+    start_timer = f"future = {future}; asyncio.get_running_loop().call_later(2, future.cancel)"
+    notebook.run(f"{FAST} {start_timer}; await asyncio.wait([future])")
+    assert notebook.peek("future.cancelled()")
+
+
+@pytest.mark.parametrize(
+    ("wait", "has_raised"),
+    [
+        ("await b.execute('cake')", True),
+        ("cluster.kill('c'); await b.execute('cake')", True),
+        ("b.execute('cake'); await cluster.clock.advance(20); await cluster.when().leader_elected()", True),
+        ("cluster.kill('a'); cluster.kill('c'); await cluster.when().leader_elected()", False),
+    ],
+)
+def test_waiting_cell_is_sent_to_the_dashboard_only_if_a_restart_can_help(notebook, wait, has_raised):
+    notebook.run(RESTARTS + "event = asyncio.Event(); task = asyncio.create_task(after_event(event))")
+    with patch("tests.simulated_notebook.MAX_CELL_SECONDS", 10), pytest.raises(TimeoutError, match="hangs"):
+        notebook.run(FAST + wait)
+    *_, waiting, stopped = notebook.notes[-1].texts
+    assert ("Use a dashboard" in waiting) != has_raised
+    for text in (waiting, stopped):
+        assert ("the state machine of a raised an exception" in text) == has_raised
 
 
 def test_cell_keeps_waiting_if_the_event_loop_cannot_be_inspected(notebook):

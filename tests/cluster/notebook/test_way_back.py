@@ -134,11 +134,11 @@ async def test_later_failures_repeat_the_way_back_but_unrelated_errors_do_not(no
     other.kill("a")
     first = await write(shop, shop.leader(), -4)
     stopped = " and ".join(peer.id for peer in shop if not peer.alive)
-    assert way_back(first).splitlines()[:4] == [
+    assert way_back(first).splitlines()[:3] == [
         f"Peers {stopped} have stopped, because Stock raised this exception when it applied -4.",
         "Each peer applies the same command, so it can stop any of them, whichever peer you wrote to.",
-        "If Stock is wrong, fix it and make a new cluster.",
-        "If only the command was wrong, run this code to go back, and then create your groups and widgets again:",
+        "If Stock is wrong, fix it and make a new cluster. "
+        "If only the command was wrong, run this code to go back to just before the command:",
     ]
 
     (survivor,) = (name for name, peer in shop.view()["peers"].items() if peer["role"] != "down")
@@ -224,7 +224,7 @@ async def test_form_shows_the_exception_and_the_dashboard_offers_the_code_of_the
     assert re.fullmatch(r"ValueError: out of stock \(peer [abc] stopped when it applied -5\)", outcome["text"])
 
     code = code_in(way_back(notebook.bugs[0]))
-    assert (await click(wire, "way_back"))["text"].partition("again.\n")[2] == code != ""
+    assert (await click(wire, "way_back"))["text"].partition("cell.\n")[2] == code != ""
     notebook.variables.clear()
     assert (await click(wire, "way_back"))["text"].startswith("# No replay can go back")
 

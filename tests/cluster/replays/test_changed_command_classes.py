@@ -79,6 +79,11 @@ async def seen_again(how, timeline, notebook):
         return again["a"].node.machine.seen
 
 
+def lines_about_conversion(caplog):
+    """``Bank`` keeps its commands, so a conversion can also change its state. ``test_outcomes.py`` tests that line."""
+    return [line for line in caplog.messages if not line.startswith("The machine's state differs")]
+
+
 def fields_in(log):
     return set(re.findall(r"`(\w+)`", log)) - {"Pay"}
 
@@ -107,7 +112,7 @@ async def test_command_keeps_a_class_that_is_used_and_is_otherwise_converted_if_
         caplog.clear()
         (seen,) = await seen_again(how, timeline, notebook)
         assert (type(seen), seen) == (type(expected), expected), (old, lines)
-        assert fields_in(caplog.text) == named and len(caplog.messages) == bool(named)
+        assert fields_in(caplog.text) == named and len(lines_about_conversion(caplog)) == bool(named)
         assert "secret" not in caplog.text
 
 
@@ -126,6 +131,29 @@ async def test_recorded_class_without_a_variable_is_kept_only_if_an_attribute_na
     notebook.run(pay("cents: int") + BANK + earlier)
     timeline = await recorded(notebook, notebook.Pay(2))
     notebook.run(pay("cents: int") + BANK + members)
+    (seen,) = await seen_again("replay", timeline, notebook)
+    assert isinstance(seen, notebook.Pay) != is_kept
+
+
+@pytest.mark.parametrize(
+    ("variable", "base", "subclass", "is_kept"),
+    [
+        ("_", "commands = (Pay,)", "commands = (Pay,)", False),
+        ("kind", "commands = (Pay,)", "commands = (Pay,)", False),
+        ("kind", "handlers = {Pay: 1}", "handlers = {Pay: 1}", False),
+        ("_12", "earlier = (Pay,)", "commands = (Pay,)", False),
+        ("_Old", "earlier = (Pay,)", "known = (Pay,)", True),
+        ("Old", "commands = (Pay,)", "commands = (*Bank.commands, Pay)", True),
+        ("Old", "def known(self): return Old", "def known(self): return super().known(), Pay", True),
+    ],
+)
+@virtual
+async def test_overridden_attribute_or_output_of_a_cell_is_no_use_of_the_recorded_class(
+    notebook, variable, base, subclass, is_kept
+):
+    notebook.run(f"{pay('cents: int')}{BANK}    {base}\n{variable} = Pay")
+    timeline = await recorded(notebook, notebook.Pay(2))
+    notebook.run(f"{pay('cents: int')}class Bank(Bank):\n    {subclass}")
     (seen,) = await seen_again("replay", timeline, notebook)
     assert isinstance(seen, notebook.Pay) != is_kept
 
@@ -236,11 +264,13 @@ async def test_members_of_a_reordered_enum_keep_their_names(notebook, caplog, ba
     notebook.run(cell(reversed(NAMES)))
     for how in ("fork at 0", "replay"):
         assert await seen_again(how, timeline, notebook) == commands()
-    assert not caplog.messages
+    assert not lines_about_conversion(caplog)
 
+    caplog.clear()
     notebook.run(cell(NAMES[1:]))
     first, second, *_ = await seen_again("replay", timeline, notebook)
     assert (first.name, second) == (NAMES[0], notebook.Pay[NAMES[1]])
     assert caplog.messages == [
-        "A recorded `Pay` was not converted to the new class, because that class has no member of the same name."
+        "A recorded `Pay` was not converted to the new class, because that class has no member of the same name. "
+        "The values may therefore be wrong; if in doubt, make a new cluster."
     ]

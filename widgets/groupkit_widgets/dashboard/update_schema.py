@@ -57,6 +57,14 @@ class AutoPauseStatus(TypedDict):
     skipped: float  # The virtual seconds that were skipped because the latest cell started early.
 
 
+class Advice(TypedDict):
+    """A notice whose last sentence ends with a link that copies code."""
+
+    text: str
+    link: str
+    is_about_bug: bool  # If so, the page shows it only while the health line names the exception.
+
+
 class Status(TypedDict):
     """The keys that describe the current state. Every frame has all of them, and a change to any counts as ``news``."""
 
@@ -70,6 +78,7 @@ class Status(TypedDict):
     faults: int | None  # The seed of the random faults, while they are on.
     broken: bool  # Whether ``recover`` has a fault to end. See ``frame_facts.is_broken``.
     obstacle: str  # Why the group, or a part of it, makes no progress, or "".
+    advice: Advice | None  # How to continue after a machine's exception, or after a class was defined again.
     caption: str  # Why the clock is paused, when it will pause, or what slow motion is showing; otherwise "".
     answers: dict[str, str]  # The recent outcome of a read from the menu at each peer, such as "answered 3".
     outcomes: JsonList  # What became of the latest requests from the form. See ``forms/outcomes.py``.

@@ -1,0 +1,125 @@
+"""Shows one note if a cell uses a cluster after the class of its machine, its nodes or its commands was defined again.
+
+``plain/class_versions.py`` finds such a class. The note waits until a cell uses the cluster, because most people make a
+new cluster after they have edited a class, and need no advice.
+
+To notice a use without slowing down commands, ``Pump.on_call`` is replaced from the start of each cell until that cell
+first calls the cluster.
+"""
+
+from __future__ import annotations
+
+import weakref
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.cluster.notebook.user_bugs import is_interactive
+from groupkit.internal.notes import hint
+from groupkit.nodes.host import NodeHost
+from groupkit.plain.class_versions import ClassVersions, names_in_main
+from groupkit.raft.host import RaftHost
+from groupkit.runtime.notebook import cells
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+
+if TYPE_CHECKING:
+    from groupkit.cluster.run import Run
+    from groupkit.runtime.pump import Pump
+
+_watchers: Final[weakref.WeakKeyDictionary[Run, _Watcher]] = weakref.WeakKeyDictionary()
+
+
+class _Watcher:
+    """Notices whether the running cell uses one cluster."""
+
+    def __init__(self, run: Run) -> None:
+        self.is_used = False
+        self._pump: Pump = weakref.proxy(run.pump)
+        self._usual_hook = run.pump.on_call
+
+    def listen(self) -> None:
+        """Forgets the calls so far, and waits for the running cell's next call."""
+        self.is_used = False
+        self._pump.on_call = self._on_call
+
+    def stop_listening(self) -> None:
+        self._pump.on_call = self._usual_hook
+
+    def _on_call(self) -> None:
+        if self._usual_hook is not None:
+            self._usual_hook()
+        if cells.calling_cell() is not None and not cells.in_tool_request():
+            self.is_used = True
+            self.stop_listening()
+
+
+def follow_classes(run: Run) -> None:
+    """Remembers the classes of a new cluster, if the user has defined its machine or its nodes in ``__main__``."""
+    kinds = classes_of_peers(run)
+    if not any(map(names_in_main, kinds)):
+        return
+    run.classes = ClassVersions(kinds)
+    for recorder in run.recorders.values():
+        recorder.classes = run.classes
+    if not is_interactive():
+        return
+
+    if cells.calling_cell() is not None:
+        # The cell may have used an earlier cluster only to replace it, as in ``cluster = replay(cluster.timeline)``.
+        _listen_to_all()
+    _watchers[run] = _Watcher(run)
+    cells.before_each_cell[_listen_to_all] = None
+    _follow_cell_ends(jupyter_shell())
+
+
+def classes_of_peers(run: Run) -> list[type]:
+    """Returns the distinct classes of the state machines or the nodes in ``run``."""
+    kinds: list[type] = []
+    for process in run.world.processes.values():
+        for host in process.hosts.values():
+            if isinstance(host, RaftHost):
+                kinds.append(type(host.replica.machine))
+            elif isinstance(host, NodeHost):
+                kinds.append(type(host.node))
+    return list(dict.fromkeys(kinds))
+
+
+def outdated_class(run: Run) -> str:
+    """Returns the name of a class that ``run`` uses and that has been defined again, or ""."""
+    return "" if run.classes is None else run.classes.outdated
+
+
+def stop_watching(run: Run) -> None:
+    """Prevents any further note about ``run``, because the user has been told that it runs earlier code."""
+    if (watcher := _watchers.pop(run, None)) is not None:
+        watcher.stop_listening()
+
+
+def _watched_runs() -> list[tuple[Run, _Watcher]]:
+    return [(run, watcher) for run, watcher in list(_watchers.items()) if not run.ended]
+
+
+def _listen_to_all() -> None:
+    for _, watcher in _watched_runs():
+        watcher.listen()
+
+
+@cache
+def _follow_cell_ends(shell: Any) -> None:
+    shell.events.register("post_run_cell", _on_cell_end)
+
+
+def _on_cell_end(_: object) -> None:
+    from groupkit.cluster.notebook.way_back import earlier_code_note  # imported here to avoid a circular import
+
+    if not cells.can_follow_cells():  # For example, the cell has run on the thread of a subshell.
+        return
+    notes = []
+    for run, watcher in _watched_runs():
+        watcher.stop_listening()
+        assert run.classes is not None
+        run.classes.check(run.inputs or [], run.world.now)
+        if run.classes.outdated and watcher.is_used:
+            stop_watching(run)
+            notes.append(earlier_code_note(run))
+    for text in dict.fromkeys(notes):  # The clusters in a list have no names, so their notes can be equal.
+        hint(text)

@@ -1,0 +1,135 @@
+"""Tells the user if a replay, or the past of a fork, has other values than its recording, or runs earlier code.
+
+A run can send exactly the recorded messages while its state machines compute something else. So this module compares
+the *outcome*: the values in ``shows``, the fingerprints of the machines, and the results of commands. A difference is
+not an error, because people change machines on purpose. The texts name no value, which may be a secret.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from itertools import groupby, islice
+from operator import attrgetter, itemgetter
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.cluster.network import run_of
+from groupkit.cluster.notebook.reruns import outdated_class, stop_watching
+from groupkit.cluster.notebook.user_bugs import is_interactive
+from groupkit.cluster.replays.origin import add_origin
+from groupkit.raft.fingerprints import same
+from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
+from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.compare import TextOf, complete_after
+from groupkit.timeline.schema import rows_of_kind
+
+if TYPE_CHECKING:
+    from groupkit.cluster.cluster import Cluster
+    from groupkit.sim.recorder import Recorder
+
+CAUSE: Final = "The machine has changed, or something that it uses was defined again."
+ADVICE: Final = "Unless you meant to change the past, the values may be wrong: undo the change, or make a new cluster."
+
+
+class OtherOutcome(NamedTuple):
+    """A difference from the recording. ``subject`` begins a sentence, as in "The value of total"."""
+
+    time: float
+    subject: str
+
+    def __str__(self) -> str:
+        return f"{self.subject} differs from the recording at {self.time:.4g} s."
+
+
+class OutcomeCheck:
+    """Checks one replay or fork of ``recording``. Call ``compare``, ``describe`` and ``show_note``, in this order.
+
+    ``code`` is the ``machine`` or ``node`` that the user has passed, or None. ``text_of`` formats a value without the
+    differences that come from converting commands.
+    """
+
+    def __init__(self, recording: Recorder, code: Any, text_of: TextOf) -> None:
+        self._recording = recording
+        self._is_code_passed = code is not None
+        self._text_of = text_of
+        self._difference: OtherOutcome | None = None
+
+    def compare(self, repeated: Recorder) -> None:
+        """Finds the first difference in ``repeated``, which has repeated the recording up to its current time."""
+        if self._code_may_have_changed():
+            searches = [self._other_values(repeated), self._other_results(repeated), self._other_states(repeated)]
+            found = [difference for search in searches for difference in islice(search, 1)]
+            self._difference = min(found, key=attrgetter("time"), default=None)
+
+    def describe(self, cluster: Cluster) -> None:
+        """Adds any difference to the origin of the new ``cluster``, and records whether it runs earlier code."""
+        recording, classes = self._recording, cluster.recorder.classes
+        if not self._is_code_passed and classes is not None and recording.classes is not None:
+            classes.inherit(recording.classes, [*recording.inputs, *recording.upcoming])
+        if self._difference is not None:
+            add_origin(cluster.recorder, f"{self._difference} {CAUSE}")
+
+    def show_note(self, cluster: Cluster, call: str) -> None:
+        """Shows a note, or logs a line, if the values of ``cluster`` may be wrong. ``call`` is "replay" or "fork"."""
+        run, difference = run_of(cluster), self._difference
+        if outdated := outdated_class(run):
+            stop_watching(run)
+            keyword = "node" if "protocol" in cluster.recorder.meta else "machine"
+            text = (
+                f"{outdated} was defined again, but this {call} runs the earlier code, so its values may be "
+                f"wrong. To use the new code, pass `{keyword}=` to `{call}`, as you would to `Cluster`."
+            )
+            hint_unless_repeated(text if difference is None else f"{difference} {text}", topic=text)
+        elif difference is not None and not self._corrects_recording(difference):
+            hint_unless_repeated(f"{difference} {CAUSE} {ADVICE}", topic=difference.subject)
+
+    def _code_may_have_changed(self) -> bool:
+        if self._is_code_passed:
+            return True
+        classes = self._recording.classes
+        # In a notebook, any cell can have replaced a function or a constant that the machine uses.
+        return classes is not None and (is_interactive() or bool(classes.redefined()))
+
+    def _corrects_recording(self, difference: OtherOutcome) -> bool:
+        """Whether the difference begins only after the recorded cluster's own values have become unreliable."""
+        classes = self._recording.classes
+        return classes is not None and difference.time > classes.outdated_at
+
+    def _other_values(self, repeated: Recorder) -> Iterator[OtherOutcome]:
+        """Yields the differences between the values that both runs show, in time order."""
+        runs = (self._recording, repeated)
+        start, _ = complete_after(*runs)
+        end = repeated.now() - TIME_TOLERANCE  # The recording may have further events at the current time.
+        changes = []
+        for run in runs:
+            changes += [(time, peer, run, values) for time, _, peer, values in rows_of_kind(run.rows, "shown")]
+
+        time_and_peer = itemgetter(0, 1)
+        shown: dict[tuple[Recorder, str], dict[str, Any]] = defaultdict(dict)
+        for (time, peer), simultaneous in groupby(sorted(changes, key=time_and_peer), key=time_and_peer):
+            for _, _, run, values in simultaneous:
+                shown[run, peer] = dict(values)
+            if start < time < end:
+                recorded = shown[self._recording, peer]
+                for name, value in shown[repeated, peer].items():
+                    if name in recorded and self._differ(recorded[name], value):
+                        yield OtherOutcome(time, f"The value of {name}")
+
+    def _other_results(self, repeated: Recorder) -> Iterator[OtherOutcome]:
+        recorded, results = self._recording.results, repeated.results
+        for time, _, _, number, event, _ in rows_of_kind(repeated.rows, "command"):
+            has_both_results = event == "committed" and number in recorded and number in results
+            if has_both_results and self._differ(recorded[number], results[number]):
+                yield OtherOutcome(time, "The result of a command")
+
+    def _other_states(self, repeated: Recorder) -> Iterator[OtherOutcome]:
+        recorded = self._recording.fingerprints
+        for index, (time, fingerprint) in repeated.fingerprints.items():
+            if index in recorded and recorded[index][1] != fingerprint:
+                yield OtherOutcome(time, "The machine's state")
+
+    def _differ(self, recorded: Any, value: Any) -> bool:
+        try:
+            return not same(recorded, value) and self._text_of(recorded) != self._text_of(value)
+        except Exception:  # The values are not known to be equal, and one of them has no text.
+            return True

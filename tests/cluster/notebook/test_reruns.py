@@ -1,0 +1,267 @@
+"""Tests the rule for a cell that is run again: the values are right, or a note says that they may be wrong.
+
+The cells are generated. The expected totals follow from the number of commands that each peer has applied.
+"""
+
+import itertools
+import random
+import sys
+
+import pytest
+
+from groupkit import ApplyFailed, ReplayDiverged
+from groupkit_widgets import Dashboard
+from tests.cluster.notebook.rerun_cells import (
+    ADVANCE,
+    CONVERTIBLE_EDITS,
+    DISPATCHES,
+    EDITS,
+    KINDS,
+    START,
+    code_in,
+    definitions,
+    has_right_totals,
+    notebook_as_main,
+    notes_of,
+    remaining_notes,
+)
+from tests.widgets.dashboard.wire import Wire, click, last_full
+
+SEQUELS = {
+    "replay": "cluster = replay(cluster.timeline)",
+    "replay with machine": "cluster = replay(cluster.timeline, machine=Bank)",
+    "fork": "cluster = fork(cluster.timeline, end - 0.5)" + ADVANCE,
+    "fork with machine": "cluster = fork(cluster.timeline, end - 0.5, machine=Bank)" + ADVANCE,
+    "fork at 0": "cluster = fork(cluster.timeline, 0); await cluster.clock.advance(end)",
+    "fork at 0 with machine": "cluster = fork(cluster.timeline, 0, machine=Bank); await cluster.clock.advance(end)",
+    "way back with machine": "",  # the code in the note
+    "client": ADVANCE,
+    "restart": "client.stop(); cluster.kill('b'); cluster.restart('b')" + ADVANCE,
+    "new command": "client.stop(); await cluster['a'].group.execute(pay(5))" + ADVANCE,
+}
+MATRIX = list(itertools.product(KINDS, DISPATCHES, [True, False], EDITS, SEQUELS))
+random.Random(1).shuffle(MATRIX)
+PAY = "@dataclass(frozen=True, slots=True)\nclass Pay: amount: int\n"
+NODE = f"""
+{PAY}
+class Bank(Node):
+    def __init__(self, total=0): self.count, self.total = 0, total
+    def on_client_request(self, request, value):
+        for peer in "abc": self.send(peer, "pay", payment=value)
+        self.answer(request, None)
+    def on_pay(self, sender, payment):
+        self.count += 1
+        if isinstance(payment, Pay): self.total += 100 // payment.amount
+pay = Pay
+"""
+
+
+@pytest.fixture
+def notebook():
+    with notebook_as_main() as notebook:
+        yield notebook
+
+
+def note_after_bad_command(notebook):
+    with pytest.raises(ApplyFailed):
+        notebook.run("await cluster['a'].group.execute(pay(0))")
+    (note,) = remaining_notes(notebook)
+    return note
+
+
+@pytest.mark.slow(main=40)
+@pytest.mark.parametrize(("kind", "dispatch", "shows", "edit", "sequel"), MATRIX)
+def test_values_are_right_or_a_note_says_why_they_may_be_wrong(notebook, kind, dispatch, shows, edit, sequel):
+    assert notes_of(notebook, definitions(kind, dispatch, shows), START) == [] and has_right_totals(notebook)
+    cell = SEQUELS[sequel] or code_in(note_after_bad_command(notebook))
+    assert notes_of(notebook, definitions(kind, dispatch, shows, edit)) == []
+
+    if "with machine" in sequel and edit in CONVERTIBLE_EDITS:
+        assert notes_of(notebook, cell, ADVANCE) == [] and has_right_totals(notebook)
+        return
+    try:
+        notes = " ".join(notes_of(notebook, cell))
+    except (ApplyFailed, ReplayDiverged, AttributeError, TypeError):
+        # The commands no longer fit the machine, or they must be pickled although their class has been replaced.
+        assert edit not in ("unchanged", "apply fixed") or kind == "with a list"
+    else:
+        names_cause = "defined again" in notes or "new class" in notes
+        assert has_right_totals(notebook) or (names_cause and "be wrong" in notes)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_one_note_offers_code_that_restores_the_values_and_gets_no_note_itself(notebook, kind):
+    cell = definitions(kind)
+    (note,) = notes_of(notebook, cell, START, cell, ADVANCE, "cluster.leader()", cell, ADVANCE)
+    assert note.splitlines()[:2] == [
+        "Bank was defined again, but `cluster` runs the earlier code, so its values may be wrong.",
+        "To use the new code, make a new cluster, or run this code, which repeats the run:",
+    ]
+    assert notebook.peek("cluster.timeline.origin") == ""
+
+    now = notebook.peek("cluster.clock.now")
+    assert notes_of(notebook, code_in(note), ADVANCE) == []
+    assert has_right_totals(notebook) and notebook.peek("cluster.clock.now") == pytest.approx(now + 2)
+
+
+@pytest.mark.parametrize("command", ["Pay(1)", "('pay', Pay(1))", "{'x': [Pay(1)]}", "Box(Pay(1))", "Tip(1)"])
+def test_class_of_a_command_is_followed_even_if_it_is_younger_than_the_cluster(notebook, command):
+    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass\nclass Row: pass"
+    others = PAY.replace("Pay", "Box") + PAY.replace("Pay", "Tip(Pay)")
+    write = f"await cluster['a'].group.execute({command})"
+    start = "cluster = Cluster(1, machine=Bank, pace=math.inf)"
+    assert notes_of(notebook, machine, start, PAY + others, "class Row: pass", write, ADVANCE) == []
+    (note,) = notes_of(notebook, PAY + ADVANCE)
+    assert note.startswith("Pay was defined again") and "rerun the definition of Bank too" in note
+
+
+@pytest.mark.parametrize("use", ["cluster._repr_html_()", "cluster.timeline", "cluster['b'].node", "client.stop()"])
+def test_note_waits_for_a_cell_that_uses_the_cluster(notebook, use):
+    task = "async def poll():\n    while True: cluster.leader(); await asyncio.sleep(0.1)\n"
+    notes_of(notebook, definitions(), START, task + "task = asyncio.create_task(poll())")
+    assert notes_of(notebook, definitions(), "await asyncio.sleep(1)") == []
+    notebook.run("cluster.leader()", store_history=False)  # a variable inspector
+    assert notebook.notes == [] and len(notes_of(notebook, use)) == 1
+
+
+@pytest.mark.parametrize("farewell", ["", "client.stop()", "await cluster.close()"])
+def test_no_note_if_all_cells_are_run_twice(notebook, farewell):
+    again = "again = replay(cluster.timeline); other = fork(cluster.timeline, machine=Bank)"
+    assert notes_of(notebook, definitions(), START, again, definitions(), farewell + START, again, ADVANCE) == []
+    assert has_right_totals(notebook) and notebook.peek("again.timeline.origin") == ""
+
+
+@pytest.mark.parametrize("obstacle", ["record=False", "no variable", "drop rule"])
+def test_note_advises_a_new_cluster_if_no_replay_is_possible(notebook, obstacle):
+    start = {
+        "record=False": START.replace("seed=7", obstacle),
+        "no variable": START + "clusters = [cluster]; del cluster",
+        "drop rule": START + "cluster.drop(lambda message: False)",
+    }[obstacle]
+    (note,) = notes_of(notebook, definitions(), start, definitions(), "client.stop()")
+    assert note.endswith("may be wrong. To use the new code, make a new cluster.")
+
+
+@pytest.mark.parametrize("call", ["replay", "fork"])
+def test_replay_with_the_recorded_machine_gets_one_note_that_says_what_to_pass(notebook, call):
+    (note,) = notes_of(notebook, definitions(), START, definitions(), SEQUELS[call], ADVANCE)
+    assert note.startswith("The value of total differs") and f"pass `machine=` to `{call}`" in note
+
+
+def test_replay_is_compared_after_a_cell_has_changed_a_constant(notebook):
+    cell = "RATE = 100" + definitions().replace("100 //", "RATE //")
+    (note,) = notes_of(notebook, cell, START, "RATE = 200", SEQUELS["replay"])
+    assert note.startswith("The value of total differs")
+
+
+def test_changed_past_gets_a_note_even_if_the_cell_that_recorded_it_has_redefined_the_machine(notebook):
+    cell = definitions() + START + definitions().replace("100 //", "200 //")
+    (note,) = notes_of(notebook, cell, SEQUELS["replay with machine"])
+    assert note.startswith("The value of total differs")
+
+
+@pytest.mark.parametrize(
+    "machine",
+    [
+        "functools.partial(Bank, 4711)",
+        "functools.partial(Bank, total=4711)",
+        "lambda: Bank(4711)",
+        "make",
+        "rich(4711)",
+    ],
+)
+@pytest.mark.parametrize("is_fixed", [True, False])
+def test_way_back_keeps_the_arguments_of_the_machine_and_uses_its_fix(notebook, machine, is_fixed):
+    factories = "def make(): return Bank(4711)\ndef rich(total): return lambda: Bank(total)"
+    notes_of(notebook, definitions(), factories, START.replace("machine=Bank", f"machine={machine}"))
+    note = note_after_bad_command(notebook)
+    assert "fix it and rerun its cell" in note and "4711" not in note
+
+    assert notes_of(notebook, definitions(edit="apply fixed") * is_fixed, code_in(note), ADVANCE) == []
+    assert has_right_totals(notebook, initial=4711)
+    if is_fixed:
+        notebook.run("await cluster['a'].group.execute(pay(0))")
+
+
+@pytest.mark.parametrize("use", ["reads", "fails"])
+def test_stopped_cluster_whose_machine_was_fixed_gets_the_way_back_once_more(notebook, use):
+    notes_of(notebook, definitions(), START, "client.stop()")
+    code = code_in(note_after_bad_command(notebook))
+    notebook.run(definitions(edit="apply fixed"))
+    (note,) = notes_of(notebook, "cluster.leader()") if use == "reads" else [note_after_bad_command(notebook)]
+    assert "Bank was defined again" in note and " back to " in note and code_in(note) == code
+
+
+def test_code_rebinds_clients_groups_and_peers_even_if_a_client_has_stopped_since_the_note(notebook):
+    handles = "second = cluster.client(commands=[pay(5)]); peer = cluster['b']; group = cluster['c'].group"
+    foreign = "other = Cluster(1, machine=Counter); p = other['a']; g = p.group; c = other.client(); kept = [p, g, c]"
+    (note,) = notes_of(notebook, definitions(), START, handles, foreign, definitions(), ADVANCE)
+    notes_of(notebook, "client.stop()", code_in(note))
+    assert notebook.peek("cluster.clients == [second] and not client.running and kept == [p, g, c]")
+    assert notebook.peek("peer is cluster['b'] and group is cluster['c'].group")
+
+
+def test_way_back_skips_a_peer_that_was_added_after_the_command(notebook):
+    notes_of(notebook, definitions(), START, "client.stop(); early = cluster.add_peer()" + ADVANCE)
+    cell = "write = cluster['a'].group.execute(pay(0)); late = cluster.add_peer(); group = late.group" + ADVANCE
+    (note,) = notes_of(notebook, cell, "write.exception()")
+    notebook.run(code_in(note))
+    assert notebook.peek("early is cluster['d'] and late.id not in cluster")
+
+
+@pytest.mark.parametrize("peers", ["3, node=functools.partial(Bank, 9)", "dict.fromkeys('abc', lambda: Bank(9))"])
+def test_code_continues_with_nodes_that_now_send_other_messages(notebook, peers):
+    start = START.replace("3, machine=Bank", peers).replace("group.execute", "request")
+    edited = NODE.replace('"pay"', '"credit"').replace("on_pay", "on_credit")
+    (note,) = notes_of(notebook, NODE, start, edited, ADVANCE + "; last = cluster.client(commands=[pay(5)])")
+    assert not has_right_totals(notebook, initial=9)
+
+    now = notebook.peek("cluster.clock.now")
+    assert notes_of(notebook, code_in(note)) == [] and has_right_totals(notebook, initial=9)
+    assert notebook.peek("cluster.clients == [client, last]")
+    assert notebook.peek("cluster.clock.now") == pytest.approx(now, abs=0.0011)
+
+
+def advice_and_code(notebook, dashboard):
+    """Returns the dashboard's notice, and the code that its link copies."""
+
+    async def ask():
+        wire = Wire(dashboard)
+        wire.ask(do="open")
+        answer = await click(wire, "way_back")
+        return last_full(wire)["advice"], answer["text"]
+
+    return notebook.loop.run_until_complete(ask())
+
+
+def test_dashboard_agrees_with_the_notes_and_their_code_opens_it_again(notebook):
+    notes_of(notebook, definitions(), START)
+    dashboard = Dashboard(notebook.peek("cluster"))
+    assert advice_and_code(notebook, dashboard)[0] is None
+
+    notebook.run(definitions(dispatch="attribute"))
+    advice, code = advice_and_code(notebook, dashboard)
+    assert "an earlier Bank" in advice["text"] and advice["link"] == "copy the fix" and not advice["is_about_bug"]
+    (note,) = notes_of(notebook, "client.stop()")
+    assert code == f"# To use the new code, run this in a cell.\n{code_in(note)}"
+    assert code.endswith("\nDashboard(cluster)")
+
+    note = note_after_bad_command(notebook)
+    advice, code = advice_and_code(notebook, dashboard)
+    assert advice["is_about_bug"] and advice["text"] in note and code.endswith(code_in(note))
+    dashboard.close()
+    assert "Dashboard" not in note_after_bad_command(notebook)
+
+
+def test_watching_a_cluster_adds_no_calls_to_a_command(notebook):
+    def calls_for(commands):
+        files = []
+        sys.setprofile(lambda frame, event, argument: files.append(frame.f_code.co_filename))
+        try:
+            notebook.run(f"for _ in range({commands}): await cluster['a'].group.execute(pay(5))")
+        finally:
+            sys.setprofile(None)
+        return sum(file.endswith(("reruns.py", "class_versions.py")) for file in files)
+
+    notes_of(notebook, definitions(), START, "_ = 0")
+    assert 0 < calls_for(1) >= calls_for(20)
