@@ -270,7 +270,7 @@ async def test_members_of_a_reordered_enum_keep_their_names(notebook, caplog, ba
     notebook.run(cell(NAMES[1:]))
     first, second, *_ = await seen_again("replay", timeline, notebook)
     assert (first.name, second) == (NAMES[0], notebook.Pay[NAMES[1]])
-    assert caplog.messages == [
+    assert lines_about_conversion(caplog) == [
         "A recorded `Pay` was not converted to the new class, because that class has no member of the same name. "
         "The values may therefore be wrong; if in doubt, make a new cluster."
     ]
