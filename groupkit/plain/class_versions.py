@@ -24,24 +24,25 @@ class ClassVersions:
     """The classes with which a cluster began. ``kinds`` are the classes of its state machines or nodes.
 
     ``outdated`` names a class of the machines, nodes or commands that has been defined again, or is "". ``check``
-    sets it, along with the virtual time ``outdated_at``, and never resets it.
+    sets it, along with the virtual time ``outdated_at``, and never resets it. An argument named ``current`` is the
+    result of ``current_classes``.
     """
 
     def __init__(self, kinds: Iterable[type]) -> None:
         self.outdated = ""
         self.outdated_at = math.inf
-        self._first = _current_classes()
+        self._first = current_classes()
         self._used = dict.fromkeys(name for kind in kinds for name in names_in_main(kind))  # an ordered set
         self._calls_read = 0
 
-    def redefined(self) -> set[str]:
+    def redefined(self, current: dict[str, type]) -> set[str]:
         """Returns the names of all classes that have been defined again, whether or not the cluster uses them."""
-        return {name for name, kind in _current_classes().items() if self._first.get(name, kind) is not kind}
+        return {name for name, kind in current.items() if self._first.get(name, kind) is not kind}
 
-    def check(self, calls: Sequence[Any], now: float) -> None:
+    def check(self, current: dict[str, type], calls: Sequence[Any], now: float) -> None:
         """Looks for an outdated class. ``calls`` are all recorded calls so far, which contain the commands."""
-        self._first = _current_classes() | self._first  # A command's class may be younger than the cluster.
-        redefined = self.redefined()
+        self._first = current | self._first  # A command's class may be younger than the cluster.
+        redefined = self.redefined(current)
         if self.outdated or not redefined:
             return
 
@@ -58,7 +59,7 @@ class ClassVersions:
     def inherit(self, original: ClassVersions, calls: Sequence[Any]) -> None:
         """Adopts the classes of ``original``, because this cluster repeats its ``calls`` with the recorded code."""
         self._first.update(original._first)
-        self.check(calls, now=0.0)
+        self.check(current_classes(), calls, now=0.0)
         self._calls_read = 0  # Later checks read this cluster's own calls.
 
 
@@ -67,7 +68,8 @@ def names_in_main(kind: type) -> list[str]:
     return [base.__qualname__.partition(".")[0] for base in kind.__mro__ if base.__module__ == "__main__"]
 
 
-def _current_classes() -> dict[str, type]:
+def current_classes() -> dict[str, type]:
+    """Returns the variables of ``__main__`` that hold classes."""
     variables = dict(vars(sys.modules["__main__"]))
     return {name: value for name, value in variables.items() if issubclass(type(value), type)}
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.internal.notes import hint
 from groupkit.nodes.host import NodeHost
-from groupkit.plain.class_versions import ClassVersions, names_in_main
+from groupkit.plain.class_versions import ClassVersions, current_classes, names_in_main
 from groupkit.raft.host import RaftHost
 from groupkit.runtime.notebook import cells
 from groupkit.runtime.notebook.interrupts import jupyter_shell
@@ -26,19 +26,19 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
 _watchers: Final[weakref.WeakKeyDictionary[Run, _Watcher]] = weakref.WeakKeyDictionary()
+_used: Final[weakref.WeakSet[_Watcher]] = weakref.WeakSet()  # the watchers whose clusters the running cell has called
 
 
 class _Watcher:
     """Notices whether the running cell uses one cluster."""
 
     def __init__(self, run: Run) -> None:
-        self.is_used = False
         self._pump: Pump = weakref.proxy(run.pump)
         self._usual_hook = run.pump.on_call
 
     def listen(self) -> None:
         """Forgets the calls so far, and waits for the running cell's next call."""
-        self.is_used = False
+        _used.discard(self)
         self._pump.on_call = self._on_call
 
     def stop_listening(self) -> None:
@@ -48,7 +48,7 @@ class _Watcher:
         if self._usual_hook is not None:
             self._usual_hook()
         if cells.calling_cell() is not None and not cells.in_tool_request():
-            self.is_used = True
+            _used.add(self)
             self.stop_listening()
 
 
@@ -65,9 +65,10 @@ def follow_classes(run: Run) -> None:
 
     if cells.calling_cell() is not None:
         # The cell may have used an earlier cluster only to replace it, as in ``cluster = replay(cluster.timeline)``.
-        _listen_to_all()
+        for watcher in list(_used):
+            watcher.listen()
     _watchers[run] = _Watcher(run)
-    cells.before_each_cell[_listen_to_all] = None
+    cells.before_each_cell[_on_cell_start] = None
     _follow_cell_ends(jupyter_shell())
 
 
@@ -98,7 +99,7 @@ def _watched_runs() -> list[tuple[Run, _Watcher]]:
     return [(run, watcher) for run, watcher in list(_watchers.items()) if not run.ended]
 
 
-def _listen_to_all() -> None:
+def _on_cell_start() -> None:
     for _, watcher in _watched_runs():
         watcher.listen()
 
@@ -113,13 +114,14 @@ def _on_cell_end(_: object) -> None:
 
     if not cells.can_follow_cells():  # For example, the cell has run on the thread of a subshell.
         return
-    notes = []
+    notes, current = [], current_classes()
     for run, watcher in _watched_runs():
         watcher.stop_listening()
         assert run.classes is not None
-        run.classes.check(run.inputs or [], run.world.now)
-        if run.classes.outdated and watcher.is_used:
+        run.classes.check(current, run.inputs or [], run.world.now)
+        if run.classes.outdated and watcher in _used:
             stop_watching(run)
             notes.append(earlier_code_note(run))
+    _used.clear()
     for text in dict.fromkeys(notes):  # The clusters in a list have no names, so their notes can be equal.
         hint(text)

@@ -17,6 +17,7 @@ from groupkit.cluster.network import run_of
 from groupkit.cluster.notebook.reruns import outdated_class, stop_watching
 from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.cluster.replays.origin import add_origin
+from groupkit.plain.class_versions import current_classes
 from groupkit.raft.fingerprints import same
 from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
 from groupkit.sim.world import TIME_TOLERANCE
@@ -88,7 +89,7 @@ class OutcomeCheck:
             return True
         classes = self._recording.classes
         # In a notebook, any cell can have replaced a function or a constant that the machine uses.
-        return classes is not None and (is_interactive() or bool(classes.redefined()))
+        return classes is not None and (is_interactive() or bool(classes.redefined(current_classes())))
 
     def _corrects_recording(self, difference: OtherOutcome) -> bool:
         """Whether the difference begins only after the recorded cluster's own values have become unreliable."""

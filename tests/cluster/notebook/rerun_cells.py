@@ -117,3 +117,4 @@ def notebook_as_main():
             yield notebook
         finally:
             sys.modules["__main__"] = real_main
+    vars(main).clear()  # The shell stays in groupkit's caches, and would keep the replaced clusters alive.
