@@ -222,6 +222,22 @@ def test_code_continues_with_nodes_that_now_send_other_messages(notebook, peers)
     assert notebook.peek("cluster.clock.now") == pytest.approx(now, abs=0.0011)
 
 
+@pytest.mark.parametrize("machine", ["Imported", "local()"])
+def test_way_back_does_not_promise_to_use_a_fix_that_it_cannot_find(notebook, machine):
+    imported = definitions().replace("Bank(StateMachine):", "Imported(StateMachine):\n    __module__ = 'bank'")
+    local = "def local():\n    class Local(Imported): pass\n    return Local"
+    notes_of(notebook, imported, local, START.replace("Bank", machine))
+    note = note_after_bad_command(notebook)
+    assert "fix it and make a new cluster" in note and "machine=" not in note
+    assert notes_of(notebook, code_in(note)) == [] and has_right_totals(notebook)
+
+
+def test_task_that_fails_after_the_first_call_of_its_cell_is_still_reported(notebook, caplog):
+    cell = "async def buggy(): cluster.timeline.typo\ntask = asyncio.create_task(buggy()); await asyncio.sleep(1)"
+    notes_of(notebook, definitions(), START, cell)
+    assert "a background task failed" in caplog.messages
+
+
 def advice_and_code(notebook, dashboard):
     """Returns the dashboard's notice, and the code that its link copies."""
 
@@ -244,7 +260,7 @@ def test_dashboard_agrees_with_the_notes_and_their_code_opens_it_again(notebook)
     assert "an earlier Bank" in advice["text"] and advice["link"] == "copy the fix" and not advice["is_about_bug"]
     (note,) = notes_of(notebook, "client.stop()")
     assert code == f"# To use the new code, run this in a cell.\n{code_in(note)}"
-    assert code.endswith("\nDashboard(cluster)")
+    assert code.endswith("\nDashboard(cluster)") and "\nfrom groupkit_widgets import Dashboard\n" in code
 
     note = note_after_bad_command(notebook)
     advice, code = advice_and_code(notebook, dashboard)

@@ -6,17 +6,19 @@ The changed machine miscounts one randomly chosen command, so the difference mus
 import enum
 import pickle
 import re
+import sys
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
 from functools import partial
 from random import Random
+from types import ModuleType
 from typing import NamedTuple
 
 import pytest
 
-from groupkit import Cluster, StateMachine, Timeline, fork, replay
+from groupkit import Cluster, ConsensusConfig, StateMachine, Timeline, fork, replay
 from groupkit.cluster.replays.fork import fork_without_comparison
 from tests.helpers import virtual
 from tests.seeds import seeds
@@ -93,10 +95,31 @@ async def test_recordings_from_any_source_are_compared(tmp_path, source):
     assert SUBJECTS[evidence] in replay(timeline, machine=till(evidence, wrong=5)).timeline.origin
 
 
+@pytest.mark.parametrize("wrong", [None, 2])
+@virtual
+async def test_fork_with_other_settings_reports_only_what_the_machine_has_changed(wrong):
+    timeline = await recorded(till("shows"))
+    other = fork(timeline, 9, config=ConsensusConfig(election_timeout=8), machine=till("shows", wrong))
+    assert ("differs" in other.timeline.origin) == (wrong is not None)
+
+
 @virtual
 async def test_fork_of_a_widget_reports_only_in_its_origin(caplog):
     other = fork_without_comparison(await recorded(till("state")), machine=till("state", wrong=2))
     assert "differs" in other.timeline.origin and "differs" not in caplog.text
+
+
+@virtual
+async def test_script_that_redefines_a_class_gets_a_log_line_without_passing_the_machine(caplog, monkeypatch):
+    main = ModuleType("__main__")
+    monkeypatch.setitem(sys.modules, "__main__", main)
+    exec("import groupkit\nclass Rate: value = 1", vars(main))
+    exec("class Till(groupkit.StateMachine):\n    def apply(self, command, ctx): return Rate.value", vars(main))
+    timeline = await recorded(main.Till)
+    exec("class Rate: value = 2", vars(main))
+    replay(timeline.until(9))
+    (line,) = caplog.messages
+    assert line.startswith("The result of a command differs")
 
 
 @dataclass(frozen=True)
