@@ -44,6 +44,8 @@ from groupkit.timeline.verbs import MOMENTARY
 
 QUIET_TIMEOUTS: Final = 4  # A pause this long ends an incident. A chart follows the present until then.
 FOLLOWED_TIMEOUTS: Final = 30  # A chart follows a lasting problem for this long, including that final pause.
+# A chart's period may be this long to show a fault together with its repair, or a failover together with a later write.
+WITH_CAUSE_TIMEOUTS: Final = 60
 LONGEST_TIMEOUTS: Final = FOLLOWED_TIMEOUTS - QUIET_TIMEOUTS  # The maximum length of one change.
 # Requests are slow if they take this many times as long as usual. A factor of 2 is normal after a failover, because a
 # client at the old leader moves to a follower, which has to forward its requests.

@@ -363,7 +363,7 @@ class Numbers(Checks):
         for length in re.findall(f"(?:{words}) ({LENGTH})", self.text):
             if not any(fits(length, outage.duration) for outage in self.outages):
                 yield f"no outage lasted {length}"
-        if re.search(r"\b[Nn]o outage", self.text) and real:
+        if re.search(r"\b[Nn]o (new )?outage", self.text) and real:
             yield f"there was an outage: {real[0].why}"
 
         # A short transfer in which no write failed is documented not to count.

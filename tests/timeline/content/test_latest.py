@@ -81,7 +81,19 @@ def assert_reads(headline, expected):
 
 
 ROLLING_RESTART = "; ".join(f"kill {peer}; 1; restart {peer}; 1" for peer in "abced")
+CUTS, OTHER_CUTS = "cut a b; cut a c; cut a e", "cut b c; cut b e; cut c e"
 HEADLINES = {
+    CUTS: "3 links cut: no outage; d still leads",
+    f"{CUTS} | {OTHER_CUTS}": "3 more links cut: no outage; d still leads / Still in effect: 3 links cut.",
+    f"{CUTS}; 1; {OTHER_CUTS}": "3 links cut, then 3 more links cut: *",
+    f"{CUTS} | cut b c; cut b e; 1; heal": "2 more links cut for *",
+    f"{CUTS} | heal; {OTHER_CUTS}": "3 links healed and 3 links cut: *",
+    f"{CUTS} | cut b c": "Link b–c cut: *",
+    f"{CUTS} | kill a b": "Followers a and b killed: *",
+    f"kill a | {OTHER_CUTS}": "3 links cut: *",
+    "kill d | 1; restart d | kill d": "Follower d killed: no new outage; ? still leads",
+    "kill d; 3; restart d; 130 | kill d": "Follower d killed: no outage; ? still leads",
+    "hand_over e | kill a": "Follower a killed: no outage; e still leads",
     "write a | kill d": "Leader d killed: ? elected after an outage of # s / No acknowledged write was lost",
     "kill a | kill b": "Follower b killed: no outage; d still leads / Still in effect: peer a down.",
     "isolate a | kill a": "Peer a killed: *",
@@ -218,11 +230,11 @@ async def test_several_lost_writes_are_counted_instead_of_quoted():
     [
         ("write a", "Write “+1” at a: * crashed; no majority"),
         ("write a | recover", "Peers * restarted: a write stopped *; no majority"),
-        ("kill d; 3; write b", "Leader d killed: write “+1” at b stopped ? and ?; no majority with peer d down"),
-        ("write d; 9; isolate d", "Peer d isolated: write “+1” at d had stopped ?, ? and ?; no majority"),
+        ("kill d; 3; write b", "Leader d killed: write “+1” at peer b stopped ? and ?; no majority with peer d down"),
+        ("write d; 9; isolate d", "Peer d isolated: write “+1” at peer d had stopped ?, ? and ?; no majority"),
         (
             "write d; 9; restart d",
-            "Peer d restarted: write “+1” at d stopped ?; no majority with peers ? and ? down",
+            "Peer d restarted: write “+1” at peer d stopped ?; no majority with peers ? and ? down",
         ),
     ],
 )
@@ -238,10 +250,10 @@ async def test_command_that_stops_each_leader_is_reported_with_its_lasting_outag
 @pytest.mark.parametrize(
     ("script", "start", "opening"),
     [
-        ("write a", 0, "Write “+1” at a stopped ?, ? and ?"),
-        ("split ab | write d", 0, "Write “+1” at d stopped d with peers a and b split off"),
-        ("kill a b | write d | isolate e", 0, "Write “+1” at d stopped d with peers a and b down"),
-        ("write a | recover", 0, "Write “+1” at a stopped *"),
+        ("write a", 0, "Write “+1” at peer a stopped ?, ? and ?"),
+        ("split ab | write d", 0, "Write “+1” at peer d stopped d with peers a and b split off"),
+        ("kill a b | write d | isolate e", 0, "Write “+1” at peer d stopped d with peers a and b down"),
+        ("write a | recover", 0, "Write “+1” at peer a stopped *"),
         ("write a; write b", 0, "A write stopped ?, ? and ?"),
         ("write a; 12; recover; 0.3; write e", 17.4, "A write stopped ?, ? and ?"),
     ],

@@ -115,6 +115,19 @@ async def test_captions_explain_a_log_repair():
     assert "a logged" not in said[-1] and lost.exception()
 
 
+@pytest.mark.parametrize(
+    ("count", "expected"), [(1, "1 entry of term 1 at index 1"), (3, "3 entries at indexes 1–3, up to term 1")]
+)
+@virtual
+async def test_caption_does_not_call_a_new_entry_the_last_of_its_term(count, expected):
+    cluster = await led()
+    wire = opened(cluster)
+    await captions(wire, until="only heartbeats")
+    cluster[cluster.leader()].group.feed_many([Counter.Increment(1)] * count)
+    said = await captions(wire, until=" logged ")
+    assert f" logged {expected}" in said[-1]
+
+
 @virtual
 async def test_captions_follow_a_write_and_a_read_at_a_follower():
     cluster = await led()

@@ -372,7 +372,7 @@ def test_picked_experiment_keeps_its_own_headline_and_has_the_same_age_after_a_z
         tab = Tab(dashboard=Dashboard(cluster))
         tab.do("dashboard", pick=restart, chart=[])
         shown = chart(tab, "dashboard")
-        assert re.match(r"Peer \w restarted: no outage", shown["headline"]) and shown["date"] == restart
+        assert re.match(r"Peer \w restarted: no new outage", shown["headline"]) and shown["date"] == restart
 
         tab.do("dashboard", close_up={"span": restart + 1 - kill, "end": restart + 2})
         assert chart(tab, "dashboard")["date"] == restart

@@ -54,8 +54,19 @@ def effects_of(rows: Sequence[Row], feed: FeedWriter) -> list[str]:
         feed.take(_with_reflexive_reason(row))
         sentences += [text for _, _, _, text, *_ in feed.as_json()[line_count:]]
         if row[KIND] in details and not is_in_feed(row):
-            sentences.append(feed_sentence(row))
+            sentences.append(_detail_sentence(row))
     return sentences if len(sentences) <= MAX_EFFECTS else [*sentences[:MAX_EFFECTS], "and more"]
+
+
+def _detail_sentence(row: Row) -> str:
+    """Returns the feed's sentence, except for new entries, where "the last of term 2" reads as a term's end."""
+    match row:
+        case (_, "log", peer, first_index, entries, last_term, _) if entries:
+            if len(entries) == 1:
+                return f"{peer} logged 1 entry of term {last_term} at index {first_index}"
+            indexes = f"{first_index}–{first_index + len(entries) - 1}"
+            return f"{peer} logged {len(entries)} entries at indexes {indexes}, up to term {last_term}"
+    return feed_sentence(row)
 
 
 def _with_reflexive_reason(row: Row) -> Row:

@@ -10,10 +10,12 @@ from typing import Final
 
 from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.bars.bar import DOWN, Bar
+from groupkit.timeline.content.bars.fault_bars import OF_LINKS
 from groupkit.timeline.content.findings import Window, mechanisms
 from groupkit.timeline.content.findings.actions import (
     Action,
     ActionKind,
+    Experiment,
     affected_by,
     as_states,
     experiment_in,
@@ -33,8 +35,9 @@ MAX_NAMED_ACTIONS: Final = 2  # Of more actions, the first line names a procedur
 MAX_LISTED_REPAIRS: Final = 2  # Simultaneous repairs of more kinds are called "faults repaired".
 
 
-def incident_actions(window: Window, actions: Sequence[Action]) -> list[Action]:
+def incident_actions(window: Window, experiment: Experiment) -> list[Action]:
     """Returns the actions of a window as its user sees them: with roles, clients and each kind of repair."""
+    actions = [one._replace(is_additional=_cuts_more_links(one, experiment.faults)) for one in experiment.actions]
     # If messages are lost, one request for a handover can start several elections. Only the first is an action.
     operation = mechanisms.last_operation(window)
     attempts = [action for action in actions if operation and action.is_transfer and action.start >= operation.time]
@@ -115,6 +118,13 @@ def _with_role(run: Recording, action: Action) -> Action:
     if action.kind is ActionKind.FAULT and mechanisms.were_followers(run, action.peers, action.start):
         return action._replace(role="follower")
     return action
+
+
+def _cuts_more_links(action: Action, faults: Sequence[Bar]) -> bool:
+    if action.kind is not ActionKind.FAULT or action.bars[0].subject not in OF_LINKS:
+        return False
+    earlier = [fault for fault in faults if fault.subject in OF_LINKS and fault.start < action.start]
+    return any(fault.lasts or fault.end > action.start for fault in earlier)
 
 
 def _by_kind(action: Action) -> Iterator[Action]:

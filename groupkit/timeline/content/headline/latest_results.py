@@ -16,7 +16,8 @@ from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import is_outdated_copy
 from groupkit.timeline.analysis.outage_causes import named_peers
-from groupkit.timeline.analysis.outages import Outage
+from groupkit.timeline.analysis.outages import Outage, outages_since
+from groupkit.timeline.content.changes import WITH_CAUSE_TIMEOUTS
 from groupkit.timeline.content.findings import Findings, Window, findings_of, mechanisms, results
 from groupkit.timeline.content.findings.actions import ActionKind, Experiment, as_states
 from groupkit.timeline.content.findings.attribution import (
@@ -311,7 +312,14 @@ class IncidentResults(Results):
             change = f"stayed near {after}" if is_unchanged else f"went from {before} to {after}"
             yield self._total([f"mean wait {change}", "no request failed"])
         elif is_unharmed or (self._elects_leaders and self._leader):
-            yield self._total(self._with_same_leader(["no request failed" if is_unharmed else "no outage"]))
+            text = "no request failed" if is_unharmed else self._no_outage_text()
+            yield self._total(self._with_same_leader([text]))
+
+    def _no_outage_text(self) -> str:
+        """Says "no new outage" if an earlier outage is recent enough for the chart to show its band."""
+        start = self._window.start
+        earlier = outages_since(self._run, start - WITH_CAUSE_TIMEOUTS * self._timeout, start)
+        return "no outage" if all(outage.is_harmless for outage in earlier) else "no new outage"
 
     # -- logs and the peers' state
 
