@@ -222,6 +222,25 @@ def test_static_image_advises_running_all_cells_only_if_its_widget_has_no_kernel
     assert page.locator("p:visible").count() == 1 and page.locator(advice).is_visible()
 
 
+def test_static_image_advises_running_the_cells_in_jupyterlite_and_vs_code(page):
+    def text_of(html):
+        page.set_content(html)
+        page.evaluate("document.getAnimations().forEach((animation) => animation.finish())")
+        return page.locator("body").inner_text()
+
+    picture = PICTURE.format(uid="1", alt="", svg="")
+    loading = '<div class="jp-OutputArea-output lm-Panel">Loading widget...</div>'
+    notebook = f'<body class="jp-NotebookPanel"><div class="jp-OutputArea">{loading}{picture}</div></body>'
+    text = text_of(f'<script data-jupyter-lite-root="."></script>{notebook}')
+    assert "Run All Above" in text and "waits for the kernel" not in text
+
+    error = '<div><div class="no-renderer-error">No renderer</div></div>'
+    outputs = "".join(f'<div class="output_container">{output}</div>' for output in (error, picture, error))
+    text = text_of(f'<div class="cell_container">{outputs}</div>')
+    assert text.count("No renderer") == 1, "the error of another library's widget stays"
+    assert "run this cell" in text and "Run All Above" not in text
+
+
 def test_paused_dashboard_requests_no_animation_frames_until_something_changes(page):
     page.clock.install()
     page.add_style_tag(content=str(Dashboard._css))

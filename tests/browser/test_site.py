@@ -81,6 +81,7 @@ def check_search(page, address):
     for words, where in {"leader_changed": "reference", "network partition": "guide", "split brain": "09_"}.items():
         page.goto(f"{address}/search.html?q={words}")
         page.locator(f"#search-results a[href*='{where}']").first.wait_for()
+        assert not page.locator("#search-results a[href*='answers.html']").count()
 
 
 def check_lesson(page, address, site):
