@@ -99,6 +99,11 @@ def test_notebook_shortcuts_reach_the_selected_cell_after_a_click_in_a_widget(no
         nb.page.keyboard.press("Escape")
         assert nb.page.evaluate("() => document.activeElement.matches('.jp-Cell.jp-mod-active')")
 
+    nb.page.locator(spots[0]).first.click(position={"x": 4, "y": 4})
+    with nb.page.expect_request(lambda request: request.method == "PUT" and "/api/contents/" in request.url):
+        nb.page.keyboard.press("ControlOrMeta+s")
+    assert nb.page.evaluate("() => Boolean(document.activeElement.closest('.gk'))"), "saving does not move the focus"
+
     # Space pauses, unless the focus was moved with Tab.
     state = lambda wanted: nb.page.locator(f".gk-side .gk[data-state={wanted}]").wait_for()  # noqa: E731
     nb.run_cell(3)

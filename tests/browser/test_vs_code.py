@@ -60,6 +60,8 @@ def test_widgets_pass_escape_and_function_keys_to_vs_code_but_not_shift_enter_or
         for key in ("Escape", "F1", "F10", "Shift+Enter", "m", "F"):
             page.keyboard.press(key)
         assert outputs.evaluate("keys.splice(0)") == ["Escape", "F1", "F10"], name
+        page.keyboard.press("Control+s")
+        assert outputs.evaluate("keys.splice(0)") == ["Control", "s"], name
     assert outputs.get_by_label("Full screen").filter(visible=True).count() == 0
     outputs.locator("#dashboard [data-do=more]").click()
     assert "Full screen" not in outputs.locator(".gk-menu").inner_text()

@@ -62,11 +62,7 @@ def split(cluster):
 
 @pytest.mark.parametrize(
     ("kind", "seed"),
-    [
-        pytest.param(kind, seed, marks=pytest.mark.slow if seed else ())
-        for kind in OPTIONS
-        for seed in seeds(4)
-    ],
+    [pytest.param(kind, seed, marks=pytest.mark.slow if seed else ()) for kind in OPTIONS for seed in seeds(4)],
 )
 def test_client_has_succeeded_again_once_a_fault_of_a_minority_has_settled(kind, seed):
     chance = random.Random(f"{kind} {seed}")

@@ -261,7 +261,7 @@ def test_commit_line_of_a_restarted_peer_falls_only_if_its_disk_was_wiped(wipe):
 
 
 @pytest.mark.further
-def test_only_the_detailed_chart_labels_the_peers_that_are_behind():
+def test_chart_labels_the_peers_that_are_behind_with_and_without_zoom():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             cluster.client(peer="c")
@@ -273,7 +273,7 @@ def test_only_the_detailed_chart_labels_the_peers_that_are_behind():
     timeline = run(main)
     for detailed in False, True:
         texts = texts_of(chart_of(timeline, window=(3, 15), detailed=detailed).shapes)
-        assert any(text.startswith(("a, b are", "peers a, b are")) for text in texts) == detailed
+        assert any(text.startswith(("a, b are", "peers a, b are")) for text in texts)
         assert {
             "Faults",
             "network split: a, b cut off from c, d, e",

@@ -28,7 +28,7 @@ export function curveShapes(view, strip, shownTime) {
   if (view.isInFuture) return { tints: [], shapes: [] };
 
   const plot = new Plot(view, commits, strip, STYLE);
-  const lags = view.omitsLags ? [] : findLags(plot, view.election);
+  const lags = findLags(plot, view.election);
 
   // Labels are allocated space in the order of these calls.
   const { areas, lines } = plot.histories();

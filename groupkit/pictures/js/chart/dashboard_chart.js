@@ -24,7 +24,7 @@ const FEWEST_LANES = 2; // In a very low window, the curve gives way to this man
  * @type {(setting: Setting, height: number, shownTime: number) => Chart}
  */
 export function dashboardChart(setting, height, shownTime) {
-  const view = new View({ ...setting, omitsLags: !setting.isZoomed });
+  const view = new View(setting);
   const axis = height - AXIS;
   const hasCurve = view.content.commits || view.content.values;
   const room = axis - LABELS - SPACE - (hasCurve ? LEAST_CURVE : SPACING.lane);

@@ -23,7 +23,6 @@ import { shortNames } from "./short_names.js";
  * @property {boolean} isCrowded whether the window has so many bars that the chart must omit some details
  * @property {boolean} isZoomed
  * @property {boolean} isPaused
- * @property {boolean} [omitsLags] whether the curve is too low to show which peers are behind
  * @property {boolean} [isLive] false for the player of a recording
  * @property {{low: number, high: number}} [focus] the period that the heading describes, unless that is the whole window
  * @property {number} [stuckSince] when the wait began that the ring now calls stuck, if there is one
@@ -44,7 +43,7 @@ export class View {
    * @param {PeerRow[]} rows the rows of the peers, if the chart has them
    */
   constructor(setting, rows = []) {
-    const { content, bands, low, high, width, focus, seen, isLive = true, omitsLags = false } = setting;
+    const { content, bands, low, high, width, focus, seen, isLive = true } = setting;
     this.content = content;
     this.measure = setting.measure;
     this.focus = focus;
@@ -54,7 +53,6 @@ export class View {
     this.isZoomed = setting.isZoomed;
     this.isPaused = setting.isPaused;
     this.isCrowded = setting.isCrowded;
-    this.omitsLags = omitsLags;
 
     // All charts use the same margins, so their time axes line up when they have the same width and window.
     this.width = width;
