@@ -128,6 +128,27 @@ async def test_client_is_followed_past_the_followers_of_a_protocol_that_does_not
     assert cluster.clock.now == pytest.approx(3 * 2.2 + QUIET_PERIOD, abs=SAMPLE_INTERVAL)
 
 
+@pytest.mark.parametrize("verb", ["freeze", "isolate", "kill"])
+@pytest.mark.parametrize(("victims", "is_followed"), [("b", True), ("bc", False), ("d", False)])
+@virtual
+async def test_client_of_a_users_protocol_is_followed_only_if_the_leader_has_a_majority(verb, victims, is_followed):
+    cluster = Cluster(5, node=Primary)
+    cluster.freeze("a")  # The client gets stuck here. It would skip a peer that is down.
+    for victim in victims:
+        getattr(cluster, verb)(victim)
+    cluster.client(command="ping", timeout=5)
+    assert (await seconds_to_settle(cluster) > 2 * QUIET_PERIOD) == is_followed
+
+
+@virtual
+async def test_client_is_followed_from_a_peer_that_is_linked_to_the_leader_but_does_not_hear_from_it():
+    cluster = await cluster_with_client(timeout=20)
+    start = cluster.clock.now
+    cluster.drop(lambda message: message.dst == "a")
+    await cluster.clock.settle()
+    assert successes_since(cluster, start)
+
+
 def freeze_majority(cluster):
     for peer in "abc":
         cluster.freeze(peer)
@@ -147,7 +168,6 @@ NOT_FOLLOWED = {
     "failing everywhere": (split, {"timeout": 0.001}),
     "no majority": (freeze_majority, {}),
     "leader without a majority": (freeze_majority, {"options": OPTIONS["no check quorum"]}),
-    "own leader without a majority": (freeze_majority, {"options": {"node": Primary}, "command": 1, "timeout": 0.1}),
     "joint consensus": (lose_majority_of_new_voters, {"options": OPTIONS["no check quorum"]}),
 }
 

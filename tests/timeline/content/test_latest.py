@@ -89,7 +89,7 @@ HEADLINES = {
     f"{CUTS} | cut b c; cut b e; 1; heal": "2 more links cut for *",
     f"{CUTS} | heal; {OTHER_CUTS}": "3 links healed and 3 links cut: *",
     f"{CUTS} | cut b c": "Link b–c cut: *",
-    f"{CUTS} | kill a b": "Followers a and b killed: *",
+    f"{CUTS} | slow_disk a 0.1; slow_disk b 0.1": "Slow disks on followers a and b: *",
     f"kill a | {OTHER_CUTS}": "3 links cut: *",
     "kill d | 1; restart d | kill d": "Follower d killed: no new outage; ? still leads",
     "kill d; 3; restart d; 130 | kill d": "Follower d killed: no outage; ? still leads",
