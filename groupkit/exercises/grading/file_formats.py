@@ -10,6 +10,7 @@ import re
 import tokenize
 from contextlib import suppress
 from pathlib import Path
+from textwrap import dedent
 from typing import Any, Final, NamedTuple
 
 from groupkit.internal.bases import GroupkitError
@@ -24,7 +25,8 @@ class Block(NamedTuple):
 
     ``name`` identifies the block in error messages. If the cell writes a Python file with ``%%writefile``, ``writes``
     holds the magic's arguments. ``magics`` holds the line number and original text of each line magic that was
-    replaced in ``text``, joined into one line. ``left_out`` is the body of a cell magic that the grader does not run.
+    replaced in ``text``, joined into one line. ``left_out`` is the body of a cell magic that the grader does not run,
+    and ``left_out_arguments`` is the rest of that magic's first line.
     """
 
     name: str
@@ -32,6 +34,7 @@ class Block(NamedTuple):
     writes: str = ""
     magics: tuple[tuple[int, str], ...] = ()
     left_out: str = ""
+    left_out_arguments: str = ""
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
@@ -81,7 +84,9 @@ def read(path: str | Path, shown: str = "") -> list[Block]:
     blocks = [Block(path.name, text)] if cells is None else cells
     if not any(block.text.strip() for block in blocks):
         raise Unreadable(f"{shown} {'is empty' if cells is None else 'has no code cells, or only empty ones'}")
-    return [as_code(block.name, block.text) for block in blocks]
+    if cells is None:
+        return [as_code(path.name, text)]
+    return [as_code(cell.name, cleaned_cell(cell.text)) for cell in cells]
 
 
 def decoded(data: bytes) -> str:
@@ -135,6 +140,34 @@ OTHER_LANGUAGES: Final = ("script", "bash", "sh", "html", "markdown", "latex", "
 ASSIGNED_MAGIC: Final = re.compile(r"(?P<target>(?:[\w.,:*() \t]|\[[^\]]*+\])++=[ \t]*+)[%!]")  # files = !ls
 PLAIN_MAGIC: Final = re.compile(r"(?P<indent>[ \t]*+)(?:[%!?]|[\w.]++\?{1,2}[ \t]*+$)")  # %matplotlib inline, len?
 MAY_CONTINUE: Final = re.compile(r"""[^#'"(\[{\\]*+[^#]""")  # a quote, a bracket or a backslash before any comment
+CELL_MAGIC: Final = re.compile(r"\s*%%(?P<name>\w+)(?P<arguments>.*)")
+FIRST_INDENT: Final = re.compile(r"(?:[ \t]*+\n)*+(?P<indent>[ \t]++)")  # of the first line that is not blank
+FIRST_PROMPT: Final = re.compile(r"\s*+(?:>>>|In \[\d++\]:) ")
+PROMPT: Final = re.compile(r"^(?:>>>|\.\.\.|In \[\d++\]:|[ \t]*+\.{3,}+:)(?: |$)", re.MULTILINE)
+
+
+def cleaned_cell(text: str) -> str:
+    """Removes the indentation and the prompts that IPython ignores in a cell. Line numbers are preserved.
+
+    IPython 9 removes the indentation that all lines share, whereas IPython 7 and 8 remove that of the first line. The
+    student's version is unknown, and a grade must not depend on the grader's version, so both rules are tried.
+    """
+    if FIRST_PROMPT.match(text):
+        text = PROMPT.sub("", dedent(text))
+    first_line = FIRST_INDENT.match(text)
+    if magic := CELL_MAGIC.match(text):
+        if magic["name"] in RUNNING_MAGICS and not CELL_MAGIC.match(text, magic.end()):
+            return magic.group() + cleaned_cell(text[magic.end() :])
+        return dedent(text) if first_line else text
+
+    readings = []
+    if first_line:
+        readings += [dedent(text), re.sub(f"(?m)^{first_line['indent']}", "", text)]
+    if PROMPT.search(text):
+        readings.append(dedent(PROMPT.sub("", text)))
+    if not readings:
+        return text
+    return next((reading for reading in (text, *readings) if parses(without_magics(reading))), text)
 
 
 def as_code(name: str, text: str) -> Block:
@@ -147,8 +180,10 @@ def as_code(name: str, text: str) -> Block:
     code = without_magics(text)
     if code == text:
         return Block(name, code)
-    if not code and (magic := re.match(r"\s*%%(?P<name>\w+).*", text)):
-        return Block(name, "", left_out="" if magic["name"] in OTHER_LANGUAGES else text[magic.end() :])
+    if not code and (magic := CELL_MAGIC.match(text)):
+        if magic["name"] in OTHER_LANGUAGES:
+            return Block(name, "")
+        return Block(name, "", left_out=text[magic.end() :], left_out_arguments=magic["arguments"])
     lines = text.split("\n")
     replaced = [index for index, new in enumerate(code.split("\n")) if new and new != lines[index]]
     return Block(name, code, magics=tuple([(index + 1, " ".join(_magic_parts(lines, index))) for index in replaced]))
@@ -162,7 +197,7 @@ def without_magics(text: str) -> str:
     """
     if not re.search("[%!?]", text) or parses(text):  # avoid parsing large data files, which needs a lot of memory
         return text
-    if cell_magic := re.match(r"\s*%%(?P<name>\w+).*", text):
+    if cell_magic := CELL_MAGIC.match(text):
         if cell_magic["name"] not in RUNNING_MAGICS:
             return ""
         text = "\n" * cell_magic.group().count("\n") + text[cell_magic.end() :]

@@ -15,10 +15,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
-from textwrap import dedent
 from typing import Any, Final
 
-from groupkit.exercises.grading.file_formats import RUNNING_MAGICS, parses, read, without_magics
+from groupkit.exercises.grading.file_formats import RUNNING_MAGICS, cleaned_cell, parses, read, without_magics
 from groupkit.exercises.grading.global_names import FUNCTIONS, Changes, bound_names, read_names
 from groupkit.nodes.node import Node
 
@@ -99,9 +98,16 @@ class LeftOut:
 
     def note_text(self, text: str, what: str) -> None:
         """Records skipped code from its source text. Like IPython, this accepts prompts and indentation."""
-        text = without_magics(dedent(re.sub(r"(?m)^(?:>>>|\.\.\.) ", "", text)))
+        text = without_magics(cleaned_cell(text))
         if parses(text):
             self.note_code(ast.parse(text), what)
+
+    def note_cell_magic(self, arguments: str, body: str, what: str) -> None:
+        """Records a skipped cell magic. It may change any class in its ``arguments``, as ``%%add_to Mine`` does."""
+        self.note_text(body, what)
+        for name in re.findall(r"\w+", arguments):
+            if isinstance(self._namespace.get(name), type):
+                self.doubtful[name] = f"the grader skipped {what}"
 
     def note_magics(self, statement: ast.stmt, magics: Sequence[str], place: str) -> None:
         """Records the magics, such as ``%time x = f()``, that were removed from this statement."""

@@ -33,7 +33,7 @@ import groupkit
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
-from groupkit.exercises.grading.file_formats import Block, as_code
+from groupkit.exercises.grading.file_formats import Block, as_code, cleaned_cell
 from groupkit.exercises.grading.handed_out import classes_in, fingerprint, is_from_lessons
 from groupkit.exercises.grading.left_out import LeftOut
 from groupkit.nodes.node import Node
@@ -150,7 +150,7 @@ class LoadedFile:
 
     def _run_statements(self, block: Block) -> None:
         if block.left_out:
-            self.left_out.note_text(block.left_out, f"{block.name} (a cell magic)")
+            self.left_out.note_cell_magic(block.left_out_arguments, block.left_out, f"{block.name} (a cell magic)")
         try:
             text = self._write_file(block) if block.writes else block.text
             tree = compile(text, block.name, "exec", ast.PyCF_ONLY_AST | self._flags, dont_inherit=True)
@@ -283,7 +283,7 @@ class _IPython:
         self._loaded = loaded
 
     def run_cell_magic(self, magic: str, line: str, cell: str) -> None:
-        self._loaded.run(as_code(f"%%{magic}", f"%%{magic} {line}\n{cell}"))
+        self._loaded.run(as_code(f"%%{magic}", cleaned_cell(f"%%{magic} {line}\n{cell}")))
 
     def __getattr__(self, name: str) -> Any:
         return do_nothing

@@ -38,8 +38,8 @@ HABITS = {  # Ways to run a statement in a notebook. The tests also write the st
     "experiment": lambda code: f"if groupkit.run(main):\n    {code}",
     "main block": lambda code: f"if __name__ == '__main__':\n    {code}",
     "cell magic": lambda code: f"%%memit\n{code}",
-    "indented": lambda code: f"  {code}",
-    "prompt": lambda code: f">>> {code}",
+    "indented": lambda code: f"%%memit\n  {code}",
+    "prompt": lambda code: f"%%memit\n>>> {code}",
 }
 WAYS = [  # (setup code, statement, expression with which the solution reads the value 1.5)
     ("", "LOW = 1.5", "LOW"),
@@ -89,6 +89,27 @@ def test_solution_that_depends_on_skipped_code_is_not_graded_but_unrelated_bugs_
         local = solution("LOW").replace("return", "LOW = 0; return")
         for cells in ([local], ["LOW = 0", solution("LOW")], [solution("MISSPELLED")], [solution(None)]):
             assert graded(before, cell, *cells, "await show(Mine)")["score"] == 0, (cell, cells)
+
+
+@pytest.mark.parametrize("prefix", ["  ", ">>> "])
+def test_solution_that_depends_on_a_pasted_cell_is_graded(prefix, graded):
+    for before, statement, low in WAYS:
+        assert graded(before, prefix + statement, solution(low))["score"] == 1
+        assert graded(before, prefix + statement, solution(0))["score"] == 0
+
+
+@pytest.mark.parametrize("low", [None, 0])
+@pytest.mark.parametrize("magic", ["%%add_to {}", " %%extend --class={} -q"])
+def test_failing_solution_is_not_graded_if_a_skipped_cell_magic_names_its_class(magic, low, graded):
+    cell = f"{magic}\ndef election_timeout(self): return 1.5, 4.0"
+    helper = "class Helper: low = 0"
+    assert "the grader skipped mine.ipynb, cell 4" in graded(solution(low), cell.format("Mine"))["error"]
+    assert graded(helper, cell.format("Helper"), solution("Helper.low"))["score"] is None
+
+    assert graded(solution(1.5), cell.format("Mine"))["score"] == 1
+    assert graded(solution(low), cell.format("Mine"), solution(low))["score"] == 0
+    for unrelated in (cell.format("Helper"), cell.format("exercises"), "%%writefile Mine.txt\nnotes"):
+        assert graded(helper, solution(low), unrelated)["score"] == 0
 
 
 @pytest.mark.parametrize("name, low", list(product(["Mine", "Answer"], [None, 0])))
