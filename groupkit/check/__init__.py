@@ -34,6 +34,8 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   svg.py             renders that plot as SVG
 #   label_layout.py    positions its rows and labels
 #   bar_label.py       a label that matplotlib draws only if its bar is wide enough
+#   clock_text.py      formats times of day
+#   clock_axis.py      the ticks of a plot with times of day
 #   history_warnings.py          warnings about histories that pass the check but prove little
 #   formats/           ``read_history``, which reads Jepsen histories and tables
 #   result_words.py    the words that report success or failure, such as "ok"

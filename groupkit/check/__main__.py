@@ -212,6 +212,8 @@ def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
         f"Read as {history.format}, for {model!r}: {counted(calls, 'call', ',')}, {len(returned):,} ok, "
         f"{calls - len(checked):,} failed, {unknown:,} unknown."
     )
+    if history.clock_notice:
+        yield f"In {history.clock_notice}."
     yield from filter(None, [*history.notes, coarse_times(returned)])
     # Maps (client, time) to the first call of that client that ends at that time. A call of zero duration may find
     # itself in this dict, which does not count.

@@ -21,6 +21,7 @@ class LoggedHistory(list[Operation]):
     failed: Sequence[Operation] = ()  # the calls that the reader has left out
     locations: Mapping[Any, str] = {}  # where a failed call was read, by the ``id`` of its operation
     ambiguity = Ambiguity()
+    has_clock_times = False  # whether the times were written as times of day
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)

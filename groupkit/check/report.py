@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.check.clock_text import clock_texts
 from groupkit.check.explanation import LINES_SHOWN, headline, start_hint, undecided_keys
 from groupkit.check.history_warnings import name_of_call
 from groupkit.history.operation import Operation
@@ -153,7 +154,7 @@ def request_rows(
     remarks[failed] = expected and f"expected {expected}"
     numbers = shown_numbers(result, max(limit, len(remarks)))
     operations = [result.prefix[number - 1] for number in numbers]
-    times = _time_texts(operations)
+    times = _time_texts(operations, result._findings.has_clock_times)
     has_clients = len({str(operation.client) for operation in operations}) > 1
 
     origin = ["client" if has_clients else "", "peer" if peer_of else ""]
@@ -225,12 +226,14 @@ def _order_text(result: LinearizabilityResult) -> str:
     return ("..., " if len(order) > LINES_SHOWN else "") + ", ".join(map(str, order[-LINES_SHOWN:]))
 
 
-def _time_texts(operations: Sequence[Operation]) -> dict[float, str]:
+def _time_texts(operations: Sequence[Operation], has_clock_times: bool) -> dict[float, str]:
     """Formats the times of these operations with the same number of decimals.
 
     Decimals are added to tell close times apart, because requests that seem to touch would count as concurrent.
     """
     times = {time for operation in operations for time in (operation.call, operation.ret) if time is not None}
+    if has_clock_times:
+        return dict(zip(times, clock_texts(times)))
     if all(time == int(time) for time in times):
         return {time: str(int(time)) for time in times}
     distinct = {round(time, MAX_DECIMALS) for time in times}

@@ -31,7 +31,8 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 BARS_SHOWN = 30  # how many operations the HTML output shows
-_HINTS = ("failed_write", "similar_keys", "is_out_of_time")  # the ``Findings`` that a pickle stores if they are set
+# The ``Findings`` that a pickle stores if they are set.
+_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "has_clock_times")
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -82,6 +83,7 @@ class Findings:
     failed_write: str = ""  # a hint, if the failed request has read the value of a write that is logged as failed
     similar_keys: str = ""  # a hint, if two keys differ only in letter case
     is_out_of_time: bool = False  # whether ``seconds`` has ended a search before it was finished
+    has_clock_times: bool = False  # whether times are displayed as times of day
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -327,9 +329,10 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     """Lays out the plot of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
+    title, on_clock = headline(result), result._findings.has_clock_times
     if result.failed is None:
         shown = tuple(sorted(result.history, key=lambda operation: operation.call))[:limit]
-        return lay_out(headline(result), shown, result.order, None, len(result.history) - len(shown))
+        return lay_out(title, shown, result.order, None, len(result.history) - len(shown), has_clock_times=on_clock)
 
     prefix = result.prefix
     numbers = shown_numbers(result, limit)
@@ -344,4 +347,5 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
 
     since = min(operation.call for operation in needed)
     shown = tuple(one for one in candidates if (one.call if one.ret is None else one.ret) >= since)
-    return lay_out(headline(result), shown, result.order, result.failed, len(prefix) - len(shown), conflicting, since)
+    left_out = len(prefix) - len(shown)
+    return lay_out(title, shown, result.order, result.failed, left_out, conflicting, since, has_clock_times=on_clock)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import Final
 
+from groupkit.check.clock_text import clock_texts
 from groupkit.check.label_layout import BAR_HEIGHT, FONT_SIZE, LINE_HEIGHT, PADDING, Label, Layout, text_width
 from groupkit.check.picture import FADED_OPACITY, GREY, RED, CallBar, Drawing
 
@@ -30,10 +31,12 @@ def svg(drawn: Drawing) -> str:
         parts.append(f'<text x="-8" y="{middle + 4:g}" text-anchor="end">{escape(name)}</text>')
     parts += [_bar(drawn, layout, bar, layout.labels.get(index)) for index, bar in enumerate(drawn.bars)]
     parts.append(f'<path d="M0 {base:g}H{length}" stroke="currentColor" stroke-opacity=".4"/>')
-    parts.append(f'<text x="0" y="{base + 13:g}">{_time_label(drawn.start)}</text>')
+    limits = drawn.start, drawn.last
+    start_label, last_label = clock_texts(limits) if drawn.has_clock_times else map(_time_label, limits)
+    parts.append(f'<text x="0" y="{base + 13:g}">{start_label}</text>')
     last = layout.x(drawn.last)
     if last > 100:
-        parts.append(f'<text x="{last:.1f}" y="{base + 13:g}" text-anchor="end">{_time_label(drawn.last)}</text>')
+        parts.append(f'<text x="{last:.1f}" y="{base + 13:g}" text-anchor="end">{last_label}</text>')
     parts.append("</svg>")
     return "".join(parts)
 

@@ -8,8 +8,8 @@ return) or as one row of a table.
 - Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
   such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``spellings.py`` finds keys
   and values that differ only by punctuation or typographic quotes.
-- Shared: ``text.py`` reads the file, ``times.py`` parses times, and ``reading.py`` defines ``ParsedHistory`` and lists
-  the calls of the built-in models.
+- Shared: ``text.py`` reads the file, ``times.py`` parses times, ``twelve_hours.py`` notices a missing AM or PM, and
+  ``reading.py`` defines ``ParsedHistory`` and lists the calls of the built-in models.
 """
 
 from __future__ import annotations
@@ -135,6 +135,11 @@ def read_history(
     separate kind. Missing seconds are read as 0. The header may give both time columns the same unit, as in
     ``start (ms)`` and ``end (ms)``. The times are not converted.
 
+    Times of day become seconds since midnight. Reports and plots of the returned list (but not of a copy) show them on
+    a 24-hour clock. If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a gap of
+    more than six hours, this function logs that they may be from a 12-hour clock. For times such as ``9:58``, that gap
+    is an error.
+
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
     a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the
     order in which they appear in the file.
@@ -154,7 +159,7 @@ def read_history(
     history = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory, brackets=brackets)
     if text := coarse_times(history.operations):
         warnings.warn(text, HistoryWarning, stacklevel=3)
-    for text in filter(None, history.ambiguity):
+    for text in filter(None, [*history.ambiguity, history.clock_notice]):
         logging.getLogger("groupkit").warning("In %s.", text)
     return history.as_list()
 
@@ -200,6 +205,8 @@ def read(
     if not history.operations:
         raise ValueError(f"{name} has no operations{' to check: every call failed' if history.failed else ''}")
     history.ambiguity = Ambiguity(*(message and f"{name}, {message}" for message in history.ambiguity))
+    if history.clock_notice:
+        history.clock_notice = f"{name}, {history.clock_notice}"
     return history
 
 

@@ -18,6 +18,7 @@ from typing import Any, Final
 from groupkit.check.formats.reading import NAMES, ParsedHistory, call_name
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
+from groupkit.check.formats.twelve_hours import TimedRow, twelve_hour_notice
 from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
 from groupkit.history.short_text import brief_repr
@@ -43,13 +44,19 @@ class JepsenEvent:
 
 def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMonitor) -> ParsedHistory:
     """Builds a history from the events in ``items``, each of which is a pair of a line number and a parsed map."""
-    events = _client_events(monitor.track(items, "Reading: {:,} events"))
+    times = Times()
+    events = _client_events(monitor.track(items, "Reading: {:,} events"), times)
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
     history = ParsedHistory(format)
     if any(event.time is None for event in events):
         history.notes.append(
             "Times are missing, so the events are taken in the order in which they appear in the file."
         )
+    else:
+        history.has_clock_times = times.are_times_of_day
+    if times.may_lack_am_or_pm:
+        timed = [TimedRow(event.where, event.process, event.time) for event in events if event.time is not None]
+        history.clock_notice = twelve_hour_notice(timed)
     open_calls: dict[Any, tuple[float, JepsenEvent]] = {}  # by process: the time and the event of its call
     for now, event in monitor.track(_in_order(events), "Pairing: {:,} events"):
         called_at, call = open_calls.pop(event.process, (now, None))
@@ -71,9 +78,8 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
     return history
 
 
-def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
+def _client_events(items: Iterable[tuple[int, Any]], times: Times) -> list[JepsenEvent]:
     """Returns the clients' events, without those of the *nemesis*, which is the process that injects faults."""
-    times = Times()
     events = [
         _parse_event(item, f"line {line}, event {number}", times)
         for number, (line, item) in enumerate(items, 1)

@@ -22,6 +22,8 @@ NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})
 TIME_OF_DAY: Final = re.compile(r"(?:(\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
 WITHOUT_SECONDS: Final = re.compile(r"(\d{1,3}):([0-5]\d)")
 TWELVE_HOURS: Final = re.compile(r"(0?\d|1[0-2]):([0-5]\d)(?::([0-5]\d))?\s*([ap])\.?m\.?", re.IGNORECASE)
+# A time from 1:00 to 12:59 without AM, PM or a time zone. It may follow a date, which ends with a digit.
+MAYBE_TWELVE_HOURS: Final = re.compile(r"(?:.*\d,?\s+)?(?:0?[1-9]|1[0-2]):[\d:.,]+")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 MONTHS: Final = (
@@ -64,6 +66,7 @@ class Times:
         self._decimal_marks: set[str] = set()  # the marks that were unambiguously used as a decimal mark
         self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where it first occurred
         self._of_day: list[Time] = []
+        self.may_lack_am_or_pm = True  # whether all times so far could be from a 12-hour clock
 
     def read(self, value: Any, name: str) -> Time:
         """Returns the time in seconds, or in the file's own unit. ``name`` is its location, for error messages."""
@@ -80,6 +83,8 @@ class Times:
             raise ValueError(
                 f"{name} is {value!r}, {kind}, but {example!r} is {first_kind}: write all times in the same format"
             )
+        if self.may_lack_am_or_pm and not MAYBE_TWELVE_HOURS.fullmatch(str(value)):
+            self.may_lack_am_or_pm = False
         return time
 
     def _parse(self, text: str, name: str) -> tuple[str, Time] | None:
@@ -130,6 +135,11 @@ class Times:
                 "the times have a gap of more than 6 hours, so they may be from a 12-hour clock, on which 1:00 follows "
                 "12:59: add AM or PM, or write hours, minutes and seconds, as in 13:00:00"
             )
+
+    @property
+    def are_times_of_day(self) -> bool:
+        """Whether the times were read from a clock, without dates."""
+        return bool(self._of_day)
 
     @property
     def decimal_marks(self) -> set[str]:
