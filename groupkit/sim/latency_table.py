@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Sequence
 from difflib import get_close_matches
+from itertools import permutations
 from typing import Any, Final
 
 from groupkit.plain import short_repr
@@ -47,7 +48,7 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         nearest, *_ = get_close_matches(missing[0], set(unknown), n=1) or unknown
         raise _name_error(unknown_name_text(nearest, peers, places), missing)
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
-    if has_shifted_numbers(given):
+    if has_shifted_numbers(given, known):
         raise ValueError(_labels_text(list(given.index), list(given.columns)))
     return cells
 
@@ -60,12 +61,15 @@ def _labels_text(rows: Sequence[Any], columns: Sequence[Any]) -> str:
     )
 
 
-def has_shifted_numbers(frame: Any) -> bool:
+def has_shifted_numbers(frame: Any, names: Collection[str]) -> bool:
     """Whether a square matrix numbers its rows and its columns differently, such as from 1 and from 0.
 
     Reading it by its labels would take the latencies from the wrong cells. The result of ``pivot`` can correctly have
     such labels, if each link is listed in one direction. It differs from a matrix in having names for both axes. If it
     has lost these, it still has a latency on its diagonal, or else one in each row and none between a site and itself.
+
+    Measured pings have a diagonal too. Such a matrix counts as shifted if it is full and symmetric, and if the shift
+    changes a latency between two of the ``names`` of peers and places.
     """
     if frame.index.name is not None and frame.columns.name is not None:
         return False
@@ -74,19 +78,39 @@ def has_shifted_numbers(frame: Any) -> bool:
     rows, columns = (list(map(whole_number, labels)) for labels in (frame.index, frame.columns))
     if None in rows or None in columns or set(rows) == set(columns):
         return False
-    filled = [list(map(_has_latency, values)) for values in frame.to_numpy(dtype=object, na_value="").tolist()]
+    matrix = [list(map(_latency_in, values)) for values in frame.to_numpy(dtype=object, na_value="").tolist()]
+    filled = [[value != 0 for value in values] for values in matrix]
     if any(row[position] for position, row in enumerate(filled)):
-        return False
+        return _is_full_and_symmetric(matrix) and _readings_differ(matrix, rows, columns, names)
     links_to_itself = any(row[columns.index(number)] for number, row in zip(rows, filled) if number in columns)
     return links_to_itself or not all(map(any, filled))
 
 
-def _has_latency(value: Any) -> bool:
-    """Whether a cell holds anything but zero or a blank."""
+def _latency_in(value: Any) -> Any:
+    """Returns the seconds in a cell, or 0 if it is blank. Any other text is returned unchanged."""
     try:
-        return bool(_in_seconds(value, "", "") != 0)
+        return _in_seconds(value, "", "")
     except TypeError:
-        return not _is_blank(value)
+        return 0 if _is_blank(value) else value
+
+
+def _is_full_and_symmetric(matrix: list[list[Any]]) -> bool:
+    pairs = permutations(range(len(matrix)), 2)
+    return all(matrix[row][column] == matrix[column][row] != 0 for row, column in pairs)
+
+
+def _readings_differ(matrix: list[list[Any]], rows: list[Any], columns: list[Any], names: Collection[str]) -> bool:
+    """Whether a latency between two of the ``names`` changes if the numbers of one axis are used for both."""
+    sites = set(map(whole_number, names)) & {*rows, *columns}
+    complete_axes = [numbers for numbers in (rows, columns) if sites.issubset(numbers)]
+    if not complete_axes:
+        return False
+    intended = max(complete_axes, key=min)  # An axis that starts at 0 was probably numbered by pandas.
+    for a, b in permutations(sites, 2):
+        by_position = matrix[intended.index(a)][intended.index(b)]
+        if a in rows and b in columns and matrix[rows.index(a)][columns.index(b)] != by_position:
+            return True
+    return False
 
 
 def without_empty_lines(frame: Any) -> Any:

@@ -202,6 +202,45 @@ def test_matrix_whose_rows_and_columns_are_numbered_differently_is_refused_with_
         assert_follows(table, site_of, relabelled, places)
 
 
+@pytest.mark.parametrize("axis", ["index", "columns"])
+def test_shifted_matrix_of_pings_is_refused_unless_it_is_read_correctly(axis):
+    for seed in range(30):
+        random = Random(seed)
+        sites = range(1, random.randint(2, 4) + 1)
+        table = pd.DataFrame(random.choice([0.001, 0.1]), sites, sites)
+        for a, b in combinations(sites, 2):
+            table.loc[a, b] = table.loc[b, a] = random.choice([0.1, 0.2])
+        frame = table.set_axis(range(len(sites)), axis=axis)
+        a, b = random.sample(sites, 2)
+        places = {a: ["a"], b: ["b"]}
+
+        by_label = {value for pair, value in frame.stack(future_stack=True).items() if set(pair) == {a, b}}
+        if by_label == {table.loc[a, b]}:
+            assert checked_latencies(frame, places, PEERS).between("a", "b")[0] == table.loc[a, b]
+        else:
+            assert "set_axis" in advised_code(frame, places)
+
+
+@pytest.mark.parametrize(
+    ("cells", "columns", "site", "expected"),
+    [
+        ([[0.1, 0.2], [0.2, 0.1]], [3, 4], 3, 0.2),  # The columns are other sites.
+        ([[0.1, 0.001], [0.2, 0.3]], [0, 1], 1, 0.3),  # It is a part of a larger matrix.
+        ([[0.1, None], [None, 0.3]], [0, 1], 1, 0.3),  # It lists a chain of links.
+    ],
+)
+def test_table_that_only_resembles_a_shifted_matrix_is_read_by_its_labels(cells, columns, site, expected):
+    frame = pd.DataFrame(cells, [1, 2], columns)
+    assert checked_latencies(frame, {2: ["a"], site: ["b"]}, PEERS).between("a", "b")[0] == expected
+
+
+@pytest.mark.parametrize("axis", ["index", "columns"])
+@pytest.mark.parametrize("diagonal", [0, 0.001])
+def test_shifted_matrix_with_one_named_axis_is_not_taken_for_a_pivot(axis, diagonal):
+    frame = pd.DataFrame([[diagonal, 0.1], [0.1, diagonal]], index=[1, 2]).rename_axis("site", axis=axis)
+    assert "set_axis" in advised_code(frame, {1: ["a"], 2: ["b"]})
+
+
 @pytest.mark.parametrize("ends", [["low", "high"], ["high", "low"]])
 def test_pivoted_triangle_is_read_by_its_labels(ends):
     for seed in range(6):
