@@ -27,6 +27,7 @@ from groupkit.experiments.storm.event_texts import (
 from groupkit.experiments.storm.events import Event, Weight, event_of
 from groupkit.experiments.storm.log_changes import LogChanges
 from groupkit.experiments.storm.repeats import without_repeats
+from groupkit.experiments.storm.run_secrets import secret_numbers_in_run
 from groupkit.experiments.storm.timer_arguments import identity_of_arguments
 from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.requests import Request
@@ -49,6 +50,7 @@ class NodeEvents:
     def __init__(self, recorder: Recorder, peers: Collection[str], *, lists_requests: bool, max_latency: float) -> None:
         self._recorder = recorder
         self._peers = peers
+        self._secret_numbers = secret_numbers_in_run(recorder.rows, recorder)
         self._client_weight = Weight.DETAIL if lists_requests else Weight.MILESTONE
         self._max_latency = max_latency
         self._events: list[Event] = []
@@ -85,7 +87,8 @@ class NodeEvents:
             case str(method):
                 self._events.append(Event(time, [peer], partial(timer_text, method), timer=method))
             case NodeTimer(method=method):
-                describe, arguments = partial(timer_text, cause, self._peers), identity_of_arguments(cause)
+                describe = partial(timer_text, cause, self._peers, self._secret_numbers)
+                arguments = identity_of_arguments(cause)
                 self._events.append(Event(time, [peer], describe, timer=method, timer_arguments=arguments))
             case Request(attempt=number):
                 request, submission = self._requests.get(number, (None, None))

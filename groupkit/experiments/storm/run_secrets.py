@@ -1,4 +1,4 @@
-"""Finds the strings that a failed storm has seen under a secret name, so that ``secrets.hide`` can mask them."""
+"""Finds the strings and numbers that a failed storm has seen under a secret name, so that its report can mask them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
-from groupkit.experiments.storm.secrets import Secrets, secret_strings
+from groupkit.experiments.storm.secrets import MIN_SECRET_CHARS, Secrets, secret_numbers, secret_strings
 from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import short_repr
@@ -31,6 +31,22 @@ def secrets_in_values(values: Iterable[Any]) -> Secrets:
 
 def secrets_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
     """Returns the secrets in the requests, responses, printed lines, messages and shown attributes of a run."""
+    of_clients, others = _texts_in_run(rows, recorder)
+    return secret_strings([*of_clients, *others])
+
+
+def secret_numbers_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
+    """Like ``secrets_in_run``, but returns the numbers.
+
+    A short number counts only if it is in a request. In a message, it is more likely to be a term or an index.
+    """
+    of_clients, others = _texts_in_run(rows, recorder)
+    long_numbers = {number for number in secret_numbers(others) if len(number) >= MIN_SECRET_CHARS}
+    return secret_numbers(of_clients) | long_numbers
+
+
+def _texts_in_run(rows: Iterable[Row], recorder: Recorder) -> tuple[list[str], list[str]]:
+    """Returns the texts of the clients' recorded values, and all other texts that may contain a secret."""
     values, texts, states = [], [], []
     for row in rows:
         match row:
@@ -44,7 +60,7 @@ def secrets_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
                 states.append(dict(state))
     values += [result for results in recorder.results.values() for result in results]
     texts += map(full_repr, [*states[-MAX_SEARCHED:], *_last_messages(recorder)])
-    return secrets_in_values(values) | secret_strings(texts)
+    return [short_repr(value, sys.maxsize) for value in values], texts
 
 
 def secrets_in_triggers(triggers: Sequence[Trigger]) -> Secrets:

@@ -5,7 +5,8 @@ two ways:
 
 - By name. ``masked`` hides a value that is next to a name that suggests a secret, as in ``{'password': 'x'}``.
 - By value. ``secret_strings`` collects the strings in such values, and ``hide`` masks them wherever else they appear,
-  for example as the result of a later command, but not inside a longer word.
+  for example as the result of a later command, but not inside a longer word. ``secret_numbers`` collects the numbers,
+  which are masked only in the arguments of timers, because elsewhere an equal number may be a term or an index.
 
 Wrapping a line or splitting it into columns can break up a name and its value, so always mask a text before laying it
 out.
@@ -53,6 +54,7 @@ _AFTER_KEY: Final = re.compile(r": |\] is |\]=")  # the text between the key of 
 _FIRST_ITEM: Final = re.compile(r"(?<!\w)[(\[]$")
 _INSIDE_WORD: Final = re.compile(r"(?<=\w)(?<!\\[nrt])(?<!\\x\w\w)\w")  # An escape, such as \n in a repr, ends a word.
 _STRING: Final = re.compile(rf"({_TEXT})(:?)")  # with the colon that follows the key of a dict
+_NUMBER: Final = re.compile(r"(?<![\w.])\d+(?:\.\d+)?(?:e[+-]\d+)?")
 _ELLIPSIS: Final = re.compile(r"…|\.\.\.")
 _NEXT_ARGUMENT: Final = re.compile(r", (?:\w+=|'[\w -]+': |(?=(?:[\w.]+\()?(?:b?['\"]|[-*\d\[({])|None|True|False))")
 
@@ -185,6 +187,20 @@ def secret_strings(texts: Iterable[str]) -> Secrets:
             if not _follows(_OPERATION_FIELD, text, start):  # "write" is not a password
                 found.update(_strings_in(text[start:end]))
     return frozenset(secret for secret in found if len(secret) >= MIN_SECRET_CHARS)
+
+
+def secret_numbers(texts: Iterable[str]) -> Secrets:
+    """Returns the numbers in the values that ``masked`` would hide, in the form of ``numbers_in``."""
+    found: set[str] = set()
+    for text in filter(is_secret, texts):
+        for start, end in [*_after_names(text), *_beside_keys(text)]:
+            found |= numbers_in(text[start:end])
+    return frozenset(found)
+
+
+def numbers_in(value: str) -> set[str]:
+    """Returns the numbers in the text of a value, outside its strings. They have neither a sign nor a final ".0"."""
+    return {number.removesuffix(".0") for number in _NUMBER.findall(_STRING.sub("", value))}
 
 
 def except_in_names(secrets: Secrets, names: Collection[str]) -> Secrets:

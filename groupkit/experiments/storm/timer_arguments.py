@@ -7,12 +7,13 @@ only numbers and the names of peers. Timers whose descriptions are equal may sti
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Collection, Hashable, Iterator
 from functools import partial
 from inspect import Parameter, signature
 from typing import Any, Final
 
-from groupkit.experiments.storm.secrets import HIDDEN, has_secret_key, is_secret
+from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, is_secret, numbers_in
 from groupkit.internal.arguments import is_number
 from groupkit.nodes.adapter import Callback
 from groupkit.nodes.timers import Arguments, Keywords, NodeTimer
@@ -22,7 +23,7 @@ from groupkit.plain.equality import exact_text
 OMITTED: Final = "…"
 
 
-def timer_call_text(timer: NodeTimer, peers: Collection[str]) -> str:
+def timer_call_text(timer: NodeTimer, peers: Collection[str], secret_numbers: Secrets) -> str:
     """Returns the timer's method with its arguments, such as "retry(peer='b', attempt=2, token=…)"."""
     arguments = list(_with_names(*_call_of(timer)))
     # In a call such as put("password", 1234), it is another argument that shows that the number is a secret.
@@ -31,7 +32,8 @@ def timer_call_text(timer: NodeTimer, peers: Collection[str]) -> str:
     texts = []
     for name, value in arguments:
         if is_number(value):
-            text = HIDDEN if is_about_secret or is_secret(name) else short_repr(value)
+            is_known_secret = not secret_numbers.isdisjoint(numbers_in(short_repr(value, sys.maxsize)))
+            text = HIDDEN if is_known_secret or is_about_secret or is_secret(name) else short_repr(value)
         elif isinstance(value, str) and value in peers:
             text = repr(str(value))
         else:

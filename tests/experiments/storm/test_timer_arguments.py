@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from groupkit import Adapter, Node
+from groupkit import Adapter, Node, storm
 from tests.experiments.storm.report_events import event_lines
 from tests.seeds import seeds
 
@@ -122,3 +122,43 @@ def test_arguments_of_an_adapters_callbacks_are_shown_even_inside_a_partial():
         "0.300 a timer after(max)(args[0]=1, args[1]=2)",
         "0.400 a timer after(list)",
     ]
+
+
+REQUESTS = [  # Each function puts a secret into a request.
+    lambda secret: ("put", "password", secret),
+    lambda secret: ("set_password", "user 2", secret),
+    lambda secret: ("put", ("ann", "api_key"), [secret]),
+    lambda secret: {"tries": 2, "secret": secret},
+]
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("make_request", REQUESTS)
+@pytest.mark.parametrize("seed", seeds(1))
+def test_number_that_is_masked_in_a_request_is_masked_in_a_timer(seed, make_request):
+    class Delays(Node):
+        has_ended = False
+
+        def on_client_request(self, request, command):
+            self.after(0.05, self.flush, secret, 2)
+
+        def flush(self, value, tries):
+            self.has_ended = True
+
+    random = Random(seed)
+    for secret in (random.randrange(3, 999), -random.getrandbits(30), random.getrandbits(300), random.random() / 1e9):
+        request = make_request(secret)
+        result = storm(1, node=Delays, requests=lambda _, same=request: same, invariants=[is_running], shrink=False)
+        assert set(re.findall(r"timer flush\(.*?\)", str(result))) == {"timer flush(value=***, tries=2)"}
+
+
+def test_number_that_is_masked_elsewhere_is_masked_in_a_timer_unless_it_is_short():
+    class Waits(Ends, Node):
+        def set_timers(self):
+            print(("put", "password", 4711, 123))
+            self.after(0.1, self.flush, 4711.0, 123)
+
+        def flush(self, value, term):
+            pass
+
+    assert timer_lines(Waits)[-1] == "0.100 a, b timer flush(value=***, term=123)"
