@@ -48,7 +48,8 @@ def beside_etcd() -> None:
     """Draws the results of ``dev.py bench --only etcd --json docs/plots/etcd.json``. No cell draws this figure."""
     measured = json.loads((PLOTS / "etcd.json").read_text(encoding="utf-8"))
     rows = [(system, one) for system, seconds in next(iter(measured["etcd"].values())).items() for one in seconds]
-    plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
+    column = "failover time (s)"
+    plot.cdf(pd.DataFrame(rows, columns=["system", column]), column, by="system")
 
 
 async def run_page(page: Path, wanted: Collection[str], use: Callable[[str, Figure], None]) -> None:

@@ -49,7 +49,9 @@ def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
                 yield CallMark(time, peer, ANSWER, "committed")
             case (time, "call", peer, _, "answered", answer):  # older recordings do not store the response
                 yield CallMark(time, peer, ANSWER, str(answer or ""))
-            case (time, "command" | "call", peer, _, "refused" | "lost" | "unknown" | "offline" as outcome, _):
+            case (time, "command" | "call", peer, _, "lost", _):  # "lost" alone could refer to a nearby message
+                yield CallMark(time, peer, FAILURE, "write lost")
+            case (time, "command" | "call", peer, _, "refused" | "unknown" | "offline" as outcome, _):
                 yield CallMark(time, peer, FAILURE, outcome)
             case (time, "query", peer, _, _, query):
                 yield CallMark(time, peer, CALL, _call_text(query))
@@ -102,7 +104,8 @@ def _point(mark: CallMark, lane_of: dict[str, int]) -> tuple[float, float]:
 def _label(scene: Scene, mark: CallMark, point: tuple[float, float], labels: FreeLabels) -> None:
     """Labels one mark, if there is space."""
     outwards = 1 if mark.kind == CALL else -1
-    offsets = [(right, away * outwards) for right, away in LABEL_OFFSETS]
+    side = -1 if mark.kind == FAILURE else 1  # On the left, a failure would seem to describe the arriving message.
+    offsets = [(right * side, away * outwards) for right, away in LABEL_OFFSETS]
     colour = scene.theme.slate if mark.kind == FAILURE else scene.theme.ink
     backing: StyleOptions = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
     text = cut(mark.text, MAX_LABEL_CHARS)
