@@ -12,6 +12,7 @@ from groupkit.timeline.analysis.outages import attempts_of
 from groupkit.timeline.content.bars.outage_bars import wait_bars
 from tests.helpers import virtual
 from tests.seeds import seeds
+from tests.timeline.eventful_runs import quietly
 from tests.timeline.outage_scenarios import story
 
 
@@ -78,3 +79,22 @@ def start_two_isolated_clients(cluster):
 def test_excerpt_without_the_start_and_stop_of_its_clients_knows_which_one_is_running():
     excerpt = story(5, start_two_isolated_clients, 6, stop_first_client).between(7, 20)
     assert attempts_of(excerpt).clients_between(19, 20) == {"client 2"}
+
+
+def test_outage_of_the_users_own_request_ends_because_nothing_shows_that_the_user_keeps_trying():
+    def write(cluster):
+        cluster.isolate("c")
+        quietly(cluster["c"].group.execute(Counter.Increment(1), timeout=1))
+
+    assert spans(story(5, write)) == [["", 5, 6, False]]
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("pause", [6, 15])
+def test_group_outage_stays_the_cause_unless_a_request_fails_after_it(pause):
+    def reasons(*steps):
+        timeline = story(*steps, clients=[{"every": pause, "peer": "c", "timeout": 0.5}])
+        return timeline.outages(clients=True)["reason"].tolist()
+
+    assert reasons() == ["start"]
+    assert reasons(5, lambda c: c.kill("c")) == ["peer_down"]
