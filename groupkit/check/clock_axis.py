@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-import numpy as np
 from matplotlib.ticker import MaxNLocator, ScalarFormatter
 
 from groupkit.check.clock_text import clock_texts
@@ -26,7 +25,7 @@ class ClockLocator(MaxNLocator):
         """Returns an array of the ticks for an axis with these limits."""
         unit = next((unit for unit in (3600, 60) if abs(vmax - vmin) >= MIN_UNITS * unit), 1)
         origin = vmin - vmin % (60 * unit)  # matplotlib would count the steps from a power of ten
-        ticks = np.asarray(super().tick_values((vmin - origin) / unit, (vmax - origin) / unit))
+        ticks: Any = super().tick_values((vmin - origin) / unit, (vmax - origin) / unit)
         return origin + ticks * unit
 
 

@@ -125,6 +125,16 @@ def test_operations_explanations_and_axes_still_count_seconds():
 
 
 def test_numbers_are_not_shown_as_times_of_day():
-    result = linearizable(stale_read(35880, 35940, 36060, 36120), KeyValueModel)
+    history = read_history(stale_read(35880, 35940, 36060, 36120))
+    result = linearizable(history, KeyValueModel)
     assert "35880" in str(result) and "9:58" not in result._repr_html_()
-    assert ":" not in result.plot(Figure().subplots()).get_xticklabels()[0].get_text()
+    for ax in (result.plot(Figure().subplots()), plot_history(history, Figure().subplots())):
+        assert ":" not in ax.get_xticklabels()[0].get_text()
+
+
+def test_command_has_no_notice_for_events_with_a_gap_between_their_numbers(tmp_path, capsys):
+    times = {"invoke": 4000, "ok": 40000}
+    events = [{"process": 0, "type": kind, "f": "read", "value": None, "time": time} for kind, time in times.items()]
+    (tmp_path / "events.json").write_text(json.dumps(events), encoding="utf-8")
+    assert main([str(tmp_path / "events.json")]) == 0
+    assert capsys.readouterr().out.splitlines()[-1].startswith("Read as JSON")
