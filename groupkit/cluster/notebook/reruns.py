@@ -59,7 +59,7 @@ def follow_classes(run: Run) -> None:
         return
     run.classes = ClassVersions(kinds)
     for recorder in run.recorders.values():
-        recorder.classes = run.classes
+        recorder._classes = run.classes
     if not is_interactive():
         return
 

@@ -64,9 +64,9 @@ class OutcomeCheck:
 
     def describe(self, cluster: Cluster) -> None:
         """Adds any difference to the origin of the new ``cluster``, and records whether it runs earlier code."""
-        recording, classes = self._recording, cluster.recorder.classes
-        if not self._is_code_passed and classes is not None and recording.classes is not None:
-            classes.inherit(recording.classes, [*recording.inputs, *recording.upcoming])
+        recording, classes = self._recording, cluster.recorder._classes
+        if not self._is_code_passed and classes is not None and recording._classes is not None:
+            classes.inherit(recording._classes, [*recording.inputs, *recording.upcoming])
         if self._difference is not None:
             add_origin(cluster.recorder, f"{self._difference} {CAUSE}")
 
@@ -87,13 +87,13 @@ class OutcomeCheck:
     def _code_may_have_changed(self) -> bool:
         if self._is_code_passed:
             return True
-        classes = self._recording.classes
+        classes = self._recording._classes
         # In a notebook, any cell can have replaced a function or a constant that the machine uses.
         return classes is not None and (is_interactive() or bool(classes.redefined(current_classes())))
 
     def _corrects_recording(self, difference: OtherOutcome) -> bool:
         """Whether the difference begins only after the recorded cluster's own values have become unreliable."""
-        classes = self._recording.classes
+        classes = self._recording._classes
         return classes is not None and difference.time > classes.outdated_at
 
     def _other_values(self, repeated: Recorder) -> Iterator[OtherOutcome]:
@@ -124,8 +124,8 @@ class OutcomeCheck:
                 yield OtherOutcome(time, "The result of a command")
 
     def _other_states(self, repeated: Recorder) -> Iterator[OtherOutcome]:
-        recorded = self._recording.fingerprints
-        for index, (time, fingerprint) in repeated.fingerprints.items():
+        recorded = self._recording._fingerprints
+        for index, (time, fingerprint) in repeated._fingerprints.items():
             if index in recorded and recorded[index][1] != fingerprint:
                 yield OtherOutcome(time, "The machine's state")
 
