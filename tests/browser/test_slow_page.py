@@ -51,3 +51,10 @@ def test_dashboard_suggests_rerunning_the_cell_if_an_idle_kernel_does_not_respon
     nb = notebook([BUILD.replace("Dashboard(cl", "deaf = Dashboard(cl") + "deaf.send = lambda _: None\ndeaf"], True)
     nb.run_cell(0)
     nb.wait_text(".gk-waiting", "Run this cell again")
+
+
+def test_dashboard_shows_the_error_with_which_the_kernel_responds(notebook):
+    cell = BUILD.replace("Dashboard(cl", "broken = Dashboard(cl") + "broken._open_page = lambda _: 1 / 0\nbroken"
+    nb = notebook([cell], True)
+    nb.run_cell(0)
+    nb.wait_text(".gk-waiting", "cannot be shown. ZeroDivisionError: division by zero")
