@@ -257,6 +257,23 @@ def test_saved_question_has_its_choices_but_no_answers_and_no_buttons_in_a_batch
     assert is_batch or output[VIEW]["model_id"] == guess.model_id
 
 
+def test_reply_that_applies_to_several_mistakes_is_shown_once(reveal):
+    why = {"a": "Count.", "b": "Look.", "c": "Count.", "d": "Count.", "e": "Count."}
+    guess = Predict("Who?", list("abcde"), why, explain={("c",): "The main idea."}, multiple=True)
+    for choice in "abd":
+        buttons(guess)[choice].click()
+    assert reveal(guess, ["c"]).splitlines()[2:] == [
+        "Why “c”? Why not “a”, “d”? Count.",
+        "Why not “b”? Look.",
+        "The main idea.",
+    ]
+
+
+def test_explanation_that_several_correct_choices_share_is_shown_once(reveal):
+    guess = Predict("Who?", PEERS, dict.fromkeys(PEERS, "Count."), multiple=True)
+    assert reveal(guess, ["a", "b"]).splitlines()[2:] == ["Count."]
+
+
 @pytest.mark.slow
 def test_click_in_a_kernel_survives_rerunning_the_cell_that_creates_the_question(tmp_path):
     cell = "from groupkit_widgets import Predict\nguess = Predict('Who?', ['a', 'b'])\nguess"

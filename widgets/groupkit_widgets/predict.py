@@ -68,7 +68,8 @@ class Predict(VBox):
         themselves.
     why : dict, optional
         Maps a choice to the reply for a student who chose it wrongly or, with ``multiple=True``, wrongly left it out.
-        If you do not pass ``explain``, the entry for the correct choice is shown as the explanation.
+        A reply that applies to several mistakes is shown once. If you do not pass ``explain``, the entry for the
+        correct choice is shown as the explanation.
     explain : dict, optional
         Maps a result to its explanation, which is shown whatever the student chose. Use this if your texts are only
         true of some results. If the result is another of the choices, perhaps after a click in the dashboard, the
@@ -180,12 +181,17 @@ class Predict(VBox):
                 mistakes |= actual - chosen
         else:
             return [NOT_EXPLAINED]
-        replies = [
-            f"<b>{'Why' if choice in actual else 'Why not'} {self._quote([choice])}?</b> {_markup(reply)}"
-            for choice, reply in self._replies.items()
-            if choice in mistakes
-        ]
-        return [*replies, *map(_markup, explanations)]
+        mistakes_by_reply: dict[str, set[str]] = {}
+        for choice, reply in self._replies.items():
+            if choice in mistakes:
+                mistakes_by_reply.setdefault(reply, set()).add(choice)
+        replies = [f"<b>{self._why(wrong, actual)}</b> {_markup(reply)}" for reply, wrong in mistakes_by_reply.items()]
+        return [*replies, *map(_markup, dict.fromkeys(explanations))]
+
+    def _why(self, mistakes: set[str], actual: frozenset[str]) -> str:
+        """Returns the questions that introduce the reply to these mistakes, such as "Why “a”? Why not “b”?"."""
+        questions = {"Why": mistakes & actual, "Why not": mistakes - actual}
+        return " ".join(f"{words} {self._quote(choices)}?" for words, choices in questions.items() if choices)
 
     def _display_answer(self, output: dict[str, str]) -> None:
         """Displays the output of ``reveal``. The documentation site replaces this method to fold the answer."""
