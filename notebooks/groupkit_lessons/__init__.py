@@ -9,8 +9,8 @@ names in this package are internal.
 
 The lessons share these modules:
 
-- ``base.py``: the base class of each ``Lesson``, and helpers that display results.
-- ``checks.py``: turns the errors in a student's answer into feedback.
+- ``base.py``: the base class of each ``Lesson``, the class of its questions, and helpers that display results.
+- ``checks.py``: turns the errors in a student's answer into feedback, and shows verdicts.
 - ``number.py``: the service that lessons 6 to 10 replicate.
 - ``puzzle.py``: a slider that reruns an experiment.
 """

@@ -12,9 +12,8 @@ from groupkit import (
     Cluster,
     StateMachine,
 )
-from groupkit_lessons.base import BaseLesson
-from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict
+from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict, verdict_of
 
 __all__ = ["Lesson", "Office", "Once"]
 
@@ -126,7 +125,7 @@ class Lesson(BaseLesson):
 
     def check_snapshot(self, machine: type[StateMachine]) -> None:
         """Prints whether an office passes a deep storm."""
-        print(verdict_of(judge_snapshot, machine))
+        show_verdict(verdict_of(judge_snapshot, machine))
 
     def if_passed(self, machine: type[StateMachine], otherwise: type[StateMachine]) -> type[StateMachine]:
         """Returns your class if it has passed its check, or else the solution."""
@@ -153,7 +152,7 @@ class Lesson(BaseLesson):
         verdict = await async_verdict_of(judge_orders, machine, orders, seats)
         if is_right(verdict):
             self._passed.add(machine)
-        print(verdict)
+        show_verdict(verdict)
 
 
 async def judge_orders(machine: type[StateMachine], orders: Sequence[Order], seats: Sequence[object]) -> str:

@@ -1,7 +1,8 @@
-"""The base class of each ``Lesson``, and helpers that display results."""
+"""The base class of each ``Lesson``, the class of its questions, and helpers that display results."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import combinations
@@ -9,10 +10,21 @@ from typing import Any, Final
 
 import IPython.display
 
+import groupkit_widgets
 from groupkit import Cluster, CommandError, Node, QueryError
 from groupkit_widgets import Dashboard
 
 RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
+NOTEBOOK_BACKENDS: Final = ("matplotlib_inline.backend_inline", "ipympl.backend_nbagg")
+
+
+class Predict(groupkit_widgets.Predict):
+    """A question whose result appears below the cell's figures, like the verdict of a check."""
+
+    def reveal(self, result: object, *, measured: object = None) -> None:
+        """Shows the cell's figures and then the result, and marks the student's choice."""
+        show_figures()
+        super().reveal(result, measured=measured)
 
 
 class BaseLesson:
@@ -68,12 +80,14 @@ def display(output: object, raw: bool = False) -> None:
 
 
 def show_figures() -> None:
-    """Shows the cell's figures before its verdict, because JupyterLab scrolls to the end of a tall output."""
-    import matplotlib.pyplot as plt  # Lesson 1 must work in JupyterLite without matplotlib.
+    """Shows the figures that would otherwise appear when the running cell ends.
 
-    for number in plt.get_fignums():
-        display(plt.figure(number))
-        plt.close(number)
+    Each backend decides which figures these are, and whether to close them. Other backends, such as those that open a
+    window, add nothing to a cell's output. Nothing is imported, because lesson 1 must work without matplotlib.
+    """
+    for name in NOTEBOOK_BACKENDS:
+        if backend := sys.modules.get(name):
+            backend.flush_figures()
 
 
 def report_stopped(cluster: Cluster, but: Collection[str] = ()) -> bool:

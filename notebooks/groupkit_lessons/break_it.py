@@ -13,8 +13,8 @@ from groupkit import (
     Counter,
     Rules,
 )
-from groupkit_lessons.base import BaseLesson, list_attempts, listed, report_stopped
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, report_stopped
+from groupkit_lessons.checks import show_verdict
 
 __all__ = ["Lesson"]
 
@@ -172,24 +172,12 @@ class Lesson(BaseLesson):
 
     def check_discarded(self, cluster: Cluster) -> None:
         """Prints whether an entry has been discarded, or else the next step."""
-        outcomes = set(cluster.timeline.entries()["outcome"])
-        if "discarded" in outcomes:
-            print(f"✓ Your entry was discarded. Safety violations: {len(cluster.violations)}")
-        elif outcomes - {"committed"}:
-            print("Not yet: your entry is still in a log. Wait for a new\nleader, then press Recover.")
-        elif outcomes:
-            print("Not yet: your write reached a majority. Start again,\nwith e on the smaller side.")
-        elif cluster.leader() != "e" and not cluster["e"].group.is_leader():
-            print("Not yet: e no longer leads. Start again, and write\nbefore you press Play.")
-        elif cut_links(cluster):
-            print("Not yet: now write a command at e, and press Play.")
-        else:
-            print("Not yet: draw a line around e and one neighbour.")
+        show_verdict(judge_discarded(cluster))
 
     async def check_cuts(self, cluster: Cluster) -> None:
         """Gives the cluster 20 seconds to recover, and prints whether the cut links have stopped it."""
         if any(peer.frozen or not peer.alive for peer in cluster):
-            print("Only cuts count. Restart or thaw all the peers.")
+            show_verdict("Not yet: only cuts count. Restart or thaw all the peers.")
             return
         await cluster.clock.advance(20)
         # A test write would make the logs differ, and so change the puzzle for the next attempt.
@@ -197,12 +185,27 @@ class Lesson(BaseLesson):
         outcome = f"{leader} leads a majority" if leader else "no leader"
         self._attempts[cuts] = f"{len(cuts)} of 10 links cut: {outcome}"
         if leader:
-            print("The cluster still works. Which links does its leader use?")
+            verdict = "Not yet: the cluster still works.\nWhich links does its leader use?"
         elif len(cuts) > FEWEST_CUTS:
-            print("You stopped the cluster! Can you do it with fewer cuts?")
+            verdict = "Not yet: you stopped the cluster, but fewer cuts will do."
         else:
-            print(f"✓ You stopped the cluster with only {len(cuts)} cuts.")
-        print(list_attempts(self._attempts, cuts))
+            verdict = f"Right: you stopped the cluster with only {len(cuts)} cuts. ✓"
+        show_verdict(f"{verdict}\n{list_attempts(self._attempts, cuts)}")
+
+
+def judge_discarded(cluster: Cluster) -> str:
+    outcomes = set(cluster.timeline.entries()["outcome"])
+    if "discarded" in outcomes:
+        return f"Right: your entry was discarded. ✓\nSafety violations: {len(cluster.violations)}"
+    if outcomes - {"committed"}:
+        return "Not yet: your entry is still in a log. Wait for a new\nleader, then press Recover."
+    if outcomes:
+        return "Not yet: your write reached a majority. Start again,\nwith e on the smaller side."
+    if cluster.leader() != "e" and not cluster["e"].group.is_leader():
+        return "Not yet: e no longer leads. Start again, and write\nbefore you press Play."
+    if cut_links(cluster):
+        return "Not yet: now write a command at e, and press Play."
+    return "Not yet: draw a line around e and one neighbour."
 
 
 def cut_links(cluster: Cluster) -> list[tuple[str, str]]:

@@ -13,9 +13,8 @@ from groupkit import (
     GroupkitError,
     schedules,
 )
-from groupkit_lessons.base import BaseLesson, listed, show_dashboard, subsets
-from groupkit_lessons.checks import async_verdict_of, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard, subsets
+from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
@@ -115,15 +114,15 @@ class Lesson(BaseLesson):
 
     async def check_replace(self, replace: Replace) -> None:
         """Prints whether a function replaces a dead voter with a spare peer."""
-        print(await async_verdict_of(judge_replace, replace))
+        show_verdict(await async_verdict_of(judge_replace, replace))
 
     async def check_update(self, update: Update) -> None:
         """Prints whether a rolling restart with this function avoids election timeouts."""
-        print(await async_verdict_of(judge_update, update))
+        show_verdict(await async_verdict_of(judge_update, update))
 
     def check_majorities(self, first: Iterable[object], second: Iterable[object]) -> None:
         """Prints whether these are majorities of the two lists, with no peer in common."""
-        print(verdict_of(judge_majorities, first, second))
+        show_verdict(verdict_of(judge_majorities, first, second))
 
     def reveal_changes(self, disjoint: Mapping[str, tuple[Sequence[str], Sequence[str]]]) -> None:
         """Marks the prediction of the unsafe changes. Pass an old and a new majority for each of them."""

@@ -1,18 +1,56 @@
-"""Turns the errors in a student's answer into feedback.
+"""Turns the errors in a student's answer into feedback, and shows verdicts.
 
-A *judge* is a function that tries an answer, and returns a *verdict*: a text that starts with "Right" or "Not yet".
+A *judge* is a function that tries an answer, and returns a *verdict*: a text that starts with "Right", "Not yet" or
+"Not written yet".
+
+After Shift+Enter, JupyterLab may show only the end of a tall output. The verdict must therefore be the last output of
+its cell. A check passes it to ``show_verdict``, or to ``with_verdict`` if the check returns a report.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, TypeVar
+from functools import partial
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from groupkit_lessons.base import display, show_figures
 
 if TYPE_CHECKING:
-    from groupkit import Node
+    from groupkit import Exploration, Node
     from groupkit.exercises import Exercise, Grade
 
 Answer = TypeVar("Answer")
+Report = TypeVar("Report", "Grade", "Exploration")
+
+MAX_VISIBLE_LINES: Final = 3  # The first line of a longer verdict may be off the screen.
+
+
+def show_verdict(verdict: str, report: object = None) -> None:
+    """Shows the cell's figures, the report if there is one, and then the verdict.
+
+    The report is an object that Jupyter can display, or a dict that is keyed by MIME type. A long verdict is followed
+    by a line that repeats whether the answer is right.
+    """
+    show_figures()
+    if report is not None:
+        display(report, raw=isinstance(report, dict))
+    print(verdict)
+    if len(verdict.splitlines()) > MAX_VISIBLE_LINES:
+        print("Right (see above)" if is_right(verdict) else "Not yet (see above)")
+
+
+def with_verdict(verdict: str, report: Report) -> Report:
+    """Returns the report, which from now on is followed by the verdict whenever Jupyter displays it.
+
+    Jupyter displays a cell's value after everything that the cell has printed, so a check that returns its report
+    cannot print the verdict itself.
+    """
+    vars(report)["_ipython_display_"] = partial(_show_report, verdict, report)  # A Grade is a frozen dataclass.
+    return report
+
+
+def _show_report(verdict: str, report: Grade | Exploration) -> None:
+    show_verdict(verdict, {"text/plain": repr(report), "text/html": report._repr_html_()})
 
 
 def not_yet(error: Exception) -> str:
@@ -57,5 +95,5 @@ def run_exercise(exercise: Exercise, *classes: type[Node]) -> Grade | None:
     try:
         return exercise.check(*classes)
     except Exception as error:
-        print(not_yet(error))
+        show_verdict(not_yet(error))
         return None

@@ -16,9 +16,8 @@ from groupkit import (
     Timeline,
 )
 from groupkit.pictures.static import still
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, report_stopped, show_dashboard
+from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed, report_stopped, show_dashboard
 from groupkit_lessons.puzzle import Attempt, Puzzle
-from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 

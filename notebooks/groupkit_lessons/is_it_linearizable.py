@@ -7,10 +7,9 @@ from collections.abc import Iterable
 import matplotlib.pyplot as plt
 
 from groupkit.check import Operation, RegisterModel, linearizable, plot_history
-from groupkit_lessons.base import BaseLesson, show_figures
-from groupkit_lessons.checks import verdict_of
+from groupkit_lessons.base import BaseLesson, Predict
+from groupkit_lessons.checks import show_verdict, verdict_of
 from groupkit_lessons.number import READ
-from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
@@ -98,7 +97,7 @@ class Lesson(BaseLesson):
 
     def check_repair(self, history: Iterable[Operation]) -> None:
         """Prints whether one changed timestamp has made the history linearizable."""
-        print(verdict_of(judge_repair, history))
+        show_verdict(verdict_of(judge_repair, history))
 
 
 def judge_repair(history: Iterable[Operation]) -> str:
@@ -110,7 +109,6 @@ def judge_repair(history: Iterable[Operation]) -> str:
         return "Not yet: the read received a response, so its end time cannot be None"
     result = linearizable(history, RegisterModel())
     result.plot(plt.figure(figsize=(7, 2.3), layout="constrained").subplots())
-    show_figures()
     changed = sum((a.call != b.call) + (a.ret != b.ret) for a, b in zip(history, old))
     if changed == 0:
         return (

@@ -10,9 +10,8 @@ from groupkit import (
     Node,
     exercises,
 )
-from groupkit_lessons.base import BaseLesson
-from groupkit_lessons.checks import not_yet, own_or_solution, run_exercise
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict
+from groupkit_lessons.checks import not_yet, own_or_solution, run_exercise, show_verdict, with_verdict
 
 __all__ = ["Lesson", "Paxos", "Proposer", "Willing"]
 
@@ -155,7 +154,7 @@ class Lesson(BaseLesson):
         if grade is None:
             return None
         if grade.inherited and grade.doubt:
-            print(f"Not yet: {grade.doubt}")
+            show_verdict(f"Not yet: {grade.doubt}")
             return None
         without_crashes, with_crashes = grade.parts
         try:
@@ -164,19 +163,19 @@ class Lesson(BaseLesson):
             # The grader of a saved notebook disables searches by replacing this attribute of groupkit.
             result = groupkit.explore(node, invariants=[agreement], **limits)
         except Exception as error:
-            print(not_yet(error))
+            show_verdict(not_yet(error))
             return None
-        if not answers.passed:
-            print("Not yet.", answers.text)
-            return result if result.verdict == "broken" else None
         if result.verdict == "broken":
-            print("Not yet: the search found a run that fails")
-            return result
+            verdict = "Not yet: the search found a run that fails" if answers.passed else f"Not yet. {answers.text}"
+            return with_verdict(verdict, result)
+        if not answers.passed:
+            show_verdict(f"Not yet. {answers.text}")
+            return None
         if groupkit.explore(node, invariants=[not_both], **limits):
-            print("Not yet: a and b never both learn a chosen value")
+            show_verdict("Not yet: a and b never both learn a chosen value")
             return None
         self._passed.add(node)
-        return result
+        return with_verdict("Right: the search found no run that fails", result)
 
     def your_paxos(self, node: type[Node]) -> type[Node]:
         """Returns your class if it has passed the check, or else the solution."""

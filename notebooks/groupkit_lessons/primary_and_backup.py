@@ -10,10 +10,9 @@ from groupkit import (
     Cluster,
     Node,
 )
-from groupkit_lessons.base import BaseLesson
-from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
+from groupkit_lessons.base import BaseLesson, Predict
+from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
 from groupkit_lessons.number import ADD
-from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
@@ -77,7 +76,7 @@ class Lesson(BaseLesson):
         verdict = await async_verdict_of(judge_pair, node)
         if is_right(verdict):
             self._passed.add(node)
-        print(verdict)
+        show_verdict(verdict)
 
     def your_pair(self, node: type[Node]) -> type[Node]:
         """Returns your class if it has passed the check, or else the solution with the same base class."""

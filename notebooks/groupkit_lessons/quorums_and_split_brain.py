@@ -12,10 +12,9 @@ from groupkit import (
     NodeFailed,
     OutcomeUnknown,
 )
-from groupkit_lessons.base import BaseLesson, listed, show_figures
-from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
+from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
 from groupkit_lessons.number import READ
-from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
@@ -93,8 +92,8 @@ class Lesson(BaseLesson):
             ["1 and 1", "1 and 2"],
             why={"1 and 2": "The two quorums overlap, but the server that they share has not stored anything yet."},
             explain={
-                "1 and 1": "An addition is a read followed by a write. In the diagram, every “got” is sent before the "
-                "first copy changes, so **both requests read 0**. Larger quorums would not help.",
+                "1 and 1": "An addition is a read followed by a write. In the diagram, every “got” is sent "
+                "before the first copy changes, so **both requests read 0**. Larger quorums would not help.",
             },
         )
 
@@ -107,7 +106,7 @@ class Lesson(BaseLesson):
         verdict = await async_verdict_of(judge_read, node)
         if is_right(verdict):
             self._passed.add(node)
-        print(verdict)
+        show_verdict(verdict)
 
     def your_quorum(self, node: type[Node]) -> type[Node]:
         """Returns your class if it has passed the check, or else the solution with the same base class."""
@@ -127,7 +126,6 @@ class Lesson(BaseLesson):
         """Marks the prediction of the tickets, and shows the copies that a and b have read."""
         read = {name: listed(cluster[name].node.got.values()) for name in "ab"}
         measured = f"`a` read the copies {read['a']}, and `b` read {read['b']}."
-        show_figures()
         self.guess_tickets.reveal(listed(sorted([first, second])), measured=measured)
 
 
@@ -175,7 +173,9 @@ async def judge_read(node: Any) -> str:
         return await try_reads(node)
     except NodeFailed:  # For a missing field, the error blames methods that the student has not written.
         if missing := await missing_fields(node):
-            return f'Not yet: finish_read sends a "put" without {listed(missing)}.\nPass key= and copy=, as on_got does'
+            return (
+                f'Not yet: finish_read sends a "put" without {listed(missing)}.\nPass key= and copy=, as a write does'
+            )
         raise
 
 

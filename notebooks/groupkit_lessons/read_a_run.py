@@ -14,9 +14,8 @@ from groupkit import (
     Counter,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, listed, show_figures
-from groupkit_lessons.checks import not_yet, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.checks import not_yet, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
@@ -82,7 +81,6 @@ class Lesson(BaseLesson):
         outages = timeline.outages()
         seconds = round(outages["duration"].sum())
         causes = listed((f"{row.duration:.2f} s ({row.why})" for row in outages.itertuples()), "no outage")
-        show_figures()
         self.guess_outage.reveal("1 or 2" if seconds in (1, 2) else seconds, measured=f"{causes}.")
 
     def reveal_winners(self, winners: Sequence[str | None]) -> None:
@@ -100,22 +98,24 @@ class Lesson(BaseLesson):
             result = "it falls" if new < 0.95 * old else "it hardly changes"
         failed = after.query("phase == 'failed_election'")["duration"].sum()
         measured = f"the downtime went from {old:.1f} s to {new:.1f} s, of which failed elections took {failed:.1f} s."
-        show_figures()
         self.guess_jitter.reveal(result, measured=measured)
 
     def check_stuck(self, function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> None:
         """Prints whether a function adds up the durations of each peer's rows."""
-        print(verdict_of(judge_stuck, function, stuck))
+        show_verdict(verdict_of(judge_stuck, function, stuck))
 
     async def check_config(self, config: ConsensusConfig, bad_day: BadDay) -> None:
         """Repeats the bad day with these settings, and prints whether its outage is short enough."""
         try:
-            print(await self._judge_config(config, bad_day))
+            verdict = await self._judge_config(config, bad_day)
         except Exception as error:
-            print(not_yet(error))
+            show_verdict(not_yet(error))
             return
-        for (heartbeat, timeout, jitter), seconds in self._attempts.items():
-            print(f"  heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}: {seconds:.2f} s")
+        attempts = [
+            f"  heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}: {seconds:.2f} s"
+            for (heartbeat, timeout, jitter), seconds in self._attempts.items()
+        ]
+        show_verdict("\n".join([verdict, *attempts]))
 
     async def second_day(self) -> Timeline:
         """Returns the recording of a day with a hidden fault."""
@@ -133,7 +133,7 @@ class Lesson(BaseLesson):
 
     def check_second_day(self, second: Timeline, slow_peer: object, since: object, cause: object) -> None:
         """Prints whether you have found the hidden fault, and plots the run if you have."""
-        print(verdict_of(judge_second_day, second, slow_peer, since, cause))
+        show_verdict(verdict_of(judge_second_day, second, slow_peer, since, cause))
 
     async def _judge_config(self, config: object, bad_day: BadDay) -> str:
         if not isinstance(config, ConsensusConfig):

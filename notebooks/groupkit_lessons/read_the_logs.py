@@ -12,9 +12,8 @@ from groupkit import (
     Situation,
     textbook,
 )
-from groupkit_lessons.base import BaseLesson, listed, subsets
-from groupkit_lessons.checks import is_right, own_or_solution, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed, subsets
+from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
@@ -112,15 +111,15 @@ class Lesson(BaseLesson):
 
     def check_vote(self, function: Vote) -> None:
         """Prints whether a voting rule is right for all pairs of short logs."""
-        print(verdict_of(judge_vote, function))
+        show_verdict(verdict_of(judge_vote, function))
 
     def check_repair(self, *answers: object) -> None:
         """Prints whether these are the leader's ``nextIndex`` and ``matchIndex`` after each reply."""
-        print(verdict_of(judge_repair, answers))
+        show_verdict(verdict_of(judge_repair, answers))
 
     def check_practice(self, question: Situation, can_win: object, last_safe: object) -> None:
         """Prints whether these are the possible winners and the last safe index."""
-        print(verdict_of(judge_practice, question, can_win, last_safe))
+        show_verdict(verdict_of(judge_practice, question, can_win, last_safe))
 
     def your_vote(self, function: Vote) -> Vote:
         """Returns your rule if it passes the check, or else the solution."""

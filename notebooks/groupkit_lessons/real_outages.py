@@ -13,9 +13,8 @@ from groupkit import (
     Rules,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, display, listed
-from groupkit_lessons.checks import async_verdict_of, is_right, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.checks import async_verdict_of, is_right, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
@@ -124,16 +123,16 @@ class Lesson(BaseLesson):
     def check_cause(self, run: Timeline, **answers: object) -> None:
         """Prints whether your diagnosis is right. If it is, explains and plots the run."""
         verdict = verdict_of(judge_cause, run, answers)
-        print(verdict)
+        report = None
         if is_right(verdict):
-            card = run.explain()
-            folded = f"<details>{CARD_SUMMARY}{card._repr_html_()}</details>"
-            display({"text/plain": repr(card), "text/html": folded}, raw=True)
             run.plot()
+            card = run.explain()
+            report = {"text/plain": repr(card), "text/html": f"<details>{CARD_SUMMARY}{card._repr_html_()}</details>"}
+        show_verdict(verdict, report)
 
     async def check_cure(self, case: str, cure: object) -> None:
         """Repeats a failure with one changed setting, and prints whether that has fixed it."""
-        print(await async_verdict_of(self._judge_cure, case, cure))
+        show_verdict(await async_verdict_of(self._judge_cure, case, cure))
 
     async def _judge_cure(self, case: str, cure: object) -> str:
         names = ["election_timeout", "pre_vote", "check_quorum", "sync_delay"]
@@ -192,4 +191,4 @@ def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:
             return f"Not yet: `{name}` must be a single number, {meaning}"
         if not fits(answer):
             return f"Not yet: your value of `{name}` is not {meaning}.\n{hint}"
-    return "Right. Compare your diagnosis with groupkit's explanation of the longest outage:"
+    return "Right. Compare your diagnosis with groupkit's explanation of the longest outage, above."

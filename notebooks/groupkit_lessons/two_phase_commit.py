@@ -12,9 +12,8 @@ from groupkit import (
     NodeFailed,
 )
 from groupkit.exercises import Exercise, Grade
-from groupkit_lessons.base import BaseLesson, display, listed, show_dashboard
-from groupkit_lessons.checks import async_verdict_of, not_yet, own_or_solution, run_exercise
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard
+from groupkit_lessons.checks import async_verdict_of, not_yet, own_or_solution, run_exercise, show_verdict
 
 __all__ = ["Coordinator", "Lesson", "Phase1"]
 
@@ -161,22 +160,23 @@ class Lesson(BaseLesson):
             return
         try:
             if not grade:
-                print("Not yet: the report below shows what went wrong")
-                display(grade)
+                show_verdict("Not yet: the report above shows what went wrong", grade)
             elif not await aborts_at_once(boss, worker):
-                print('Not yet: after a "no", your coordinator waits for its timeout. Abort immediately')
+                show_verdict('Not yet: after a "no", your coordinator waits for its timeout. Abort immediately')
             elif failure := await error_after_restart(boss, worker):
-                print("Not yet: your coordinator fails if the votes arrive just after a restart.")
-                print(f"The crash has reset self.request to None.\n{failure}")
+                show_verdict(
+                    "Not yet: your coordinator fails if the votes arrive just after a restart.\n"
+                    f"The crash has reset self.request to None.\n{failure}"
+                )
             else:
                 self._passed.add(boss)
-                display(grade)
+                show_verdict("Right: your coordinator passes all parts", grade)
         except Exception as error:
-            print(not_yet(error))
+            show_verdict(not_yet(error))
 
     async def check_restart(self, coordinator: type[Node], worker: type[Node]) -> None:
         """Prints whether the workers get a decision after the coordinator has restarted."""
-        print(await async_verdict_of(judge_restart, coordinator, worker))
+        show_verdict(await async_verdict_of(judge_restart, coordinator, worker))
 
     def your_coordinator(self, boss: type[Node]) -> type[Node]:
         """Returns your class if it has passed the check, or else the solution."""

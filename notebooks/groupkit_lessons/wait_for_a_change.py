@@ -19,10 +19,9 @@ from groupkit import (
     Timeline,
     plot,
 )
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, report_stopped
-from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution
+from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed, report_stopped
+from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
 from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
-from groupkit_widgets import Predict
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -120,11 +119,11 @@ class Lesson(BaseLesson):
 
     async def check_shop(self, shop: Shop, careful: bool = False) -> None:
         """Prints whether a shop responds correctly. A careful shop's responses must also stay true."""
-        print(await async_verdict_of(judge_shop, shop, careful))
+        show_verdict(await async_verdict_of(judge_shop, shop, careful))
 
     async def check_read(self, read_after: ReadAfter) -> None:
         """Prints whether customers always see their own orders."""
-        print(await async_verdict_of(judge_read, read_after))
+        show_verdict(await async_verdict_of(judge_read, read_after))
 
     async def your_shop(self, shop: Shop, careful: bool = False) -> Shop:
         """Returns your shop if it passes its check, or else the solution."""

@@ -18,11 +18,10 @@ from groupkit import (
     Node,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, display, list_attempts, listed, show_figures
-from groupkit_lessons.checks import async_verdict_of
+from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed
+from groupkit_lessons.checks import async_verdict_of, show_verdict
 from groupkit_lessons.number import ADD, READ
 from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
-from groupkit_widgets import Predict
 
 __all__ = ["Lesson"]
 
@@ -72,7 +71,6 @@ class Lesson(BaseLesson):
         measured = (
             f"requests that reached the server: {arrived}. Additions confirmed to Ann: {cluster['ann'].node.done}."
         )
-        show_figures()
         self.guess_value.reveal(cluster["server"].node.value, measured=measured)
 
     def reveal_suspected(self, runs: Mapping[str, Cluster]) -> None:
@@ -86,7 +84,7 @@ class Lesson(BaseLesson):
 
     async def check_once(self, server: type[Node]) -> None:
         """Prints whether a server performs each request only once."""
-        print(await async_verdict_of(judge_once, server))
+        show_verdict(await async_verdict_of(judge_once, server))
 
     async def choose_silence(self, detector: type[Node], seed: int) -> None:
         """Shows a slider for ``silence``, and the false alarms that a detector with this value raises."""

@@ -12,9 +12,8 @@ from groupkit import (
     Timeline,
     fork,
 )
-from groupkit_lessons.base import BaseLesson, list_attempts, listed, show_dashboard
-from groupkit_lessons.checks import async_verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, show_dashboard
+from groupkit_lessons.checks import async_verdict_of, show_verdict
 
 __all__ = ["Lesson"]
 
@@ -127,7 +126,7 @@ class Lesson(BaseLesson):
 
     async def check_cuts(self, run: Timeline, cuts: Iterable[Iterable[str]]) -> None:
         """Counts each peer's wins if these links are cut at 5 seconds, and shows one of the futures."""
-        print(await async_verdict_of(self._judge_cuts, run, cuts))
+        show_verdict(await async_verdict_of(self._judge_cuts, run, cuts))
 
     async def _judge_cuts(self, run: Timeline, cuts: Iterable[Iterable[str]]) -> str:
         links = sorted({tuple(sorted(link)) for link in cuts})

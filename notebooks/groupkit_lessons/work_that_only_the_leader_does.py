@@ -12,9 +12,8 @@ import pandas as pd
 from groupkit import (
     Cluster,
 )
-from groupkit_lessons.base import BaseLesson, listed
-from groupkit_lessons.checks import is_right, own_or_solution, verdict_of
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
@@ -92,7 +91,7 @@ class Lesson(BaseLesson):
 
     def check_store(self, kind: type) -> None:
         """Prints whether a store refuses exactly the stale writes."""
-        print(verdict_of(judge_store, kind))
+        show_verdict(verdict_of(judge_store, kind))
 
     def your_store_class(self, kind: type) -> type:
         """Returns your class if it passes the check, or else the solution."""

@@ -13,9 +13,8 @@ from groupkit import (
 )
 from groupkit.exercises import Exercise, Grade
 from groupkit.textbook import Raft
-from groupkit_lessons.base import BaseLesson, listed
-from groupkit_lessons.checks import not_yet, run_exercise
-from groupkit_widgets import Predict
+from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.checks import not_yet, run_exercise, show_verdict, with_verdict
 
 __all__ = ["Lesson", "LogRules"]
 
@@ -117,21 +116,26 @@ class Lesson(BaseLesson):
         if grade is None:
             return None
         if not grade:
-            print("Not yet: the table shows what went wrong")
+            verdict = "Not yet: the table above shows what went wrong"
         elif exercise is exercises.disk and "committed" in node.durable:
-            print("This is safe, but you can save one attribute fewer.")
-            print("Which one can a restarted server learn from the leader?")
-        return grade
+            verdict = (
+                "Right: this is safe, but you can save one attribute fewer.\n"
+                "Which one can a restarted server learn from the leader?"
+            )
+        else:
+            verdict = "Right: your class passes all parts"
+        return with_verdict(verdict, grade)
 
     async def check_timeout(self, node: type[Node], grade: Grade | None) -> Grade | None:
         """Returns the report, unless the timeout has passed without depending on the latency."""
         try:
             if grade and await first_timeout(node, (0.001, 0.002)) >= await first_timeout(node, (0.2, 0.3)):
-                print("Not yet: your timeout is no shorter on a fast network than on a slow one.")
-                print("Use self.latency")
+                show_verdict(
+                    "Not yet: your timeout is no shorter on a fast network than on a slow one.\nUse self.latency"
+                )
                 return None
         except Exception as error:
-            print(not_yet(error))
+            show_verdict(not_yet(error))
             return None
         return grade
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from groupkit import Counter, Timeline
-from groupkit_lessons import real_outages
+from groupkit_lessons import checks
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
@@ -87,7 +87,7 @@ async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct
 ):
     says(15, "Once your diagnosis is right, the check plots the run and offers the card", "of the longest outage")
     lesson, cards, plotted = definitions(15), [], []
-    monkeypatch.setattr(real_outages, "display", lambda output, raw: cards.append(output))
+    monkeypatch.setattr(checks, "display", lambda output, raw: cards.append(output))
     monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
     run = await lesson["lesson"].record(case)
     lesson["lesson"].check_cause(run, **wrong)

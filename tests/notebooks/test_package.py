@@ -8,7 +8,9 @@ from matplotlib.figure import Figure
 from groupkit import Cluster, Counter
 from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
 from groupkit_lessons.base import RERUN, BaseLesson, list_attempts, listed, subsets
+from groupkit_lessons.checks import show_verdict
 from groupkit_lessons.number import perform
+from tests.front_end import front_end, with_packages
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.reading import captured_output
@@ -54,13 +56,31 @@ async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, nam
     assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{RERUN}\n"
 
 
-@virtual
-async def test_lesson_06_shows_the_diagram_before_the_verdict(monkeypatch):
-    names, outputs = definitions(6), []
-    monkeypatch.setattr("IPython.display.display", lambda output, raw: outputs.append(type(output).__name__))
-    plt.close("all")
-    names["lesson"].reveal_value(await names["lose"]("server", "ann"))
-    assert outputs == ["Figure", "dict"] and not plt.get_fignums()
+@pytest.mark.parametrize("mark", ["Right", "Not yet"])
+def test_only_a_verdict_of_more_than_three_lines_is_repeated_at_its_end(mark, capsys):
+    short, long = f"{mark}: one\ntwo\nthree", f"{mark}: one\ntwo\nthree\nfour"
+    show_verdict(short)
+    assert capsys.readouterr().out == f"{short}\n"
+    show_verdict(long)
+    assert capsys.readouterr().out == f"{long}\n{mark} (see above)\n"
+
+
+def test_verdict_leaves_a_figure_open_if_its_backend_does_not_draw_in_the_notebook(capsys):
+    figure = plt.figure()
+    show_verdict("Right")
+    assert plt.fignum_exists(figure.number) and capsys.readouterr().out == "Right\n"
+    plt.close(figure)
+
+
+@pytest.mark.registry
+def test_verdict_follows_an_ipympl_figure_and_leaves_it_open(tmp_path):
+    with front_end(tmp_path, **with_packages(tmp_path / "packages", "ipympl==0.10.0")) as page:
+        page.run("%matplotlib widget\nimport matplotlib.pyplot as plt\nfrom groupkit_lessons import checks")
+        cell = page.finish(page.start("plt.plot([1, 2])\nchecks.show_verdict('Right')"))
+        figure, *printed = page.answers(cell, "display_data", "stream")
+        assert "application/vnd.jupyter.widget-view+json" in figure["data"]
+        assert "".join(output["text"] for output in printed) == "Right\n"
+        assert page.run("plt.get_fignums()") == "[1]"
 
 
 @virtual

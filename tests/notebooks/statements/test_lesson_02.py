@@ -73,7 +73,7 @@ async def test_lesson_02_write_on_the_minority_side_is_discarded_and_the_check_n
     assert "press Recover" in progress(reader) and leaders(cluster) == [cluster.leader()] != ["e"]
     cluster.recover()
     await cluster.clock.settle()
-    assert progress(reader) == "✓ Your entry was discarded. Safety violations: 0\n"
+    assert progress(reader) == "Right: your entry was discarded. ✓\nSafety violations: 0\n"
     assert reader.last_command()["outcome"] == "lost"
 
 
@@ -172,7 +172,7 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
 
     cluster.kill("a")
     await reader.run("check_cuts(")
-    assert reader.printed.startswith("Only cuts count")
+    assert reader.printed.startswith("Not yet: only cuts count")
 
 
 @virtual

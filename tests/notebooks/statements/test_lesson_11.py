@@ -129,9 +129,11 @@ def test_lesson_11_disk_exercise_accepts_only_committed_as_an_extra_durable_attr
 @pytest.mark.slow
 @pytest.mark.parametrize("extra", [("committed",), ()])
 def test_lesson_11_disk_check_passes_a_saved_commit_index_but_says_that_it_is_unnecessary(extra, capsys):
-    assert lesson(11)["lesson"].run_exercise(
+    grade = lesson(11)["lesson"].run_exercise(
         exercises.disk, variant(exercises.disk.Start, durable=(*Raft.durable, *extra))
     )
+    assert grade
+    grade._ipython_display_()
     assert ("one attribute fewer" in capsys.readouterr().out) == bool(extra)
 
 
