@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 import pandas as pd
 
@@ -14,13 +14,18 @@ from groupkit import (
     Counter,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, Predict, listed
-from groupkit_lessons.checks import not_yet, show_verdict, verdict_of
+from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed
+from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
 
 BadDay = Callable[[ConsensusConfig], Awaitable[Cluster]]
+
+# Even good settings split the votes in up to one crash in twenty, so the target allows for twice as many.
+CRASHES: Final = 200
+MIN_FAILOVERS_IN_TIME: Final = 180
+MAX_FAILOVER_SECONDS: Final = 0.75
 
 
 class Lesson(BaseLesson):
@@ -29,7 +34,7 @@ class Lesson(BaseLesson):
     def __init__(self) -> None:
         super().__init__()
         self.quick = ConsensusConfig(heartbeat_interval=0.2, election_timeout=0.8, election_timeout_jitter=0.4)
-        self._attempts: dict[tuple[float, float, float], float] = {}  # the outage, by heartbeat, timeout and jitter
+        self._attempts: dict[str, str] = {}  # a line for each combination of settings that was tried
         self.guess_outage = Predict(
             "For about how many seconds in total is the cluster unable to commit anything?",
             ["0", "1 or 2", "5", "11", "15"],
@@ -105,17 +110,8 @@ class Lesson(BaseLesson):
         show_verdict(verdict_of(judge_stuck, function, stuck))
 
     async def check_config(self, config: ConsensusConfig, bad_day: BadDay) -> None:
-        """Repeats the bad day with these settings, and prints whether its outage is short enough."""
-        try:
-            verdict = await self._judge_config(config, bad_day)
-        except Exception as error:
-            show_verdict(not_yet(error))
-            return
-        attempts = [
-            f"  heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}: {seconds:.2f} s"
-            for (heartbeat, timeout, jitter), seconds in self._attempts.items()
-        ]
-        show_verdict("\n".join([verdict, *attempts]))
+        """Plots the bad day's crash with these settings, and prints whether they reliably replace a leader in time."""
+        show_verdict(await async_verdict_of(self._judge_config, config, bad_day))
 
     async def second_day(self) -> Timeline:
         """Returns the recording of a day with a hidden fault."""
@@ -138,33 +134,53 @@ class Lesson(BaseLesson):
     async def _judge_config(self, config: object, bad_day: BadDay) -> str:
         if not isinstance(config, ConsensusConfig):
             return "Not yet: the answer must be a ConsensusConfig"
-        timeout = config.election_timeout
-        hint = "Simultaneous candidates split the votes. Is the jitter large enough?"
-        if timeout < 0.05:
-            hint = "A message and its reply take about 0.03 s. Is the timeout long enough for them?"
+        heartbeat, timeout, jitter = config.heartbeat_interval, config.election_timeout, config.election_timeout_jitter
         try:
             day = (await bad_day(config)).timeline
         except TimeoutError:
-            return f"Not yet: no leader is elected.\n{hint}"
+            return f"Not yet: no leader is elected.\n{failover_hint(config)}"
         outages = day.outages()
         crash = outages.query("reason == 'kill'").duration.sum()
-        self._attempts[config.heartbeat_interval, timeout, config.election_timeout_jitter] = crash
         crashed_at = day.faults()["time"].min()
         day.plot(start=crashed_at - 1, end=crashed_at + max(2, crash + 1), figsize=(6, 3))
-        cost = f"the outage lasts {crash:.2f} s"
-        if crash >= 0.5:
-            no_split = day.leadership()["term"].diff().max() == 1
-            if timeout >= 0.5 or no_split:
-                hint = "Which setting controls how long a follower waits for the leader?"
-            return f"Not yet: {cost}. {hint}"
-        longest = timeout + config.election_timeout_jitter
-        if longest > 0.5:
-            return f"Not yet: {cost}, but only by luck.\nAn election timer can run for {longest:g} s"
-        if config.heartbeat_interval > timeout / 2:
-            return f"Not yet: {cost}, but one late heartbeat\ncould cause an election. Send heartbeats more often"
-        if not outages.reason.isin(["kill", "partition"]).all():
-            return "Not yet: there are outages without a fault.\nThe timeout or its jitter is too short"
-        return f"Right: {cost}"
+        if heartbeat > timeout / 2:
+            return "Not yet: one late heartbeat could cause an election.\nSend heartbeats more often"
+
+        in_time = sum([await fails_over_in_time(config, seed) for seed in range(CRASHES)])
+        settings = f"heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}"
+        self._attempts[settings] = f"{settings}: {in_time} of {CRASHES}"
+        result = f"{in_time} of {CRASHES} failovers take at most {MAX_FAILOVER_SECONDS} s"
+        if in_time < MIN_FAILOVERS_IN_TIME:
+            verdict = f"Not yet: {result}.\nYou need {MIN_FAILOVERS_IN_TIME}. {failover_hint(config)}"
+        elif not outages.reason.isin(["kill", "partition"]).all():
+            verdict = "Not yet: there are outages without a fault.\nThe timeout or its jitter is too short"
+        else:
+            verdict = f"Right: {result}"
+        return f"{verdict}\n{list_attempts(self._attempts, settings)}"
+
+
+async def fails_over_in_time(config: ConsensusConfig, seed: int) -> bool:
+    """Crashes the leader of a new cluster, and returns whether a majority follows a new leader soon enough."""
+    async with Cluster(5, config=config, seed=seed, pace=inf) as cluster:
+        cluster.timeout_now("a")
+        try:
+            leader = await cluster.when().leader_elected(timeout=MAX_FAILOVER_SECONDS)
+            # Spread the crashes evenly over the time between two heartbeats.
+            await cluster.clock.advance(config.heartbeat_interval * (1 + seed / CRASHES))
+            cluster.kill(leader)
+            await cluster.when().leader_elected(timeout=MAX_FAILOVER_SECONDS)
+        except TimeoutError:
+            return False
+    return True
+
+
+def failover_hint(config: ConsensusConfig) -> str:
+    """Returns a hint about the most likely reason why these settings do not elect a leader in time."""
+    if config.election_timeout < 0.05:
+        return "A message and its reply take about 0.03 s.\nIs the timeout long enough for them?"
+    if config.election_timeout + config.election_timeout_jitter / 2 >= MAX_FAILOVER_SECONDS:
+        return "The election timers expire too late.\nWhich settings control how long a follower waits?"
+    return "Simultaneous candidates split the votes.\nIs the jitter large enough?"
 
 
 def judge_stuck(function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> str:

@@ -1,11 +1,12 @@
 """Tests what lesson 4 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+import re
 from dataclasses import replace
 
 import pandas as pd
 import pytest
 
-from groupkit import fork
+from groupkit import ConsensusConfig, fork
 from groupkit_widgets.dashboard.episodes import episode_at
 from groupkit_widgets.dashboard.explanation import can_replay
 from tests.helpers import virtual
@@ -34,6 +35,31 @@ async def test_lesson_04_outage_after_a_crash_lasts_about_one_election_timeout()
     outages = (await reader["bad_day"](replace(reader["lesson"].quick, heartbeat_interval=0.05))).timeline.outages()
     (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
+
+
+@pytest.mark.slow(ci=3)
+@pytest.mark.parametrize(
+    "heartbeat, timeout, jitter, mark, expected",
+    [
+        (0.05, 0.2, 0.1, "Right", range(190, 200)),  # the solution
+        (0.1, 0.4, 0.2, "Right", range(190, 200)),  # half of each of the lesson's settings
+        (0.2, 0.4, 0.05, "Not yet", range(135, 161)),
+    ],
+)
+@virtual
+async def test_lesson_04_check_separates_reliable_settings_from_lucky_ones_with_a_margin(
+    heartbeat, timeout, jitter, mark, expected
+):
+    reader, _ = await bad_day()
+    reader.reads("Even with these settings, a few elections fail", "With less jitter, this happens more often")
+    reader.reads("the plotted crash ends quickly, but about a quarter of the failovers are too slow")
+    config = ConsensusConfig(heartbeat_interval=heartbeat, election_timeout=timeout, election_timeout_jitter=jitter)
+    (crash,) = (await reader["bad_day"](config)).timeline.outages().query("reason == 'kill'")["duration"]
+    assert crash < 0.75
+
+    reader.names["quicker"] = config
+    await reader.run_code("await lesson.check_config(quicker, bad_day)")
+    assert int(re.match(rf"{mark}: (\d+) of 200 failovers", reader.printed)[1]) in expected
 
 
 @virtual
