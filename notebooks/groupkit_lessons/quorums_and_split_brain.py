@@ -92,7 +92,7 @@ class Lesson(BaseLesson):
             ["1 and 1", "1 and 2"],
             why={"1 and 2": "The two quorums overlap, but the server that they share has not stored anything yet."},
             explain={
-                "1 and 1": "An addition is a read followed by a write. In the diagram, every “got” is sent "
+                "1 and 1": "An addition is a read followed by a write. In the diagram, every reply to a “get” is sent "
                 "before the first copy changes, so **both requests read 0**. Larger quorums would not help.",
             },
         )

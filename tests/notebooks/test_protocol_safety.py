@@ -323,7 +323,7 @@ def test_lesson_09_quorum_counter_is_linearizable_only_with_a_slot_for_each_serv
             self.merge(copy)
             self.send(sender, "stored", key=key)
 
-        def on_got(self, sender, key, copy):
+        def on_reply(self, sender, key, copy):
             if key == self.key and len(self.got) < self.R:
                 self.got[sender] = copy
                 self.merge(copy)

@@ -24,7 +24,7 @@ async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
 @virtual
 async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_copy_on_peer_c():
     says(9, "nobody sends the write again", "watch your finish_read at work")
-    says(9, "every “got” is sent before the first copy changes")
+    says(9, "every reply to a “get” is sent before the first copy changes")
     student = Student(9)
     assert student["lesson"].your_quorum(student["MyQuorum"]).__name__ == "WriteBack"
     await student["lesson"].check_read(student["MyQuorum"])
@@ -40,7 +40,7 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
         assert student.shown["c"].node.copy == (1, 7)
         assert "The result was “1 and 1”" in await student.run("reveal_tickets")
         messages = student.shown.timeline.messages()
-        assert messages.query("kind == 'got'")["sent"].max() < messages.query("kind == 'put'")["sent"].min()
+        assert messages.query("kind == 'reply'")["sent"].max() < messages.query("kind == 'put'")["sent"].min()
         assert [peer.node.copy for peer in student.shown] == [(1, 1)] * 3
 
 
