@@ -87,10 +87,41 @@ def test_each_widget_appears_even_if_it_was_created_inside_the_run(kind):
     asyncio.run(cell())
 
 
-def test_dashboard_appears_for_a_cluster_that_has_never_had_an_event_loop():
+def test_dashboard_shows_and_plays_a_cluster_that_has_never_had_an_event_loop():
+    cluster = Cluster(3)
+    widget = Dashboard(cluster)
+
     async def cell():
-        wire = await show(Dashboard(await asyncio.to_thread(Cluster, 3)))
+        wire = await show(widget)
         assert last_full(wire)["paused"]
+        await click(wire, "resume")
+        await wire.until(lambda update: update["k"] == "delta" and not update["paused"] and cluster.clock.now > 0)
+        await cluster.close()
+
+    asyncio.run(cell())
+
+
+def test_click_neither_pauses_nor_slows_a_cluster_whose_event_loop_is_open():
+    async def cell():
+        cluster = await five_seconds()
+        wire = await show(Dashboard(cluster))
+        await click(wire, "verb", verb="kill", args=["a"])
+        assert (cluster.clock.paused, cluster.clock.pace) == (False, math.inf)
+
+        await click(wire, "pause")
+        await wire.until(lambda update: update.get("paused"))
+        await cluster.close()
+
+    asyncio.run(cell())
+
+
+def test_click_does_not_change_the_clock_of_a_cluster_that_was_closed():
+    async def cell():
+        cluster = run(five_seconds, math.inf, True)
+        row_count = cluster.recorder.count
+        wire = await show(Dashboard(cluster))
+        assert (await click(wire, "verb", verb="kill", args=["a"]))["k"] == "error"
+        assert cluster.recorder.count == row_count
         wire.picture.close()
 
     asyncio.run(cell())
