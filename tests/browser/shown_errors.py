@@ -6,12 +6,15 @@ from playwright.sync_api import Locator, Page
 
 from tests.browser.notebook import SHOWN_TEXT
 
-ERROR_ELEMENTS = [
+ERRORS_IN_WIDGETS = [
     ".gk-error",  # an exception in the kernel's side of a widget
     ".gk-page-error",  # an exception in its JavaScript
     ".gk-live-plot + div",  # an exception in a function that draws a plot
     ".gk-form [data-outcome=failed]",
     ".jupyter-widgets-error-widget",
+]
+ERROR_ELEMENTS = [
+    *ERRORS_IN_WIDGETS,
     "[data-mime-type='application/vnd.jupyter.error']",
     "[data-mime-type='application/vnd.jupyter.stderr']",  # JupyterLab also uses this type for tracebacks
 ]

@@ -12,11 +12,16 @@ HERE = Path(__file__).parent
 LESSONS = sorted((HERE.parents[1] / "notebooks").glob("*.ipynb"))
 SOLUTION = re.compile(r">A solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 REVEAL = re.compile(r"\.reveal\w*\(")
+VERDICT = re.compile(r"(?m)^(Right|Not yet|Not written yet)\b")
 PASSED = re.compile(r"(?m)^Right\b|^holds: |^<\w+: (\d+) of \1 parts passed")
 
 
 def is_a(tag, cell):
     return tag in cell.metadata.get("tags", ())
+
+
+def is_check(cell):
+    return cell.cell_type == "code" and (is_a("check", cell) or "lesson.check" in cell.source)
 
 
 def module_of(setup):

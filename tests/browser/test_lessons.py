@@ -1,0 +1,151 @@
+"""Plays each lesson in JupyterLab as a student does: with Shift+Enter, on a laptop's screen, from the first visit.
+
+The student picks the first choice of each prediction, and either solves all tasks or leaves them unsolved. After each
+cell, there must be no error, each new widget must have its data, and a verdict must be inside the window.
+
+The screen after each code cell is saved in ``.screens/lessons/``, for people to look at.
+"""
+
+import nbformat
+import pytest
+from playwright.sync_api import TimeoutError as PageTimeout
+
+from tests.browser.notebook import PANEL, SCREENS
+from tests.browser.shown_errors import ERRORS_IN_WIDGETS
+from tests.notebooks.hurry import PATCH
+from tests.notebooks.lesson_cells import LESSONS, REVEAL, is_a, is_check, solution_of, with_separate_checks
+
+LAPTOP = {"width": 1366, "height": 768}
+IN_CI = ("13", "15")  # One ends with a storm's dashboard, and the other has figures beside most of its verdicts.
+CELL_SECONDS = 600  # a limit for cells that hang; a busy computer may need long
+VERDICT = r"^(Right\b|Not yet\b|Not written yet\b|[✓✗] )"
+
+RUN_SILENTLY = f"""code => {PANEL}.sessionContext.session.kernel.requestExecute({{ code, silent: true }}).done
+  .then(reply => reply.content.status)"""
+SELECT = f"""index => {{
+  const notebook = {PANEL}.content;
+  notebook.activeCellIndex = index;
+  notebook.activeCell.node.focus({{ preventScroll: true }});
+}}"""
+HAS_RUN = f"""index => {{
+  const {{ model }} = {PANEL}.content.widgets[index];
+  return model.executionCount !== null && model.executionState === "idle";
+}}"""
+# Whether ipywidgets has rendered each widget of a cell, and groupkit's widgets have their data. A dashboard may have
+# moved to the side panel.
+ARE_WIDGETS_ALIVE = f"""index => {{
+  const cell = {PANEL}.content.widgets[index];
+  return cell.model.outputs.toJSON().every((output, position) => {{
+    if (!output.data?.["application/vnd.jupyter.widget-view+json"]) return true;
+    const area = cell.outputArea.widgets[position]?.node.querySelector(".jp-OutputArea-output");
+    if (area?.matches(".lm-mod-hidden")) return true; // The widget has been closed, as a finished progress bar is.
+    const view = area?.firstElementChild;
+    return Boolean(view?.children.length) && !view.querySelector(".gk-waiting, .gk[hidden]");
+  }}) && !document.querySelector(".gk-side .gk[data-state=empty]:not([inert])");
+}}"""
+# Resolves once a cell's images have loaded, and its position and size have not changed for 20 animation frames.
+COME_TO_REST = f"""async index => {{
+  const {{ node }} = {PANEL}.content.widgets[index];
+  await Promise.allSettled([...node.querySelectorAll("img")].map(image => image.decode()));
+  for (let frames = 0, before = ""; frames < 20; ) {{
+    await new Promise(requestAnimationFrame);
+    const now = JSON.stringify(node.getBoundingClientRect());
+    [frames, before] = [now === before ? frames + 1 : 0, now];
+  }}
+}}"""
+# For each line of a cell's output that is a verdict, whether it is inside the window.
+VERDICTS_IN_VIEW = f"""([index, pattern]) => {{
+  const notebook = {PANEL}.content;
+  const view = notebook.outerNode.getBoundingClientRect();
+  const texts = document.createTreeWalker(notebook.widgets[index].outputArea.node, NodeFilter.SHOW_TEXT);
+  const found = [];
+  while (texts.nextNode()) {{
+    for (const match of `${{texts.currentNode.data}} `.matchAll(new RegExp(pattern, "gm"))) {{
+      const start = new Range();
+      start.setStart(texts.currentNode, match.index);
+      start.setEnd(texts.currentNode, match.index + 1);
+      const {{ top, bottom, height }} = start.getBoundingClientRect();
+      if (height) found.push(top >= view.top && bottom <= view.bottom);
+    }}
+  }}
+  return found;
+}}"""
+HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
+
+
+def with_solutions(cells):
+    """Replaces each task by its solution, and keeps the check at the end of its cell."""
+    for index, cell in enumerate(cells):
+        if is_a("task", cell):
+            task, *check = with_separate_checks([cell])
+            cell.source = "\n\n\n".join([solution_of(task, cells[index:]), *(one.source for one in check)])
+
+
+def cases():
+    for path in LESSONS:
+        tier = pytest.mark.further if path.stem.startswith(IN_CI) else pytest.mark.slow
+        yield pytest.param(path, True, id=f"{path.stem}-solved", marks=tier)
+        if any(is_a("task", cell) for cell in nbformat.read(path, as_version=4).cells):
+            yield pytest.param(path, False, id=f"{path.stem}-unsolved")
+
+
+@pytest.mark.browser
+@pytest.mark.slow
+@pytest.mark.parametrize("path, is_solved", list(cases()))
+def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_path, path, is_solved):
+    lesson = nbformat.read(path, as_version=4)
+    if is_solved:
+        with_solutions(lesson.cells)
+    nbformat.write(lesson, tmp_path / path.name)
+    nb = notebook(tmp_path / path.name)
+    nb.page.set_viewport_size(LAPTOP)
+    nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
+    assert nb.page.evaluate(RUN_SILENTLY, PATCH) == "ok"
+
+    problems = []
+    for index, cell in enumerate(lesson.cells):
+        nb.page.evaluate(SELECT, index)  # A click on a choice has selected the cell above.
+        nb.page.keyboard.press("Shift+Enter")
+        if cell.cell_type != "code":
+            continue
+        problems += [f"cell {index}: {problem}" for problem in problems_after_running(nb, index, cell)]
+        name = f"{path.stem[:2]}-{'solved' if is_solved else 'unsolved'}-{index:02}.png"
+        nb.page.screenshot(path=SCREENS / "lessons" / name)
+        make_predictions(nb, index)
+    assert not problems, "\n".join(problems)
+
+
+def problems_after_running(nb, index, cell):
+    """Waits for a running cell and its widgets, and yields what is wrong on the screen."""
+    page = nb.page
+    page.wait_for_function(HAS_RUN, arg=index, timeout=CELL_SECONDS * 1000)
+    assert not nb.errors(index)
+    if not comes_true(page, ARE_WIDGETS_ALIVE, index):
+        yield "a widget has not appeared"
+    needs_verdict = is_check(cell) or REVEAL.search(cell.source)
+    if needs_verdict and not comes_true(page, HAS_VERDICT, [index, VERDICT]):
+        yield "there is no verdict"
+    page.evaluate(COME_TO_REST, index)
+
+    yield from filter(None, page.locator(", ".join(ERRORS_IN_WIDGETS)).all_text_contents())
+    in_view = page.evaluate(VERDICTS_IN_VIEW, [index, VERDICT])
+    if in_view and not in_view[-1]:
+        yield "the verdict is outside the window"
+
+
+def comes_true(page, condition, argument):
+    """Waits for a condition in the page, and returns False if the wait times out."""
+    try:
+        page.wait_for_function(condition, arg=argument)
+    except PageTimeout:
+        return False
+    return True
+
+
+def make_predictions(nb, index):
+    """Clicks the first choice of each question below a cell."""
+    cell = nb.page.evaluate_handle(f"index => {PANEL}.content.widgets[index].node", index).as_element()
+    for question in cell.query_selector_all(".gk-predict"):
+        if not question.query_selector("button.mod-primary"):
+            question.query_selector("button").click()
+            question.wait_for_selector("button.mod-primary")
