@@ -137,8 +137,8 @@ def read_history(
 
     Times of day become seconds since midnight. Reports and plots of the returned list (but not of a copy) show them on
     a 24-hour clock. If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a gap of
-    more than six hours, this function logs that they may be from a 12-hour clock. For times such as ``9:58``, that gap
-    is an error.
+    more than six hours, this function logs that they may be from a 12-hour clock. If the times have no seconds, as in
+    ``9:58``, such a gap raises ``ValueError`` instead.
 
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
     a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the
