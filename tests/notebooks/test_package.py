@@ -1,13 +1,16 @@
 """Tests the helpers of ``groupkit_lessons``, and its reveals with results that the unchanged lessons do not produce."""
 
+import sys
+from types import SimpleNamespace
+
 import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
-from groupkit import Cluster, Counter
+from groupkit import Cluster, ConsensusConfig, Counter
 from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
-from groupkit_lessons.base import RERUN, BaseLesson, list_attempts, listed, subsets
+from groupkit_lessons.base import NOTEBOOK_BACKENDS, RERUN, BaseLesson, Predict, list_attempts, listed, subsets
 from groupkit_lessons.checks import show_verdict
 from groupkit_lessons.number import perform
 from tests.front_end import front_end, with_packages
@@ -63,6 +66,66 @@ def test_only_a_verdict_of_more_than_three_lines_is_repeated_at_its_end(mark, ca
     assert capsys.readouterr().out == f"{short}\n"
     show_verdict(long)
     assert capsys.readouterr().out == f"{long}\n{mark} (see above)\n"
+
+
+@pytest.mark.parametrize("backend", NOTEBOOK_BACKENDS)
+def test_figures_precede_each_verdict_and_each_result_of_a_prediction(backend, monkeypatch):
+    for name in NOTEBOOK_BACKENDS:
+        monkeypatch.delitem(sys.modules, name, raising=False)
+    monkeypatch.setitem(sys.modules, backend, SimpleNamespace(flush_figures=lambda: print("figures")))
+    with captured_output() as printed:
+        show_verdict("Right")
+        Predict("Who?", ["a", "b"]).reveal("a")
+    assert printed.getvalue().splitlines()[:4] == ["figures", "Right", "figures", "The result was “a”."]
+
+
+@pytest.mark.parametrize(
+    "timeout, jitter, cause",
+    [(0.02, 0.01, "long enough"), (0.8, 0.4, "too late"), (0.2, 5, "too late"), (0.4, 0.01, "split the votes")],
+)
+def test_lesson_04_hint_names_the_cause_of_slow_failovers(timeout, jitter, cause):
+    config = ConsensusConfig(heartbeat_interval=0.01, election_timeout=timeout, election_timeout_jitter=jitter)
+    assert cause in read_a_run.failover_hint(config)
+
+
+@pytest.mark.parametrize("in_time, mark", [(179, "Not yet"), (180, "Right")])
+@virtual
+async def test_lesson_04_needs_180_failovers_in_time_and_lists_the_attempt(in_time, mark, monkeypatch, capsys):
+    async def fails_over_in_time(config, seed):
+        return seed < in_time
+
+    monkeypatch.setattr(read_a_run, "fails_over_in_time", fails_over_in_time)
+    config = ConsensusConfig(heartbeat_interval=0.1, election_timeout=0.4, election_timeout_jitter=0.2)
+    await read_a_run.Lesson().check_config(config, definitions(4)["bad_day"])
+    plt.close("all")
+    printed = capsys.readouterr().out
+    assert printed.startswith(f"{mark}: {in_time} of 200 failovers")
+    assert f"→ heartbeat 0.1, timeout 0.4, jitter 0.2: {in_time} of 200\n" in printed
+
+
+@virtual
+async def test_lesson_15_check_of_a_cure_prints_its_verdict(capsys):
+    await real_outages.Lesson().check_cure("etcd", {"pre_vote": True, "sync_delay": 0})
+    assert capsys.readouterr().out == "Not yet: change only one setting, not 2\n"
+
+
+@pytest.mark.parametrize(
+    "name, limits, verdict",
+    [
+        ("MyPaxos", {}, "Right: the search found no run that fails"),
+        ("MyPaxos", {"crashes": -1}, "Not yet: ValueError"),
+        ("Willing", {}, "Not yet. "),
+        ("Silent", {}, "Not yet. "),
+    ],
+)
+def test_lesson_17_check_ends_with_its_verdict(name, limits, verdict):
+    names = definitions(17)
+    names["Silent"] = type("Silent", (names["MyPaxos"],), {"on_accept": lambda self, sender, ballot, value: None})
+    with captured_output() as printed:
+        report = paxos.Lesson().check(names[name], names["agreement"], names["two_clients"], **limits)
+        if report is not None:
+            report._ipython_display_()
+    assert printed.getvalue().startswith(verdict)
 
 
 def test_verdict_leaves_a_figure_open_if_its_backend_does_not_draw_in_the_notebook(capsys):
