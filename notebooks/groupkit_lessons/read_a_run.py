@@ -154,6 +154,7 @@ class Lesson(BaseLesson):
             verdict = f"Not yet: {result}.\nYou need {MIN_FAILOVERS_IN_TIME}. {failover_hint(config)}"
         elif not outages.reason.isin(["kill", "partition"]).all():
             verdict = "Not yet: there are outages without a fault.\nThe timeout or its jitter is too short"
+            self._attempts[settings] += ", new outages"
         else:
             verdict = f"Right: {result}"
         return f"{verdict}\n{list_attempts(self._attempts, settings)}"
