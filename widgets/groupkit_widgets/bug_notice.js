@@ -17,7 +17,8 @@ export class BugNotice {
     this.text = h("span");
     this.link = makeButton("way-back-code", "", copy, "A cell that replaces the cluster with a replay of its run");
     this.link.className = "gk-link";
-    this.element = h("p", { class: "gk-bug", role: "status", hidden: true }, this.text, " ", this.link, ".");
+    const ending = h("span", { class: "gk-bug-ending" }, this.link, ".");
+    this.element = h("p", { class: "gk-bug", role: "status", hidden: true }, this.text, " ", ending);
   }
 
   draw() {
