@@ -69,7 +69,10 @@ def lose_the_majority_and_ask_what_is_happening_now(lecture):
     for widget in lecture.both:
         lecture.shows(widget, "killed.*: outage for 125 s so far")
 
+    chart = lecture.dashboard.locator("div.gk-chart")
+    earlier_window = chart.get_attribute("data-window")
     lecture.dashboard.locator("[data-view=now]").click()
+    expect(chart).not_to_have_attribute("data-window", earlier_window, timeout=PATIENCE)  # The headline stays the same.
     now = lecture.run("", "cluster.clock.now")
     assert lecture.shows(lecture.dashboard, "outage for 125 s so far") == pytest.approx((now - 30, now), abs=0.001)
     lecture.dashboard.locator("[data-view=latest]").click()
