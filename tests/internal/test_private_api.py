@@ -139,11 +139,13 @@ assert groupkit.run(main) and groupkit.storm(0, peers=1, seconds=1) and groupkit
 def run_in_kernel(front):
     """Returns the text of the README's first cells, of a click, and of other jobs."""
     create, kill, plot, *_ = README_CELLS
-    reading = "await cluster.when().leader_elected()"  # Without some of the names, autopause has no effect.
+    # Without some of the names, autopause has no effect. The next cell watches peer c, so c must know the first leader
+    # by then. Otherwise, it would report that leader as the new one.
+    reading = "await cluster['c'].group.when().leader_elected()"
     text = "".join(map(front.run, [create.replace("seed=7", "seed=7, pace=5"), reading, kill, plot, BUTTON]))
     click = front.finish(front.click(front.id_of("button")))
     text += front.run("await clicked.wait()") + front.text(click) + front.run(JOBS)
-    assert re.search("new leader: [abce]", text)
+    assert re.search("new leader: [abce]", text), text
     return text
 
 
