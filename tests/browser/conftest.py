@@ -90,7 +90,7 @@ def notebook(lab: Lab, request: pytest.FixtureRequest) -> Iterator[Opener]:
             nb = lab.open(name)
         opened.append((nb, shared))
         lab.theme("light")  # the test before may have changed these
-        lab.page.set_viewport_size(VIEWPORT)
+        lab.resize(VIEWPORT)
         lab.page.evaluate(NOT_THE_FIRST_VISIT)
         return nb
 

@@ -18,7 +18,7 @@ from types import TracebackType
 from typing import Literal, Self
 
 import nbformat
-from playwright.sync_api import ConsoleMessage, Page, Playwright
+from playwright.sync_api import ConsoleMessage, Page, Playwright, ViewportSize
 
 from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
 from tests.browser.notebook import WAIT_SECONDS, Notebook
@@ -28,6 +28,11 @@ HERE = re.compile(r"^(data:|blob:|about:|(https?|wss?)://127\.0\.0\.1[:/])")
 OPEN = """name => window.jupyterapp.commands.execute("docmanager:open", { path: name, factory: "Notebook" })
   .then(() => null)"""
 CLOSE_ALL = "() => { for (const widget of [...(window.jupyterapp?.shell.widgets('main') ?? [])]) widget.dispose(); }"
+FILLS_WINDOW = """({ width, height }) => {
+  const parts = [...window.jupyterapp.shell.node.children].map(part => part.getBoundingClientRect());
+  const edge = side => Math.round(Math.max(...parts.map(part => part[side])));
+  return edge("right") === width && edge("bottom") === height;
+}"""
 VIEWPORT = {"width": 1280, "height": 900}
 KERNELSPEC = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
 
@@ -106,6 +111,15 @@ class Lab:
         """Close the open notebook without saving, and end its kernel."""
         self.page.evaluate(CLOSE_ALL)
         self.server.end_kernels()
+
+    def resize(self, size: ViewportSize) -> None:
+        """Resize the window, and wait until JupyterLab fills it.
+
+        JupyterLab keeps its previous layout for a frame or more. A test that went on at once could measure that layout,
+        or scroll to a position that is about to change.
+        """
+        self.page.set_viewport_size(size)
+        self.page.wait_for_function(FILLS_WINDOW, arg=size)
 
     def theme(self, name: Literal["light", "dark"]) -> None:
         """Change the theme of JupyterLab and wait until the page has it."""

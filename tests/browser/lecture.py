@@ -35,7 +35,7 @@ class Lecture:
 
     def __init__(self, nb):
         self.nb = nb
-        nb.page.set_viewport_size({"width": 1366, "height": 768})
+        nb.lab.resize({"width": 1366, "height": 768})
         nb.page.evaluate("localStorage.clear()")
         nb.run_all()
         self.dashboard = nb.page.locator(".gk-side > .gk")

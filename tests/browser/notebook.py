@@ -196,9 +196,9 @@ class Notebook:
             " const last = cells.at(-1).getBoundingClientRect().bottom + view.scrollTop;"
             " return Math.ceil(last + 20 - view.getBoundingClientRect().bottom); }"
         )
-        self.page.set_viewport_size({"width": size["width"], "height": min(6000, size["height"] + max(0, hidden))})
+        self.lab.resize({"width": size["width"], "height": min(6000, size["height"] + max(0, hidden))})
         self.page.screenshot(path=path)
-        self.page.set_viewport_size(size)
+        self.lab.resize(size)
         return path
 
     # -------------------------------------------------------------------------------------------------- acting

@@ -49,7 +49,7 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
     page = nb.page
     page.evaluate("() => localStorage.removeItem('groupkit.side')")
     size = page.viewport_size
-    page.set_viewport_size({"width": 1366, "height": 768})
+    nb.lab.resize({"width": 1366, "height": 768})
     try:
         nb.run_all()
         side = page.locator(".gk-side").bounding_box()
@@ -69,7 +69,7 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
         page.keyboard.press("Escape")
         page.locator(".gk[data-card=false]").wait_for()  # The dashboard is not redrawn if its cell is out of view.
         from_menu(nb, "Show in its cell")
-        page.set_viewport_size({"width": 760, "height": 768})  # The ring is now above the card.
+        nb.lab.resize({"width": 760, "height": 768})  # The ring is now above the card.
         nb.click_on("[data-do=open-card]")
         page.locator(".gk-card-steps > button").last.click()
         page.wait_for_function(IS_STEP_WHOLE, arg=count - 1)  # Drawing this step moves the Watch button.
@@ -86,4 +86,4 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
         assert not page.evaluate("window.wasRingHidden")
     finally:
         page.evaluate("() => localStorage.removeItem('groupkit.side')")
-        page.set_viewport_size(size)
+        nb.lab.resize(size)

@@ -50,7 +50,7 @@ def test_dashboard_layout_does_not_shift_when_buttons_appear_or_the_past_is_show
     nb.command("application:toggle-left-area")
     try:
         for width in (760, 1280):
-            nb.page.set_viewport_size({"width": width, "height": 1300})
+            nb.lab.resize({"width": width, "height": 1300})
             nb.page.wait_for_function(DRAWN)
             before = ring_box_and_height(nb)
             nb.locator("[data-bond='a-b']").press("Enter")
@@ -67,7 +67,7 @@ def test_dashboard_layout_does_not_shift_when_buttons_appear_or_the_past_is_show
             nb.locator("[data-do='recover']").wait_for(state="hidden")
     finally:
         nb.command("application:toggle-left-area")
-        nb.page.set_viewport_size(size)
+        nb.lab.resize(size)
 
 
 def test_rules_off_notice_and_all_peers_up_text_are_grey_while_no_leader_is_coloured(notebook):

@@ -77,7 +77,7 @@ def test_messages_tab_fits_the_last_write_while_the_clock_waits_until_the_user_z
 
 def test_cluster_health_summary_is_shortened_to_fit_on_one_line(notebook):
     nb = notebook([BROKEN], shared=True)
-    nb.page.set_viewport_size({"width": 1500, "height": 700})
+    nb.lab.resize({"width": 1500, "height": 700})
     nb.page.evaluate("() => localStorage.clear()")
     nb.run_cell(0)
     wait_attribute(nb, ".gk-health", "data-level", "hurt")

@@ -131,7 +131,7 @@ def check_band(nb):
 def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow_motion(notebook, haste, is_whole):
     hurry = HURRY.format(haste) + WAIT_FOR_PAGE if haste > 1 else ""
     nb = notebook([hurry + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
-    nb.page.set_viewport_size({"width": 1366, "height": 635})
+    nb.lab.resize({"width": 1366, "height": 635})
     nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
     nb.run_cell(0)
     nb.wait_text(LEADER, "d leads term 1")

@@ -26,12 +26,12 @@ def test_kernel_stops_sending_updates_while_the_clock_is_paused_or_the_dashboard
     assert sent_in_a_second(nb) <= 1  # running a cell causes an update, which closes any open card
     nb.click("Play")
     wait_attribute(nb, ".gk", "data-state", "live")
-    nb.page.set_viewport_size({"width": 1280, "height": 4000})
+    nb.lab.resize({"width": 1280, "height": 4000})
     nb.run_cell(4, wait=False)  # waits for five updates
     # JupyterLab scrolls to the running cell, so keep scrolling the dashboard back into view.
     nb.page.wait_for_function(f"() => {{ document.querySelector('.gk')?.scrollIntoView(); return !{PANEL}.running; }}")
     nb.wait_done()
-    nb.page.set_viewport_size({"width": 1280, "height": 900})
+    nb.lab.resize({"width": 1280, "height": 900})
     nb.page.wait_for_function(  # scroll repeatedly, because the notebook is resized later than the page
         "() => { document.querySelectorAll('.jp-Cell')[3]?.scrollIntoView({block: 'end'});"
         " return document.querySelector('.gk')?.getBoundingClientRect().bottom < 0; }"

@@ -46,7 +46,7 @@ def test_full_screen_dashboard_is_scaled_sharply_and_handles_the_mouse_while_a_c
     nb = notebook([build, AWAITS], shared=True)
     page = nb.page
     page.evaluate("() => localStorage.clear()")
-    page.set_viewport_size({"width": 800, "height": 600})  # too narrow for the side panel
+    nb.lab.resize({"width": 800, "height": 600})  # too narrow for the side panel
     nb.run_all(wait=False)
     from_menu(nb, "Full screen")
     page.wait_for_function(ZOOMED, arg=800 / 768)

@@ -98,7 +98,7 @@ def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_p
         with_solutions(lesson.cells)
     nbformat.write(lesson, tmp_path / path.name)
     nb = notebook(tmp_path / path.name)
-    nb.page.set_viewport_size(LAPTOP)
+    nb.lab.resize(LAPTOP)
     nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
     assert nb.page.evaluate(RUN_SILENTLY, PATCH) == "ok"
 

@@ -26,7 +26,7 @@ CLIPPED = "outputs => outputs.filter(one => one.scrollWidth > one.clientWidth).m
 
 def test_tables_and_the_default_figure_fit_beside_the_dashboard(notebook):
     nb = notebook([SETUP, TABLES, "timeline.plot();"], shared=True)
-    nb.page.set_viewport_size({"width": 1366, "height": 768})
+    nb.lab.resize({"width": 1366, "height": 768})
     nb.page.evaluate("localStorage.clear()")  # On a first visit, the dashboard opens beside the cells.
     nb.run_cell(0)
     nb.page.locator(".jp-NotebookPanel[data-gk-side]").wait_for()
@@ -41,7 +41,7 @@ def test_tables_and_the_default_figure_fit_beside_the_dashboard(notebook):
     expect(image).to_have_class("groupkit-narrow")
     assert image.evaluate("image => image.width / image.naturalWidth") > 0.9
 
-    nb.page.set_viewport_size({"width": 2200, "height": 768})
+    nb.lab.resize({"width": 2200, "height": 768})
     expect(image).not_to_have_class("groupkit-narrow")
 
 

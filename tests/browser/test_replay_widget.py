@@ -75,7 +75,7 @@ def opened(notebook, *cells, peers=3):
     """Record a run and run the cells. Return the notebook and the leaderships as (leader, term, start, end)."""
     nb = notebook([BUILD.replace("PEERS", str(peers)), *cells], shared=True)
     nb.run_all()
-    nb.page.set_viewport_size({"width": 1280, "height": 1700})
+    nb.lab.resize({"width": 1280, "height": 1700})
     leaderships = [line.split() for line in nb.outputs()[0].splitlines()]
     return nb, [(leader, term, float(start), float(end)) for leader, term, start, end in leaderships]
 
@@ -121,7 +121,7 @@ def test_replay_widget_plays_seeks_and_steps_after_its_kernel_is_shut_down(noteb
 
 def test_replay_widgets_are_independent_and_keys_reach_only_the_focused_one(notebook):
     nb, _ = opened(notebook, "Replay(timeline)", "again = Replay(timeline); again", "again", "1 + 1")
-    nb.page.set_viewport_size({"width": 1280, "height": 2900})  # all are in sight
+    nb.lab.resize({"width": 1280, "height": 2900})  # all are in sight
     one, two, same = (Shown(nb, nth) for nth in range(3))
     two.press("End")
     two.until("r.state === 'ended'")
@@ -169,10 +169,10 @@ def test_replay_widget_follows_the_theme_and_fits_its_cell(notebook, peers):
         shown.until(f"r.theme === '{theme}'")
         nb.page.wait_for_function(alike, arg=[ROOT, ".jp-Notebook"])
         for width in (1280, 700):
-            nb.page.set_viewport_size({"width": width, "height": 1700})
+            nb.lab.resize({"width": width, "height": 1700})
             nb.page.wait_for_function(
                 "css => { const e = document.querySelector(css); return e && e.scrollWidth <= e.clientWidth; }",
                 arg=ROOT,
             )
-        nb.page.set_viewport_size({"width": 1280, "height": 1700})
+        nb.lab.resize({"width": 1280, "height": 1700})
     assert len(shown.peers("role")) == peers

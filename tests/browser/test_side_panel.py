@@ -68,10 +68,10 @@ def test_side_panel_can_be_resized_holds_the_newest_dashboard_and_closes_with_it
 
     size = nb.page.viewport_size
     try:
-        nb.page.set_viewport_size({"width": 900, "height": 700})  # with the file browser, 572 pixels are left
+        nb.lab.resize({"width": 900, "height": 700})  # with the file browser, 572 pixels are left
         wait_for_placement(nb, "cell paused", "cell paused")
     finally:
-        nb.page.set_viewport_size(size)
+        nb.lab.resize(size)
     wait_for_placement(nb, "side paused")
 
     nb.run_cell(2)

@@ -122,7 +122,7 @@ def test_live_plot_keeps_drawing_and_a_packet_loss_slider_makes_the_cluster_lose
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"
     nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER if loses_packets else ""], shared=True)
-    nb.page.set_viewport_size({"width": 1366, "height": 635})
+    nb.lab.resize({"width": 1366, "height": 635})
     nb.page.evaluate("localStorage.removeItem('groupkit.side')")
     nb.run_all(wait=False)
     nb.wait_text(".widget-label", r"leader: .\.")

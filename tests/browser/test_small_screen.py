@@ -24,7 +24,7 @@ CELLS = [
 
 def test_lesson_widgets_stay_in_view_on_a_laptop_and_saved_outputs_match_their_dashboards(notebook):
     nb = notebook(CELLS, shared=True)
-    nb.page.set_viewport_size(LAPTOP)
+    nb.lab.resize(LAPTOP)
     nb.page.evaluate("() => localStorage.clear()")
     nb.run_cell(0)
     nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-logs")
@@ -69,7 +69,7 @@ SEEN = """selectors => selectors.every((css) => {
 def test_chart_and_health_line_fit_a_laptop_screen_without_covering_the_ring(notebook, peers):
     build = BUILD.replace("Cluster(5", f"Cluster({peers}").replace('"feed"', '"timeline"')
     nb = notebook([build, "for peer in list(cluster)[1:]: cluster.kill(peer)"], shared=True)
-    nb.page.set_viewport_size(LAPTOP)
+    nb.lab.resize(LAPTOP)
     nb.page.evaluate("() => localStorage.clear()")
     nb.run_all()
     nb.wait_text(".gk-health", "No majority .* are down")
@@ -84,7 +84,7 @@ def test_selected_dashboard_panel_scrolls_into_view_together_with_the_ring(noteb
         [CELLS[0].replace("Cluster(5", f"Cluster({peers}").replace("\nDash", "\ncluster.clock.pause()\nDash")],
         shared=True,
     )
-    nb.page.set_viewport_size({**LAPTOP, "width": width})
+    nb.lab.resize({**LAPTOP, "width": width})
     nb.page.evaluate("side => localStorage.setItem('groupkit.side', side)", side)
     nb.run_cell(0)
     for name in ("feed", "timeline", "spacetime", "timeline"):

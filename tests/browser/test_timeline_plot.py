@@ -42,7 +42,7 @@ def code_of(page, heading):
 def on_laptop(notebook, cells, shared=True):
     """Opens the cells, and one more for ``ask``."""
     nb = notebook([*cells, ""], shared=shared)
-    nb.page.set_viewport_size(LAPTOP)
+    nb.lab.resize(LAPTOP)
     return nb
 
 
@@ -374,7 +374,7 @@ def test_click_in_the_timeline_plot_summary_of_a_run_with_many_faults_sets_the_w
 
 def test_run_all_does_not_scroll_to_the_plot(notebook):
     nb = notebook(["\n" * 25 + "pass" + "\n" * 25 + PAUSED + "plot", "import asyncio\nawait asyncio.Event().wait()"])
-    nb.page.set_viewport_size(LAPTOP)
+    nb.lab.resize(LAPTOP)
     nb.page.evaluate(
         """() => {
           const usual = Element.prototype.scrollIntoView;
