@@ -53,22 +53,26 @@ COME_TO_REST = f"""async index => {{
     [frames, before] = [now === before ? frames + 1 : 0, now];
   }}
 }}"""
-# For each line of a cell's output that is a verdict, whether it is inside the window.
+# For each verdict in a cell's output, whether it is inside the window. A prediction's verdict is on both the first and
+# the last line of its answer, because a live plot above it may scroll into view before or after the cell ends.
 VERDICTS_IN_VIEW = f"""([index, pattern]) => {{
   const notebook = {PANEL}.content;
   const view = notebook.outerNode.getBoundingClientRect();
   const texts = document.createTreeWalker(notebook.widgets[index].outputArea.node, NodeFilter.SHOW_TEXT);
-  const found = [];
+  const found = new Map();
   while (texts.nextNode()) {{
+    const output = texts.currentNode.parentElement.closest(".jp-RenderedHTML");
+    const answer = output?.textContent.includes("You chose") ? output : null;
     for (const match of `${{texts.currentNode.data}} `.matchAll(new RegExp(pattern, "gm"))) {{
       const start = new Range();
       start.setStart(texts.currentNode, match.index);
       start.setEnd(texts.currentNode, match.index + 1);
       const {{ top, bottom, height }} = start.getBoundingClientRect();
-      if (height) found.push(top >= view.top && bottom <= view.bottom);
+      const verdict = answer ?? start;
+      if (height) found.set(verdict, found.get(verdict) || (top >= view.top && bottom <= view.bottom));
     }}
   }}
-  return found;
+  return [...found.values()];
 }}"""
 HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
 
