@@ -68,8 +68,10 @@ VERDICTS_IN_VIEW = f"""([index, pattern]) => {{
       start.setStart(texts.currentNode, match.index);
       start.setEnd(texts.currentNode, match.index + 1);
       const {{ top, bottom, height }} = start.getBoundingClientRect();
+      if (!height) continue;
+      const isInView = top >= view.top && bottom <= view.bottom;
       const verdict = answer ?? start;
-      if (height) found.set(verdict, found.get(verdict) || (top >= view.top && bottom <= view.bottom));
+      found.set(verdict, found.get(verdict) || isInView);
     }}
   }}
   return [...found.values()];
