@@ -47,7 +47,11 @@ class Notebook:
     def read(self):
         self._readings += 1
         self.front.click(self._reader)
-        self.front.wait_text(self._home, "read", self._readings)
+        self.wait_text("read", self._readings)
+
+    def wait_text(self, text, count=1):
+        """Waits until the tasks that clicks have started have printed ``text`` at least ``count`` times."""
+        self.front.wait_text(self._home, text, count)
 
     def click(self, code):
         self.run(f"def on_click(): {code}")

@@ -161,11 +161,23 @@ def test_callback_plays_out_and_its_endless_task_does_not_keep_the_clock_running
     assert 4 <= notebook.value("int(cluster[cluster.leader()].group.committed())") <= 7
 
 
+NOTE_NEXT_TURN = """
+async def note_next_turn(pump):
+    global turn
+    while pump._yielding:  # Every cell schedules one turn, and a click can arrive before that turn has run.
+        await asyncio.sleep(0.001)
+    turn = pump._next_turn.handle
+    print("noted the next turn", flush=True)
+"""
+
+
 def test_waiting_cluster_schedules_no_turn_and_records_no_stall(notebook):
+    notebook.run(NOTE_NEXT_TURN)
     notebook.run("await cluster.clock.sleep(1); sum(range(10**7)); await cluster.clock.sleep(1)")
-    notebook.click("global turn; turn = run_of(cluster).pump._next_turn.handle")
+    notebook.click("asyncio.create_task(note_next_turn(run_of(cluster).pump))")
+    notebook.wait_text("noted the next turn")
     assert notebook.value("[row for row in cluster.recorder.rows if row[1] in ('stall', 'pace')]") == []
-    assert notebook.value("turn") is None
+    assert notebook.run("print(turn)") == "None"
 
 
 def test_switching_autopause_off_runs_the_clock_and_switching_it_on_stops_it(notebook):
