@@ -108,7 +108,7 @@ def as_timeout(error: CommandError) -> CommandError:
 
 
 class GroupTerminated(GroupkitError):
-    """The peer has left the group, or the network was closed."""
+    """The peer has left the group, the network was closed, or ``Cluster.reload`` has replaced the run."""
 
 
 class SafetyViolated(AssertionError, GroupkitError):

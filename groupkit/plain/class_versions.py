@@ -14,6 +14,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from itertools import islice
 from typing import Any
 
 from groupkit.plain.copies import FIXED
@@ -31,9 +32,12 @@ class ClassVersions:
     def __init__(self, kinds: Iterable[type]) -> None:
         self.outdated = ""
         self.outdated_at = math.inf
-        self._first = current_classes()
-        self._used = dict.fromkeys(name for kind in kinds for name in names_in_main(kind))  # an ordered set
-        self._calls_read = 0
+        self._first = self._at_last_check = current_classes()
+        # For each name that the cluster uses, the class that it used first. A command's class counts only from the
+        # first such command, because *Run All* may define it again below the cell that creates the cluster.
+        self._used = {name: self._first.get(name) for kind in kinds for name in names_in_main(kind)}
+        self._calls_at_last_check = 0
+        self._calls_read = 0  # The calls are read only once a class has been defined again.
 
     def redefined(self, current: dict[str, type]) -> set[str]:
         """Returns the names of all classes that have been defined again, whether or not the cluster uses them."""
@@ -42,25 +46,41 @@ class ClassVersions:
     def check(self, current: dict[str, type], calls: Sequence[Any], now: float) -> None:
         """Looks for an outdated class. ``calls`` are all recorded calls so far, which contain the commands."""
         self._first = current | self._first  # A command's class may be younger than the cluster.
-        redefined = self.redefined(current)
-        if self.outdated or not redefined:
-            return
-
-        if redefined.isdisjoint(self._used):
-            for kind in dict.fromkeys(_classes_in(calls[self._calls_read :])):
-                self._used.update(dict.fromkeys(names_in_main(kind)))
+        self._find_outdated(current, now)
+        if not self.outdated and self.redefined(current):
+            self._read(calls[self._calls_read : self._calls_at_last_check], self._at_last_check, current)
+            self._read(calls[self._calls_at_last_check :], current, current)
             self._calls_read = len(calls)
+            self._find_outdated(current, now)
+        self._at_last_check, self._calls_at_last_check = current, len(calls)
 
-        for name in self._used:
-            if name in redefined:
-                self.outdated, self.outdated_at = name, now
-                return
-
-    def inherit(self, original: ClassVersions, calls: Sequence[Any]) -> None:
+    def inherit(self, original: ClassVersions, calls: Iterable[Any]) -> None:
         """Adopts the classes of ``original``, because this cluster repeats its ``calls`` with the recorded code."""
-        self._first.update(original._first)
-        self.check(current_classes(), calls, now=0.0)
-        self._calls_read = 0  # Later checks read this cluster's own calls.
+        self._first = self._first | original._first
+        self._used.update(original._used)
+        current = current_classes()
+        self._find_outdated(current, now=0.0)
+        if not self.outdated and self.redefined(current):
+            unread_calls = list(islice(calls, original._calls_read, None))
+            self._read(unread_calls, original._at_last_check, current)
+            self._find_outdated(current, now=0.0)
+
+    def _read(self, calls: Sequence[Any], at_the_time: dict[str, type], current: dict[str, type]) -> None:
+        """Notes the classes of the commands in ``calls``. ``at_the_time`` holds the classes as the calls found them.
+
+        A packed command always opens as the current class, so its own class does not show that it is outdated.
+        """
+        for kind in dict.fromkeys(_classes_in(calls)):
+            own_classes = {base.__qualname__: base for base in kind.__mro__}
+            for name in names_in_main(kind):
+                is_outdated = name in own_classes and own_classes[name] is not current.get(name)
+                self._used.setdefault(name, own_classes[name] if is_outdated else at_the_time.get(name))
+
+    def _find_outdated(self, current: dict[str, type], now: float) -> None:
+        redefined = self.redefined(current)
+        for name, kind in self._used.items():
+            if not self.outdated and name in redefined and current[name] is not kind:
+                self.outdated, self.outdated_at = name, now
 
 
 def names_in_main(kind: type) -> list[str]:

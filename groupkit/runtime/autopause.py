@@ -110,6 +110,15 @@ class AutoPause:
             self.note_action()
         pump.restart_clock()
 
+    def take_over(self, earlier: AutoPause) -> None:
+        """Continues where the autopause of an ``earlier`` run is. Unlike ``switch``, this is not an action."""
+        self.is_on = earlier.is_on
+        self.switch(earlier.is_on)
+        self._cancel_play_out()
+        self._cell_has_acted, self._conditions = earlier._cell_has_acted, earlier._conditions
+        if earlier.is_playing_out:
+            self.play_out()
+
     def stop(self) -> None:
         """Ends any play-out, and stops following cells. Also called when the simulation shuts down."""
         if (pump := self._pump_ref()) is not None:  # It is None if a finalizer closes the cluster.

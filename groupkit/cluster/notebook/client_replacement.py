@@ -18,29 +18,12 @@ from __future__ import annotations
 
 import gc
 import weakref
-from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from groupkit.cluster.client import Client
+from groupkit.cluster.client import SimulatedClient
 from groupkit.cluster.notebook import cleared_outputs
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook.cells import Cell, calling_cell, cell_of, current_cell
-
-
-class _GivenClient(Client):
-    """The proxy that the user's program receives for a client that was started inside an ``Output`` widget.
-
-    The simulation holds a reference to each running client, but not to its proxy. A weak reference to the proxy
-    therefore shows whether the program has kept the client.
-    """
-
-    __slots__ = ("_client",)
-
-    def __init__(self, client: Client) -> None:
-        self._client = client
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._client, name)
 
 
 class _Origin(NamedTuple):
@@ -48,27 +31,24 @@ class _Origin(NamedTuple):
 
     cell: Cell
     outputs: list[Any]
-    given: Callable[[], Client | None]  # a weak reference to what the program holds: the client or its proxy
 
 
-_origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary()
+_origins: weakref.WeakKeyDictionary[SimulatedClient, _Origin] = weakref.WeakKeyDictionary()
 
 
-def replace_earlier(client: Client) -> Client:
-    """Stop the clients that the new ``client`` replaces, and print their names. Returns ``client`` or its proxy."""
+def replace_earlier(client: SimulatedClient) -> None:
+    """Stop the clients that the new ``client`` replaces, and print their names."""
     # ``outputs`` holds the Output widgets whose ``with`` block is running, as in an ``interact``. ``by_cell`` is true
     # if the caller is the running cell or one of its tasks. When a slider is moved, only ``outputs`` is set, and the
     # client is attributed to the cell that created the Output.
     outputs = cleared_outputs.capturing() if current_app.get() is None else []
     by_cell = calling_cell() is not None
     if not (by_cell or outputs):  # the caller is a script, an app on a peer, a button, or a task of an earlier cell
-        return client
+        return
     cell = current_cell() if by_cell else cell_of(outputs[0].comm)
-    given = client
     if outputs:
-        given = _GivenClient(client)
         cleared_outputs.listen(_interact_runs_again)
-    _origins[client] = _Origin(cell, outputs, weakref.ref(given))
+    _origins[client] = _Origin(cell, outputs)
 
     replaced = []
     for other in list(client._run.clients.values()):
@@ -79,22 +59,17 @@ def replace_earlier(client: Client) -> Client:
             replaced.append(other)
     if replaced:
         print(_replacement_text(client, replaced))
-    return given
 
 
-def as_given(client: Client) -> Client:
-    """Returns ``client`` or its proxy, for ``cluster.clients``. Holding on to the result counts as keeping it."""
-    if client not in _origins:
-        return client
-    given = _origins[client].given()  # reuse a live proxy, so that ``client in cluster.clients`` is true
-    if given is None:
-        given = _GivenClient(client)
-        _origins[client] = _origins[client]._replace(given=weakref.ref(given))
-    return given
+def keep_origin(earlier: SimulatedClient, repeated: SimulatedClient) -> None:
+    """Attributes ``repeated``, which a reload has started in place of ``earlier``, to the same cell."""
+    if earlier in _origins:
+        _origins[repeated] = _origins.pop(earlier)
 
 
-def _is_kept(client: Client) -> bool:
-    return _origins[client].given() is not None
+def _is_kept(client: SimulatedClient) -> bool:
+    """Whether the program refers to the client. One that was started outside an ``Output`` always counts as kept."""
+    return client.has_handle or not _origins[client].outputs
 
 
 def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
@@ -123,7 +98,7 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
         output.observe(function_has_ended, "msg_id")  # it changes at the end of the Output's ``with`` block
 
 
-def _stop_unless_kept(clients: list[Client]) -> list[Client]:
+def _stop_unless_kept(clients: list[SimulatedClient]) -> list[SimulatedClient]:
     """Stops the running ``clients`` that the program has not kept, and returns them."""
     dropped = [client for client in clients if client.running and not _is_kept(client)]
     for client in dropped:
@@ -131,6 +106,6 @@ def _stop_unless_kept(clients: list[Client]) -> list[Client]:
     return dropped
 
 
-def _replacement_text(new: Client, replaced: list[Client]) -> str:
+def _replacement_text(new: SimulatedClient, replaced: list[SimulatedClient]) -> str:
     names = ", ".join(client.name for client in replaced)
     return f"{new.name} replaces {names}, which this code started when it last ran."

@@ -2,9 +2,11 @@
 
 - ``replay.py``: ``replay`` rebuilds the cluster, runs it, and compares the run with the recording.
 - ``fork.py``: ``fork`` does the same, but can omit faults, or use different random numbers or rules.
+- ``reload.py``: ``Cluster.reload`` repeats a live run with the latest code, and continues in place. ``reloadable.py``
+  says whether that is possible, and ``fatal_request.py`` finds the command before which it has to stop.
 - ``fork_plan.py``: decides where a fork starts, which calls it repeats, and how it differs from the original run.
 - ``fork_description.py``: writes the description (``timeline.origin``) and the metadata of a new fork.
-- ``playback.py``: repeats the recorded calls at the right points between events, for both replays and forks.
+- ``playback.py``: repeats the recorded calls at the right points between events, for replays, forks and reloads.
 - ``old_calls.py``: repeats calls that earlier versions recorded, with the behaviour that they had in those versions.
 - ``outcomes.py``: reports values, states and results that differ from the recorded ones.
 - ``omissions.py``: finds the calls that ``fork(without=...)`` omits.

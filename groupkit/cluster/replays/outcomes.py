@@ -7,9 +7,10 @@ not an error, because people change machines on purpose. The texts name no value
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import groupby, islice
+from itertools import chain, groupby, islice
 from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -21,8 +22,8 @@ from groupkit.plain.class_versions import current_classes
 from groupkit.raft.fingerprints import same
 from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.compare import TextOf, complete_after
-from groupkit.timeline.schema import rows_of_kind
+from groupkit.timeline.compare import TextOf, complete_after, difference
+from groupkit.timeline.schema import TIME, rows_of_kind
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -59,20 +60,37 @@ class OutcomeCheck:
         """Finds the first difference in ``repeated``, which has repeated the recording up to its current time."""
         if self._code_may_have_changed():
             searches = [self._other_values(repeated), self._other_results(repeated), self._other_states(repeated)]
-            found = [difference for search in searches for difference in islice(search, 1)]
+            found = [first for search in searches for first in islice(search, 1)]
             self._difference = min(found, key=attrgetter("time"), default=None)
+
+    def changed_past(self, repeated: Recorder, until: float) -> OtherOutcome | None:
+        """Returns the first difference of a reload, or None. It also covers messages and reads, up to ``until``.
+
+        Unlike a replay, a reload may differ in those too. A difference is ignored if it corrects the recording.
+        """
+        self.compare(repeated)
+        found = [self._difference] if self._difference else []
+        # Raft's messages do not depend on what a machine computes, but some of them contain the name of its class.
+        has_nodes = "protocol" in repeated.meta
+        first = difference(
+            self._recording, repeated, until=until, ids=False, with_messages=has_nodes, text_of=self._text_of
+        )
+        if first:
+            found.append(OtherOutcome(first.time, "A message or a response"))
+        earliest = min(found, key=attrgetter("time"), default=None)
+        return None if earliest is None or self._corrects_recording(earliest) else earliest
 
     def describe(self, cluster: Cluster) -> None:
         """Adds any difference to the origin of the new ``cluster``, and records whether it runs earlier code."""
         recording, classes = self._recording, cluster.recorder._classes
         if not self._is_code_passed and classes is not None and recording._classes is not None:
-            classes.inherit(recording._classes, [*recording.inputs, *recording.upcoming])
+            classes.inherit(recording._classes, chain(recording.inputs, recording.upcoming))
         if self._difference is not None:
             add_origin(cluster.recorder, f"{self._difference} {CAUSE}")
 
     def show_note(self, cluster: Cluster, call: str) -> None:
         """Shows a note, or logs a line, if the values of ``cluster`` may be wrong. ``call`` is "replay" or "fork"."""
-        run, difference = run_of(cluster), self._difference
+        run, found = run_of(cluster), self._difference
         if outdated := outdated_class(run):
             stop_watching(run)
             keyword = "node" if "protocol" in cluster.recorder.meta else "machine"
@@ -80,9 +98,9 @@ class OutcomeCheck:
                 f"{outdated} was defined again, but this {call} runs the earlier code, so its values may be "
                 f"wrong. To use the new code, pass `{keyword}=` to `{call}`, as you would to `Cluster`."
             )
-            hint_unless_repeated(text if difference is None else f"{difference} {text}", topic=text)
-        elif difference is not None and not self._corrects_recording(difference):
-            hint_unless_repeated(f"{difference} {CAUSE} {ADVICE}", topic=difference.subject)
+            hint_unless_repeated(text if found is None else f"{found} {text}", topic=text)
+        elif found is not None and not self._corrects_recording(found):
+            hint_unless_repeated(f"{found} {CAUSE} {ADVICE}", topic=found.subject)
 
     def _code_may_have_changed(self) -> bool:
         if self._is_code_passed:
@@ -91,10 +109,10 @@ class OutcomeCheck:
         # In a notebook, any cell can have replaced a function or a constant that the machine uses.
         return classes is not None and (is_interactive() or bool(classes.redefined(current_classes())))
 
-    def _corrects_recording(self, difference: OtherOutcome) -> bool:
+    def _corrects_recording(self, found: OtherOutcome) -> bool:
         """Whether the difference begins only after the recorded cluster's own values have become unreliable."""
         classes = self._recording._classes
-        return classes is not None and difference.time > classes.outdated_at
+        return classes is not None and found.time > classes.outdated_at
 
     def _other_values(self, repeated: Recorder) -> Iterator[OtherOutcome]:
         """Yields the differences between the values that both runs show, in time order."""
@@ -103,14 +121,15 @@ class OutcomeCheck:
         end = repeated.now() - TIME_TOLERANCE  # The recording may have further events at the current time.
         changes = []
         for run in runs:
-            changes += [(time, peer, run, values) for time, _, peer, values in rows_of_kind(run.rows, "shown")]
+            past = run.rows[: bisect_left(run.rows, end, key=itemgetter(TIME))]
+            changes += [(time, peer, run, values) for time, _, peer, values in rows_of_kind(past, "shown")]
 
         time_and_peer = itemgetter(0, 1)
         shown: dict[tuple[Recorder, str], dict[str, Any]] = defaultdict(dict)
         for (time, peer), simultaneous in groupby(sorted(changes, key=time_and_peer), key=time_and_peer):
             for _, _, run, values in simultaneous:
                 shown[run, peer] = dict(values)
-            if start < time < end:
+            if time > start:
                 recorded = shown[self._recording, peer]
                 for name, value in shown[repeated, peer].items():
                     if name in recorded and self._differ(recorded[name], value):

@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from groupkit.cluster.client import Client, may_write_to, why_elsewhere
+from groupkit.cluster.client import SimulatedClient, may_write_to, why_elsewhere
 from groupkit.cluster.notebook.earlier_clusters import why_stale
 from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority, side_of, steady_leader
@@ -103,7 +103,7 @@ class Outlook:
         return side_of(host, hosts) if host and self._advances else hosts
 
 
-def _why_settled(hosts: Sequence[RaftHost], clients: Collection[Client], writes: Writes) -> str:
+def _why_settled(hosts: Sequence[RaftHost], clients: Collection[SimulatedClient], writes: Writes) -> str:
     """Returns a message explaining why the clients' writes cannot resolve the wait, or "" if they might.
 
     A cause is reported only for a stable group: its leader is steady, and every awake host agrees with that leader.
@@ -126,7 +126,7 @@ def _why_settled(hosts: Sequence[RaftHost], clients: Collection[Client], writes:
     return f"{leader.id} leads, and no client writes to a running peer that it reaches ({client_reasons})"
 
 
-def _still_appends(host: RaftHost, hosts: Sequence[RaftHost], clients: Collection[Client]) -> bool:
+def _still_appends(host: RaftHost, hosts: Sequence[RaftHost], clients: Collection[SimulatedClient]) -> bool:
     """Whether client writes can still be appended to the log of ``host``.
 
     This is possible even without a majority: with ``check_quorum`` disabled, an isolated leader keeps accepting writes.

@@ -100,7 +100,9 @@ def remaining_notes(notebook):
 
 
 def code_in(note):
-    return "\n".join(re.findall(r"^`(.*)`$", note, re.MULTILINE))
+    """Returns the call of ``reload`` that a note offers."""
+    (call,) = re.findall(r"run `(\w+\.reload\(\))`", note)
+    return call
 
 
 @contextmanager

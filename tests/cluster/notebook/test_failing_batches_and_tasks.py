@@ -48,8 +48,8 @@ def test_stranded_batch_fails_even_if_its_first_commands_are_known_to_be_committ
     assert notebook.peek("cluster['b'].alive") and notebook.peek("cluster['b'].group.committed()") > before
 
 
-def test_error_inside_an_exception_group_gets_the_note_with_the_code_to_go_back(notebook):
+def test_error_inside_an_exception_group_gets_the_note_that_offers_a_reload(notebook):
     for _ in range(2):  # Only the first cell would also get a note when the peer stops.
         with pytest.raises(ExceptionGroup):
             notebook.run(IN_TASK_GROUP)
-        assert sum("replay(" in note.texts[-1] for note in notebook.notes) == 1
+        assert sum("`cluster.reload()`" in note.texts[-1] for note in notebook.notes) == 1

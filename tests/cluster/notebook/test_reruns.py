@@ -5,12 +5,14 @@ The cells are generated. The expected totals follow from the number of commands 
 
 import itertools
 import random
+import re
 import sys
 
 import pytest
 
 from groupkit import ApplyFailed, ReplayDiverged
 from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard.reload_notice import HOW_TO_RELOAD
 from tests.cluster.notebook.rerun_cells import (
     ADVANCE,
     CONVERTIBLE_EDITS,
@@ -62,6 +64,12 @@ def notebook():
         yield notebook
 
 
+def other_than_going_back(notes):
+    return [
+        note for note in notes if not re.fullmatch(r"The run went back from [\d.]+ s to [\d.]+ s, [a-z ,]+\.", note)
+    ]
+
+
 def note_after_bad_command(notebook):
     with pytest.raises(ApplyFailed):
         notebook.run("await cluster['a'].group.execute(pay(0))")
@@ -77,7 +85,7 @@ def test_values_are_right_or_a_note_says_why_they_may_be_wrong(notebook, kind, d
     assert notes_of(notebook, definitions(kind, dispatch, shows, edit)) == []
 
     if "with machine" in sequel and edit in CONVERTIBLE_EDITS:
-        assert notes_of(notebook, cell, ADVANCE) == [] and has_right_totals(notebook)
+        assert other_than_going_back(notes_of(notebook, cell, ADVANCE)) == [] and has_right_totals(notebook)
         return
     try:
         notes = " ".join(notes_of(notebook, cell))
@@ -93,10 +101,10 @@ def test_values_are_right_or_a_note_says_why_they_may_be_wrong(notebook, kind, d
 def test_one_note_offers_code_that_restores_the_values_and_gets_no_note_itself(notebook, kind):
     cell = definitions(kind)
     (note,) = notes_of(notebook, cell, START, cell, ADVANCE, "cluster.leader()", cell, ADVANCE)
-    assert note.splitlines()[:2] == [
-        "Bank was defined again, but `cluster` runs the earlier code, so its values may be wrong.",
-        "To use the new code, make a new cluster, or run this code, which repeats the run:",
-    ]
+    assert note == (
+        "Bank was defined again, but `cluster` runs the earlier code, so its values may be wrong. "
+        "To use the new code, run `cluster.reload()`, which repeats the run."
+    )
     assert notebook.peek("cluster.timeline.origin") == ""
 
     now = notebook.peek("cluster.clock.now")
@@ -131,11 +139,10 @@ def test_no_note_if_all_cells_are_run_twice(notebook, farewell):
     assert has_right_totals(notebook) and notebook.peek("again.timeline.origin") == ""
 
 
-@pytest.mark.parametrize("obstacle", ["record=False", "no variable", "drop rule"])
-def test_note_advises_a_new_cluster_if_no_replay_is_possible(notebook, obstacle):
+@pytest.mark.parametrize("obstacle", ["record=False", "drop rule"])
+def test_note_advises_a_new_cluster_if_no_reload_is_possible(notebook, obstacle):
     start = {
         "record=False": START.replace("seed=7", obstacle),
-        "no variable": START + "clusters = [cluster]; del cluster",
         "drop rule": START + "cluster.drop(lambda message: False)",
     }[obstacle]
     (note,) = notes_of(notebook, definitions(), start, definitions(), "client.stop()")
@@ -177,8 +184,8 @@ def test_way_back_keeps_the_arguments_of_the_machine_and_uses_its_fix(notebook, 
     note = note_after_bad_command(notebook)
     assert "fix it and rerun its cell" in note and "4711" not in note
 
-    assert notes_of(notebook, definitions(edit="apply fixed") * is_fixed, code_in(note), ADVANCE) == []
-    assert has_right_totals(notebook, initial=4711)
+    notes = notes_of(notebook, definitions(edit="apply fixed") * is_fixed, code_in(note), ADVANCE)
+    assert other_than_going_back(notes) == [] and has_right_totals(notebook, initial=4711)
     if is_fixed:
         notebook.run("await cluster['a'].group.execute(pay(0))")
 
@@ -192,7 +199,7 @@ def test_stopped_cluster_whose_machine_was_fixed_gets_the_way_back_once_more(not
     assert "Bank was defined again" in note and " back to " in note and code_in(note) == code
 
 
-def test_code_rebinds_clients_groups_and_peers_even_if_a_client_has_stopped_since_the_note(notebook):
+def test_variables_for_clients_groups_and_peers_stay_valid_even_if_a_client_has_stopped_since_the_note(notebook):
     handles = "second = cluster.client(commands=[pay(5)]); peer = cluster['b']; group = cluster['c'].group"
     foreign = "other = Cluster(1, machine=Counter); p = other['a']; g = p.group; c = other.client(); kept = [p, g, c]"
     (note,) = notes_of(notebook, definitions(), START, handles, foreign, definitions(), ADVANCE)
@@ -217,9 +224,10 @@ def test_code_continues_with_nodes_that_now_send_other_messages(notebook, peers)
     assert not has_right_totals(notebook, initial=9)
 
     now = notebook.peek("cluster.clock.now")
-    assert notes_of(notebook, code_in(note)) == [] and has_right_totals(notebook, initial=9)
+    (outcome,) = notes_of(notebook, code_in(note))
+    assert outcome.startswith("The past has changed. A message") and has_right_totals(notebook, initial=9)
     assert notebook.peek("cluster.clients == [client, last]")
-    assert notebook.peek("cluster.clock.now") == pytest.approx(now, abs=0.0011)
+    assert notebook.peek("cluster.clock.now") == now
 
 
 @pytest.mark.parametrize("machine", ["Imported", "local()"])
@@ -228,8 +236,8 @@ def test_way_back_does_not_promise_to_use_a_fix_that_it_cannot_find(notebook, ma
     local = "def local():\n    class Local(Imported): pass\n    return Local"
     notes_of(notebook, imported, local, START.replace("Bank", machine))
     note = note_after_bad_command(notebook)
-    assert "fix it and make a new cluster" in note and "machine=" not in note
-    assert notes_of(notebook, code_in(note)) == [] and has_right_totals(notebook)
+    assert "fix it and make a new cluster" in note
+    assert other_than_going_back(notes_of(notebook, code_in(note))) == [] and has_right_totals(notebook)
 
 
 def test_task_that_fails_after_the_first_call_of_its_cell_is_still_reported(notebook, caplog):
@@ -238,35 +246,102 @@ def test_task_that_fails_after_the_first_call_of_its_cell_is_still_reported(note
     assert "a background task failed" in caplog.messages
 
 
-def advice_and_code(notebook, dashboard):
-    """Returns the dashboard's notice, and the code that its link copies."""
-
+def page_of(notebook, dashboard):
     async def ask():
         wire = Wire(dashboard)
         wire.ask(do="open")
-        answer = await click(wire, "way_back")
-        return last_full(wire)["advice"], answer["text"]
+        await click(wire, "cells")
+        return last_full(wire)
 
     return notebook.loop.run_until_complete(ask())
 
 
-def test_dashboard_agrees_with_the_notes_and_their_code_opens_it_again(notebook):
+def test_dashboard_agrees_with_the_notes(notebook):
     notes_of(notebook, definitions(), START)
     dashboard = Dashboard(notebook.peek("cluster"))
-    assert advice_and_code(notebook, dashboard)[0] is None
+    assert page_of(notebook, dashboard)["advice"] is None
 
     notebook.run(definitions(dispatch="attribute"))
-    advice, code = advice_and_code(notebook, dashboard)
-    assert "an earlier Bank" in advice["text"] and advice["link"] == "copy the fix" and not advice["is_about_bug"]
+    advice = page_of(notebook, dashboard)["advice"]
     (note,) = notes_of(notebook, "client.stop()")
-    assert code == f"# To use the new code, run this in a cell.\n{code_in(note)}"
-    assert code.endswith("\nDashboard(cluster)") and "\nfrom groupkit_widgets import Dashboard\n" in code
+    on_dashboard = note.replace("run `cluster.reload()`", HOW_TO_RELOAD).replace("`cluster`", "this cluster")
+    assert advice == {"text": on_dashboard, "has_button": True, "is_about_bug": False}
 
     note = note_after_bad_command(notebook)
-    advice, code = advice_and_code(notebook, dashboard)
-    assert advice["is_about_bug"] and advice["text"] in note and code.endswith(code_in(note))
-    dashboard.close()
-    assert "Dashboard" not in note_after_bad_command(notebook)
+    advice = page_of(notebook, dashboard)["advice"]
+    assert advice["is_about_bug"] and note.replace("run `cluster.reload()`", HOW_TO_RELOAD).endswith(advice["text"])
+    notebook.run("cluster.reload()")
+    assert page_of(notebook, dashboard)["advice"] is None
+
+
+def displayed_causes(notebook):
+    """Returns what the dashboard and the display of the first violation say about its cause."""
+    page = page_of(notebook, Dashboard(notebook.peek("cluster")))
+    feed = [text for _, kind, _, text, *_ in page["says"] if kind == "violation"]
+    headlines = [page["outages"]["headline"], page["outages"]["incidents"][-1]["headline"]]
+    return [
+        feed[0],
+        *(headline["cause"] for headline in headlines),
+        notebook.peek("cluster.violations[0]._repr_html_()"),
+    ]
+
+
+def test_machines_that_differ_after_a_rerun_blame_the_rerun(notebook, caplog):
+    notes_of(notebook, definitions(), START, "cluster.kill('b')" + ADVANCE, definitions())
+    notes_of(notebook, "cluster.restart('b')" + ADVANCE * 5)
+    for text in [*displayed_causes(notebook), *caplog.messages]:
+        assert "probably because Bank was defined again" in text and "Bank.apply" not in text
+    assert "Bank.apply" in notebook.peek("cluster.violations[0].text")  # Programs may depend on this text.
+
+    assert notes_of(notebook, "cluster.reload()") == [] and notebook.peek("cluster.violations") == []
+
+
+def test_machines_that_differed_before_a_rerun_still_blame_the_machine(notebook):
+    cell = definitions().replace("self.count += 1", "self.count += 1; self.total += id(self)")
+    notes_of(notebook, cell, START + ADVANCE, cell)
+    assert all("apply" in text and "defined again" not in text for text in displayed_causes(notebook))
+
+
+@pytest.mark.parametrize("command", ["Pay(1)", "[Pay(1)]", "Tip(1)"])
+@pytest.mark.parametrize("separator", ["\n", "# next cell\n"])
+def test_no_note_if_all_cells_are_run_twice_and_the_commands_are_defined_below_the_cluster(
+    notebook, command, separator
+):
+    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
+    start = "cluster = Cluster(1, machine=Bank, pace=math.inf)"
+    below = f"{PAY}{PAY.replace('Pay', 'Tip(Pay)')}{separator}await cluster['a'].group.execute({command})"
+    cells = [machine, start, *below.split("# next cell\n"), ADVANCE, "again = replay(cluster.timeline)"]
+    assert notes_of(notebook, *cells, *cells) == []
+
+    (note,) = notes_of(notebook, PAY, ADVANCE)
+    assert note.startswith("Pay was defined again")
+
+
+def test_old_command_object_that_is_first_sent_after_a_rerun_gets_the_note(notebook):
+    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
+    notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf); old = Pay(1)", PAY)
+    (note,) = notes_of(notebook, "await cluster['a'].group.execute(old)")
+    assert note.startswith("Pay was defined again")
+
+
+def test_reload_says_so_if_the_machine_still_has_to_be_defined_again(notebook):
+    notes_of(notebook, definitions(dispatch="dict by type"), START, definitions().partition("class Bank")[0])
+    (note,) = notes_of(notebook, "cluster.reload()", ADVANCE)
+    assert "rerun the definition of Bank too. Then run `cluster.reload()`" in note
+
+
+@pytest.mark.parametrize("call", ["cluster['a'].group.execute({})", "cluster.client(command={})"])
+def test_refusal_of_a_namesake_says_whether_to_reload_or_to_create_the_command_again(notebook, call):
+    cell = definitions().replace("    shows =", "    commands = Pay\n    shows =")
+    notes_of(notebook, cell, START, "old = pay(5)", cell)
+    with pytest.raises(TypeError, match=r"create the cluster again\. Instead of .* call its reload\(\)$"):
+        notebook.run(call.format("pay(5)"))
+
+    notebook.run("cluster.reload()")
+    with pytest.raises(TypeError, match=r"create the cluster again\. This .* only need to create the command again$"):
+        notebook.run(call.format("old"))
+    with pytest.raises(TypeError, match=r"it takes Pay$"):
+        notebook.run(call.format("3"))
 
 
 def test_watching_a_cluster_adds_no_calls_to_a_command(notebook):

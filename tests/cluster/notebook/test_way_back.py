@@ -9,12 +9,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import ApplyFailed, Cluster, CommandError, ConsensusConfig, QueryError, StateMachine, fork
+from groupkit import ApplyFailed, Cluster, CommandError, ConsensusConfig, MemoryLog, QueryError, StateMachine, fork
 from groupkit.cluster import machine_errors
 from groupkit.cluster.notebook import earlier_clusters
 from groupkit.cluster.notebook.user_bugs import machine_note
 from groupkit.pictures.static import health_of
 from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard.reload_notice import HOW_TO_RELOAD
+from tests.cluster.notebook.rerun_cells import code_in
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.seeds import seeds
@@ -52,10 +54,6 @@ def notebook(monkeypatch):
 def way_back(error):
     note = machine_note(error, with_traceback=True)
     return "" if note is None else note.text
-
-
-def code_in(note):
-    return "\n".join(re.findall(r"^`(.*)`$", note, re.MULTILINE))
 
 
 async def started(notebook, peers=3, **options):
@@ -119,7 +117,7 @@ async def test_request_is_found_if_its_peer_never_learned_the_index(notebook):
 
 
 @virtual
-async def test_note_stops_a_client_that_would_repeat_the_command(notebook):
+async def test_reload_stops_a_client_that_would_repeat_the_command(notebook):
     shop = await started(notebook)
     shop.client(commands=[-1], every=1)
     with pytest.raises(ApplyFailed) as raised:
@@ -138,7 +136,7 @@ async def test_later_failures_repeat_the_way_back_but_unrelated_errors_do_not(no
         f"Peers {stopped} have stopped, because Stock raised this exception when it applied -4.",
         "Each peer applies the same command, so it can stop any of them, whichever peer you wrote to.",
         "If Stock is wrong, fix it and make a new cluster. "
-        "If only the command was wrong, run this code to go back to just before the command:",
+        "If only the command was wrong, run `shop.reload()`, which goes back to just before the failing command.",
     ]
 
     (survivor,) = (name for name, peer in shop.view()["peers"].items() if peer["role"] != "down")
@@ -151,33 +149,30 @@ async def test_later_failures_repeat_the_way_back_but_unrelated_errors_do_not(no
     assert isinstance(unrelated, CommandError) and way_back(unrelated) == way_back(KeyError()) == ""
 
 
-@pytest.mark.parametrize(
-    ("pace", "autopause", "options"),
-    [(1, False, ""), (0.25, True, ", pace=0.25, autopause=True"), (float("inf"), False, ', pace=float("inf")')],
-)
+@pytest.mark.parametrize("obstacle", ["drop rule", "no recording", "storage"])
 @virtual
-async def test_replay_keeps_the_settings_of_the_clock(notebook, pace, autopause, options):
-    shop = await started(notebook)
-    await shop.clock.advance(10 - shop.clock.now)
-    error = await write(shop, shop.leader(), -4)
-    shop.clock.pace, shop.clock.autopause = pace, autopause
-    assert f"\n`shop = replay(shop.timeline, until=9.999999{options})`\n" in way_back(error)
-
-
-@pytest.mark.parametrize("obstacle", ["drop rule", "no variable", "no earlier time", "no recording"])
-@virtual
-async def test_note_has_no_code_if_it_would_not_run(notebook, obstacle):
-    if obstacle == "no earlier time":
-        shop = notebook.variables["shop"] = Cluster(3, machine=Stock)
-    else:
-        shop = await started(notebook, record=obstacle != "no recording")
+async def test_reload_is_not_offered_if_it_would_be_refused(notebook, obstacle):
+    storage = (lambda name: MemoryLog()) if obstacle == "storage" else None
+    shop = await started(notebook, record=obstacle != "no recording", storage=storage)
     if obstacle == "drop rule":
         shop.drop(lambda message: False)
-        await shop.clock.advance(1)
-    if obstacle == "no variable":
-        notebook.variables.clear()
-    await write(shop, "a", -4)
-    assert way_back(notebook.bugs[0]).endswith("you wrote to.\nFix Stock or the command, and make a new cluster.")
+    error = await write(shop, shop.leader(), -4)
+    assert way_back(error).endswith("you wrote to.\nFix Stock or the command, and make a new cluster.")
+    assert str(error).endswith("make a new cluster. A restart of the peer runs the same code again")
+    if obstacle != "no recording":
+        assert not (await page_of(Wire(Dashboard(shop))))["advice"]["has_button"]
+
+
+@virtual
+async def test_error_keeps_its_words_and_mentions_the_reload_even_without_a_variable(notebook):
+    shop = await started(notebook)
+    notebook.variables.clear()
+    error = await write(shop, shop.leader(), -4)
+    assert str(error).endswith(
+        "Mend the machine, and make a new cluster. A restart of the peer runs the same code again. "
+        "Instead of making a new cluster, you can call reload() on this one"
+    )
+    assert "run the cluster's `reload()`, which goes back" in way_back(error)
 
 
 @pytest.mark.parametrize(("peers", "subject"), [(1, "Peer a has"), (9, "Peers "), (11, "6 peers have")])
@@ -217,22 +212,15 @@ async def dashboard_after_bad_form(notebook, seed, peer=""):
 
 @pytest.mark.parametrize("peer", "abc")  # One of them is the follower that never applies the command.
 @virtual
-async def test_form_shows_the_exception_and_the_dashboard_offers_the_code_of_the_note(notebook, peer):
+async def test_form_shows_the_exception_and_the_dashboard_gives_the_advice_of_the_note(notebook, peer):
     _, wire = await dashboard_after_bad_form(notebook, seed=0, peer=peer)
     (outcome,) = (await page_of(wire))["outcomes"]
     assert outcome["state"] == "failed"
     assert re.fullmatch(r"ValueError: out of stock \(peer [abc] stopped when it applied -5\)", outcome["text"])
 
-    code = code_in(way_back(notebook.bugs[0]))
-    assert (await click(wire, "way_back"))["text"].partition("cell.\n")[2] == code != ""
-    notebook.variables.clear()
-    assert (await click(wire, "way_back"))["text"].startswith("# No replay can go back")
-
-
-@virtual
-async def test_dashboard_offers_no_code_if_the_users_cluster_has_no_bug(notebook):
-    wire = Wire(Dashboard(await started(notebook)))
-    assert (await click(wire, "way_back"))["text"].startswith("# No replay can go back")
+    advice = (await page_of(wire))["advice"]
+    assert advice["has_button"] and advice["is_about_bug"]
+    assert advice["text"] == way_back(notebook.bugs[0]).splitlines()[-1].replace("run `shop.reload()`", HOW_TO_RELOAD)
 
 
 @virtual
@@ -275,7 +263,7 @@ def test_kernel_shows_the_way_back_below_each_cell_that_notices_the_bug(tmp_path
         unseen = notebook.finish(notebook.start("typo = group.execute('Dusty'); await base.clock.advance(15)"))
         later = notebook.finish(notebook.start("await group.execute('dusty')"))
         code = code_in(notebook.text(unseen))
-        assert "base = replay(base.timeline, until=" in code and code_in(notebook.text(later)) == code
+        assert code == "base.reload()" and code_in(notebook.text(later)) == code
 
         notebook.run(code)
-        assert notebook.run("(await base['a'].group.execute('dusty')).result") == "1"
+        assert notebook.run("(await group.execute('dusty')).result") == "1"

@@ -7,11 +7,10 @@ from typing import Any
 
 from groupkit import Cluster, Group
 from groupkit.internal.arguments import check_function
-from groupkit.runtime.watchers import Source, source_of
 
 
-def checked_source(source: Any, caller: str) -> Source[Any]:
-    """Returns the ``Source`` behind a watcher. For a cluster or a group, the watcher is its ``when()``.
+def checked_watcher(source: Any, caller: str) -> Any:
+    """Returns ``source`` if it is a watcher, or the ``when()`` of a cluster or a group.
 
     Raises ``TypeError`` for anything else. ``caller`` is the name to use in the error message.
     """
@@ -21,7 +20,7 @@ def checked_source(source: Any, caller: str) -> Source[Any]:
             f"the source for {caller} must be a cluster, a group, or a watcher such as cluster.when(), group.when(), "
             f"group.when().committed() or group.when().log(), not {source!r}"
         )
-    return source_of(watcher.latest())
+    return watcher
 
 
 def check_plain_function(function: Any, expected: str) -> None:

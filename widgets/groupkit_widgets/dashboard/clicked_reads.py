@@ -7,6 +7,8 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, ref
 
 from groupkit import KeyValue, Network
+from groupkit.cluster.network import run_of
+from groupkit.cluster.run import Run
 from groupkit.machines import example_query
 from groupkit.plain import opened
 from groupkit.timeline.analysis.incremental import seen_in
@@ -22,7 +24,7 @@ class _Answer(NamedTuple):
     time: float
 
 
-_answers: WeakKeyDictionary[Network, dict[str, _Answer]] = WeakKeyDictionary()  # The most recent result at each peer.
+_answers: WeakKeyDictionary[Run, dict[str, _Answer]] = WeakKeyDictionary()  # The most recent result at each peer.
 
 
 def query_to_click(network: Network) -> object:
@@ -48,7 +50,7 @@ def _last_command_with_key(network: Network) -> object | None:
 
 def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -> None:
     """Arranges for the outcome of the ``read`` future to be displayed next to ``peer`` once it is done."""
-    answers = _answers.setdefault(network, {})
+    answers = _answers.setdefault(run_of(network), {})
     answers.pop(peer, None)
     network_ref = ref(network)  # A read can wait for ever, and must not keep its network alive.
 
@@ -70,7 +72,7 @@ def answer_labels(network: Network) -> dict[str, str]:
 
     A later fault or repair removes an outcome, which would otherwise seem to be its effect.
     """
-    answers = _answers.get(network)
+    answers = _answers.get(run_of(network))
     if not answers:
         return {}
     faults = seen_in(network.recorder).faults

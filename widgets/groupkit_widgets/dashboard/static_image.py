@@ -34,7 +34,7 @@ def progress_of(network: Network) -> tuple[object, ...]:
     """Returns a value that changes whenever anything happens in ``network``. It does not keep the network alive."""
     recorder = network.recorder
     counts = recorder.events(), recorder.count, len(recorder.inputs)
-    return weakref.ref(network), recorder.now(), counts, network.view(wires=False)["ended"]
+    return weakref.ref(recorder), recorder.now(), counts, network.view(wires=False)["ended"]
 
 
 def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = None) -> str:

@@ -58,10 +58,10 @@ class AutoPauseStatus(TypedDict):
 
 
 class Advice(TypedDict):
-    """A notice whose last sentence ends with a link that copies code."""
+    """A notice that says how to continue, or what a click on *Reload cluster* has done."""
 
     text: str
-    link: str
+    has_button: bool  # Whether to offer *Reload cluster*.
     is_about_bug: bool  # If so, the page shows it only while the health line names the exception.
 
 

@@ -19,6 +19,7 @@ from groupkit.timeline.content.findings.ending import diverged_at, leaders_at
 from groupkit.timeline.content.findings.rivals import HANDOVER_TIMEOUTS
 from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.rerun_cause import rerun_cause
 
 
 class Violated(NamedTuple):
@@ -119,7 +120,10 @@ def is_safe(run: Recording) -> bool:
 
 def _first_violation(run: Recording) -> Violated | None:
     violation = periods_of(run.recorder).past.violation
-    return Violated(*violation) if violation else None
+    if not violation:
+        return None
+    time, property, why = violation
+    return Violated(time, property, rerun_cause(run.recorder, property, time) or why)
 
 
 def _is_split_brain(run: Recording, loss: Reverted) -> bool:

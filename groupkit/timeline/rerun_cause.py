@@ -1,0 +1,17 @@
+"""Explains a violation of *Machines Equal* that follows a rerun of the cell that defines the machine.
+
+After the rerun, a restarted peer can skip commands that the others applied earlier, although ``apply`` is correct. The
+recorded reason would blame ``apply``, but programs depend on its text, so only the displays replace it.
+"""
+
+from __future__ import annotations
+
+from groupkit.sim.recorder import Recorder
+
+
+def rerun_cause(recorder: Recorder | None, property: str, time: float) -> str:
+    """Returns the likely cause of the violation of ``property`` at ``time`` if that is a rerun, and otherwise ""."""
+    classes = None if recorder is None else recorder._classes
+    if property != "Machines Equal" or classes is None or time <= classes.outdated_at:
+        return ""
+    return f"the peers' states differ, probably because {classes.outdated} was defined again during the run"

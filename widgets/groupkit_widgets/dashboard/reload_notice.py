@@ -1,0 +1,58 @@
+"""The dashboard's notice with the *Reload cluster* button, and what that button does.
+
+The notice first says how to continue after an exception, or after a class was defined again. After a click, it says
+what the reload has done, because a click has no cell for a note. ``reload_notice.js`` draws it.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+from weakref import WeakKeyDictionary
+
+from groupkit import Cluster, Network
+from groupkit.cluster.network import run_of
+from groupkit.cluster.notebook import way_back
+from groupkit.cluster.notebook.reruns import outdated_class
+from groupkit.cluster.notebook.stranded_writes import stops_in
+from groupkit.cluster.replays.reload import reload
+from groupkit.cluster.run import Run
+from groupkit_widgets.dashboard.update_schema import Advice
+
+HOW_TO_RELOAD: Final = "reload the cluster"
+NOTHING_TO_REPORT: Final = "The run was repeated with the latest code."
+
+
+class _Outcome(NamedTuple):
+    """What a reload has done. It is shown until the user's next call, so that it waits for a slow reader."""
+
+    text: str
+    calls: int  # The number of recorded inputs just after the reload.
+
+
+_outcomes: Final[WeakKeyDictionary[Run, _Outcome]] = WeakKeyDictionary()
+
+
+def advice_for(network: Network) -> Advice | None:
+    """Returns the notice for ``network``, or None if there is nothing to say."""
+    run = run_of(network)
+    if run.ended:
+        return None
+    if stops_in(run.world):
+        text = way_back.advice_after_bug(run, HOW_TO_RELOAD)
+        return Advice(text=text, has_button=way_back.reload_helps(run), is_about_bug=True)
+    if outdated_class(run):
+        text = way_back.advice_after_rerun(run, HOW_TO_RELOAD)
+        return Advice(text=text, has_button=way_back.reload_uses_new_code(run), is_about_bug=False)
+
+    outcome = _outcomes.get(run)
+    if outcome is not None and outcome.calls == len(network.recorder.inputs):
+        return Advice(text=outcome.text, has_button=False, is_about_bug=False)
+    return None
+
+
+def reload_on_click(network: Network | None) -> None:
+    """Reloads the user's cluster, and keeps the outcome for the notice."""
+    if not isinstance(network, Cluster):
+        raise TypeError(f"only a Cluster can be reloaded, not {network!r}: create the network again")
+    text = " ".join(reload(network)).replace("`", "") or NOTHING_TO_REPORT
+    _outcomes[run_of(network)] = _Outcome(text, calls=len(network.recorder.inputs))
