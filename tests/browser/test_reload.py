@@ -1,66 +1,84 @@
-"""Tests that widgets are restored after a page reload. A reload takes seconds, so one notebook covers all cases."""
+"""Tests in JupyterLab that a lecturer can fix a machine and continue, by the dashboard's button and by a cell."""
 
 import pytest
+from playwright.sync_api import expect
 
-from tests.browser.dashboards import BUILD, PLOTS, SLOW, WAIT
+from tests.browser.lecture import PATIENCE
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
-SHOW = 'Dashboard(cluster, show="feed")'
-CELLS = [
-    BUILD.replace(SHOW, f"{SLOW}\n{SHOW}").replace("cluster", "paused"),
-    BUILD.replace("cluster", "faulty").replace("seed=7", "seed=7, pace=float('inf')"),
-    BUILD.replace("cluster", "ended"),
-    "from groupkit_widgets import Replay\nawait ended.close()\nReplay(ended.timeline)",
-    PLOTS,
-    WAIT,
-    "paused.clock.paused, str(await cluster.when().leader_elected())",
-]
-PAUSED, FAULTY, ENDED, REPLAY, LIVE, WAITING, LAST = range(7)
+MACHINE = """
+from groupkit import Cluster, StateMachine
+
+class Cafe(StateMachine):
+    shows = ("takings",)
+    def __init__(self):
+        self.takings = 0
+    def apply(self, order, ctx):
+        self.takings += {}[order]
+"""
+START = """
+import ipywidgets
+from groupkit_widgets import Dashboard, TimelinePlot, bind
+cluster = Cluster(5, machine=Cafe, seed=7, pace=20, autopause=True)
+client = cluster.client(every=0.5, command="tea")
+group = cluster["a"].group
+Dashboard(cluster)
+"""
+EXPERIMENTS = """
+for _ in range(5):
+    await cluster.clock.settle()
+    cluster.kill(cluster.leader())
+    await cluster.clock.settle()
+    cluster.recover()
+"""
+VIEWS = """
+label = bind(ipywidgets.Label(), group.when().committed(), lambda index: f"index {int(index)}")
+ipywidgets.VBox([label, TimelinePlot(cluster, title="Orders")])
+"""
+ORDER = "order = group.execute({!r}); await cluster.clock.settle()"
+REPORT = "print(client.running, all(peer.alive for peer in cluster), f'index {int(group.committed())}')"
 
 
-def shown(nb, number, css=".gk[data-term='1']"):
-    """Wait for `css` in one cell, and scroll to it, because a widget is not updated while it is out of view."""
-    cell = nb.page.locator(f".jp-Cell[data-windowed-list-index='{number}']")  # Earlier cells may be attached later.
-    nb.page.wait_for_function(
-        "([cell, css]) => { cell.scrollIntoView({ block: 'end' }); return cell.querySelector(css); }",
-        arg=[cell.element_handle(), css],
-    )
-    return cell.locator(css).first
+def test_button_and_cell_continue_with_the_fixed_machine_also_after_a_page_reload(notebook):
+    cells = [MACHINE.format({"tea": 3}), START, EXPERIMENTS, VIEWS, "", REPORT]
+    nb = notebook(cells)
+    nb.lab.resize({"width": 1366, "height": 768})
+    nb.page.evaluate("localStorage.clear()")  # The dashboard then opens in its side panel, as it does for users.
+    nb.run_all()
+    dashboard = nb.page.locator(".gk-side > .gk")
+    notice, button = dashboard.locator(".gk-reload-notice"), dashboard.get_by_role("button", name="Reload cluster")
 
+    def run(index, source):
+        nb.set_source(index, source)
+        nb.run_cell(index, wait=False)
+        nb.wait_done(check=False)
 
-def test_dashboards_and_replays_are_restored_after_a_reload_even_while_a_cell_awaits(notebook):
-    nb = notebook(CELLS, shared=True)
-    for number in range(WAITING):
-        nb.run_cell(number)
-    shown(nb, ENDED, ".gk[data-state=ended]")
-    faulty = shown(nb, FAULTY)
-    faulty.locator("[data-do=more]").click()
-    faulty.get_by_role("menuitem", name="Random faults").click()
-    faulty.locator("[data-do=seed]").fill("5")
-    faulty.locator("[data-do=random-faults]").click()
-    shown(nb, FAULTY, "[data-do=random-faults][aria-checked=true]")
-    first = shown(nb, LIVE).get_attribute("data-leader")
-    nb.run_cell(WAITING, wait=False)
-    nb.wait_output(WAITING, "waiting")
-    shown(nb, PAUSED, "[data-message]").dispatch_event("click")
-    shown(nb, PAUSED, ".gk-menu")
+    def check_that_everything_continues(order):
+        run(4, ORDER.format(order))
+        run(5, REPORT)
+        is_running, are_alive, index = nb.outputs()[5].strip().split(" ", 2)
+        assert (is_running, are_alive) == ("True", "True")
+        nb.locator(".widget-label").first.scroll_into_view_if_needed()
+        expect(nb.locator(".widget-label").first).to_have_text(index, timeout=PATIENCE)
+        for widget in (dashboard, nb.locator(".gk:has(> .gk-plot-panel)")):
+            expect(widget).not_to_contain_text("KeyError", timeout=PATIENCE, use_inner_text=True)
+        expect(notice).to_be_hidden(timeout=PATIENCE)
 
+    run(4, ORDER.format("cake"))
+    expect(notice).to_contain_text("If Cafe is wrong, fix it and rerun its cell", timeout=PATIENCE)
+    run(0, MACHINE.format({"tea": 3, "cake": 4}))
+    expect(notice).to_contain_text("Cafe was defined again", timeout=PATIENCE)
+    button.click()
+    expect(notice).to_contain_text("The run went back", timeout=PATIENCE)
+    expect(button).to_be_hidden()
+    check_that_everything_continues("cake")
+
+    nb.save()
     nb.reload()
-
-    shown(nb, LIVE, f"[data-peer={first}][data-role=leader]").click()
-    shown(nb, PAUSED, ".gk[data-state=paused]")  # losing the menu must not undo the user's own pause
-    shown(nb, FAULTY).locator("[data-do=more]").click()
-    faulty.get_by_role("menuitem", name="Random faults").click()
-    shown(nb, FAULTY, "[data-do=random-faults][aria-checked=true]")
-    assert faulty.locator("[data-do=seed]").input_value() == "5"
-    faulty.locator("[data-do=more]").click()
-    faulty.get_by_text("Copy as cell").click()
-    assert "faulty.random_faults(5)" in faulty.locator(".gk-script").input_value()
-    shown(nb, ENDED, ".gk[data-state=ended][data-term='1']")
-    shown(nb, REPLAY, ".gk-replay[data-state] .gk-timeline").press("End")
-    shown(nb, REPLAY, f".gk-replay[data-leader={first}]")
-    second = shown(nb, LIVE, f".gk:not([data-leader={first}], [data-leader=''])").get_attribute("data-leader")
-    shown(nb, LIVE, f".gk-timeline[data-leaderships^='{first}:1 ']")
-    nb.run_cell(LAST)
-    assert nb.outputs()[LAST] == f"(True, '{second}')"
+    run(4, ORDER.format("scone"))
+    expect(button).to_be_visible(timeout=PATIENCE)
+    run(0, MACHINE.format({"tea": 3, "cake": 4, "scone": 2}))
+    run(4, "cluster.reload()")
+    assert "The run went back" in nb.outputs()[4]
+    check_that_everything_continues("scone")

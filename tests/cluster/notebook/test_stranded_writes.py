@@ -114,7 +114,7 @@ def test_bad_write_through_a_follower_ends_the_cell_and_does_not_change_the_run(
     assert has_client or not has_majority or error.peer == notebook.peek("writer.id")
 
     (note,) = shown(notebook)
-    assert "KeyError" not in note and "= replay(" in note  # The traceback shows the exception.
+    assert "KeyError" not in note and "`cluster.reload()`" in note  # The traceback shows the exception.
 
     until = round(cluster.clock.now) + 10.0
     notebook.run(f"await pass_time(cluster, {until})")
@@ -137,7 +137,7 @@ def test_bad_write_through_a_follower_ends_the_cell_and_does_not_change_the_run(
 def test_cell_ends_once_nothing_can_restart_a_peer(notebook, code):
     with pytest.raises(ApplyFailed):
         notebook.run(FAST + code)
-    assert "= replay(" in shown(notebook)[-1] and "KeyError" not in "".join(shown(notebook))
+    assert "`cluster.reload()`" in shown(notebook)[-1] and "KeyError" not in "".join(shown(notebook))
 
 
 def test_cell_ends_at_the_same_virtual_time_at_any_pace(notebook):
