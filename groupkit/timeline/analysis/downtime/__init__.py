@@ -13,5 +13,6 @@ This package finds facts, and ``timeline/postmortem/`` turns them into sentences
 - ``impact.py``: what clients experienced.
 - ``evidence.py``: looks up the states, votes, messages and timers of an interval, without rereading the whole run.
 - ``connectivity.py``: which voters could communicate at a point in time.
+- ``view_builder.py``: keeps that knowledge up to date from one change to the next.
 - ``fault_spans.py``: the size, start and end of each fault.
 """

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from operator import attrgetter
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.majority import Quorum, reachable, voter_sets
-from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
-from groupkit.timeline.schema import is_builtin_raft
+from groupkit.timeline.analysis.majority import Quorum
 
 Absence = Literal["down", "left", "frozen", "unreachable"]  # "left" includes a voter that has not joined yet.
 
 
-class Electorate(NamedTuple):
+@dataclass(frozen=True)
+class Electorate:
     """A peer's voter ``sets`` (two during joint consensus), and the peers that it can exchange messages with."""
 
     sets: Sequence[Sequence[str]]
@@ -25,6 +26,16 @@ class Electorate(NamedTuple):
     def voters(self) -> frozenset[str]:
         """The voters of all sets."""
         return frozenset().union(*self.sets)
+
+    @cached_property
+    def is_intact(self) -> bool:
+        """Whether the peer can reach all of its voters."""
+        return self.voters <= self.reachable
+
+    @cached_property
+    def reachable_quorum(self) -> Quorum:
+        """The ``quorum`` of the reachable peers. It is cached because thousands of views can share an electorate."""
+        return self.quorum(self.reachable)
 
     def quorum(self, peers: Collection[str]) -> Quorum:
         """Counts the voters among ``peers``, in the set in which they have the smallest share."""
@@ -48,20 +59,11 @@ class View(NamedTuple):
     linked: frozenset[str]  # the voters that have working links to a majority
     connected: frozenset[str]  # those of them whose connections (*bonds*) to a majority are open, too
     held: Mapping[str, str]  # maps each peer that is, or still hears from, a leader without a majority to that leader
-
-    @property
-    def best_linked(self) -> str:
-        """The voter that can reach the largest share of its voters."""
-
-        def rank(name: str) -> tuple[bool, float]:
-            electorate = self.electorates[name]
-            return self.roles[name] not in ("", "observer"), electorate.quorum(electorate.reachable).share
-
-        return max(self.electorates, key=rank)
+    best_linked: str  # the voter that can reach the largest share of its voters
 
     def quorum(self, peer: str) -> Quorum:
         """Counts the voters that ``peer`` can reach, including itself."""
-        return self.electorates[peer].quorum(self.electorates[peer].reachable)
+        return self.electorates[peer].reachable_quorum
 
     def absence(self, voter: str, peer: str) -> Absence | None:
         """Returns why ``peer`` cannot exchange messages with ``voter``, or None if it can."""
@@ -87,7 +89,7 @@ class Views:
         self._views = views
         self._times = [view.time for view in views]
         # Whether every peer could reach all of its voters throughout, so that no vote can have been missed that way.
-        self.are_intact = all(one.voters <= one.reachable for view in views for one in view.electorates.values())
+        self.are_intact = all(one.is_intact for view in views for one in view.electorates.values())
 
     def at(self, time: float) -> View:
         """Returns the view after all events at ``time``."""
@@ -103,37 +105,3 @@ class Views:
             bisect_right(self._times, start + TIME_TOLERANCE) : bisect_left(self._times, end - TIME_TOLERANCE)
         ]
         return [self.at(start), *later]
-
-
-def view_of(state: RunState, time: float, meta: Mapping[str, Any]) -> View:
-    """Returns the view for ``state``. ``meta`` holds the run's settings."""
-    peers, has_bonds = state.peers, is_builtin_raft(meta)
-    roles = {name: _role(name, peer) for name, peer in peers.items()}
-    electorates = {name: Electorate(voter_sets(state, name, meta), frozenset(reachable(state, name))) for name in peers}
-
-    def are_bonded(name: str, other: str) -> bool:
-        return not has_bonds or name == other or (name in peers[other].bonds and other in peers[name].bonds)
-
-    linked, connected = set(), set()
-    for name, electorate in electorates.items():
-        if roles[name] != "observer" and electorate.is_majority(electorate.reachable):
-            linked.add(name)
-            if electorate.is_majority({other for other in electorate.reachable if are_bonded(name, other)}):
-                connected.add(name)
-
-    held = {}
-    for name, peer in peers.items():
-        leader = name if roles[name] == "leader" else peer.leader or ""
-        lacks_majority = roles.get(leader) == "leader" and leader not in linked
-        if (
-            lacks_majority
-            and roles[name] != "frozen"
-            and state.links.carries((leader, name))
-            and are_bonded(name, leader)
-        ):
-            held[name] = leader
-    return View(time, roles, electorates, frozenset(linked), frozenset(connected), held)
-
-
-def _role(name: str, peer: PeerState) -> str:
-    return "frozen" if peer.is_frozen else shown_role(name, peer.role, peer.leader)

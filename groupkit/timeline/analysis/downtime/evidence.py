@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
 from groupkit.sim.world import TIME_TOLERANCE
-from groupkit.timeline.analysis.downtime.connectivity import Views, view_of
+from groupkit.timeline.analysis.downtime.connectivity import Views
 from groupkit.timeline.analysis.downtime.fault_spans import FaultSpans
+from groupkit.timeline.analysis.downtime.view_builder import ViewBuilder
 from groupkit.timeline.analysis.faults import added_peers
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.periods import periods_of
@@ -86,20 +87,21 @@ class Evidence:
     def state_rows(self, start: float, end: float) -> list[Row]:
         """Returns rows that reproduce the state just before ``start``, followed by its changes up to ``end``."""
         rows = self._index.rows
-        number = bisect_left(rows, start - TIME_TOLERANCE, key=itemgetter(TIME)) // ROWS_PER_CHECKPOINT
+        first = bisect_left(rows, start - TIME_TOLERANCE, key=itemgetter(TIME))
         last = bisect_right(rows, end + TIME_TOLERANCE, key=itemgetter(TIME))
-        return self._index.checkpoints[number] + rows[number * ROWS_PER_CHECKPOINT : last]
+        checkpoints = self._index.checkpoints
+        checkpoint = checkpoints[bisect_right(checkpoints, first, key=attrgetter("position")) - 1]
+        return checkpoint.rows + rows[checkpoint.position : last]
 
     def views(self, start: float, end: float) -> Views:
         """Returns the view just before ``start``, and one for each change up to ``end``."""
         rows = self.state_rows(start, end)
         first = bisect_left(rows, start - TIME_TOLERANCE, key=itemgetter(TIME))
-        state = RunState.after(rows[:first], self.peers, self._latencies)
-        views = [view_of(state, rows[first - 1][TIME] if first else -math.inf, self.run.meta)]
+        builder = ViewBuilder(RunState.after(rows[:first], self.peers, self._latencies), self.run.meta)
+        views = [builder.view(rows[first - 1][TIME] if first else -math.inf)]
         for time, simultaneous in groupby(rows[first:], itemgetter(TIME)):
-            for row in simultaneous:
-                state.take(row)
-            views.append(view_of(state, time, self.run.meta))
+            builder.take(simultaneous)
+            views.append(builder.view(time))
         return Views(views)
 
     def leader_at(self, time: float) -> LeaderSpan | None:
@@ -180,6 +182,13 @@ class Evidence:
         return shortest, longest
 
 
+class _Checkpoint(NamedTuple):
+    """A few ``rows`` that reproduce the state after all rows before ``position``."""
+
+    position: int
+    rows: list[Row]
+
+
 class _Index:
     """A reader that collects the votes, the faults, an operator's actions and the ``rows`` of ``STATE_KINDS``."""
 
@@ -189,7 +198,7 @@ class _Index:
         )
         self.faults = FaultSpans(self._state.faults)
         self.rows: list[Row] = []
-        self.checkpoints: list[list[Row]] = [[]]  # Item n summarises the first n * ROWS_PER_CHECKPOINT rows.
+        self.checkpoints = [_Checkpoint(0, [])]
         self.operations: list[Row] = []
         self.decisions: dict[tuple[str, str, int, bool], list[Decision]] = {}
 
@@ -198,8 +207,8 @@ class _Index:
         if kind in STATE_KINDS:
             self._state.take(row)
             self.rows.append(row)
-            if len(self.rows) % ROWS_PER_CHECKPOINT == 0:
-                self.checkpoints.append(self._state.rows(row[TIME]))
+            if len(self.rows) % ROWS_PER_CHECKPOINT == 0 and self._is_checkpoint_worthwhile():
+                self.checkpoints.append(_Checkpoint(len(self.rows), self._state.rows(row[TIME])))
         if kind in ("transfer", "change", "fault"):
             self.operations.append(row)
         if kind in ("fault", "stall"):
@@ -207,6 +216,11 @@ class _Index:
         elif kind == "vote":
             time, _, voter, candidate, term, pre, is_granted, why = row
             self.decisions.setdefault((voter, candidate, term, pre), []).append(Decision(time, is_granted, why))
+
+    def _is_checkpoint_worthwhile(self) -> bool:
+        """Whether a checkpoint would replace more rows than it needs for the bonds, of which n peers have n²."""
+        bonds = sum(len(peer.bonds) for peer in self._state.peers.values())
+        return len(self.rows) - self.checkpoints[-1].position >= bonds
 
 
 _INDEXES: Final = ReaderCache(_Index)
