@@ -8,7 +8,8 @@ timeout, and nothing is known to be on its way. It need not be healthy: a group 
 - What can be *on its way* is a scheduled fault or function, the timeout of a bond, or the outcome of a request that was
   pending at the start.
 - A client can also be on its way, from peer to peer, to a leader that can commit. If nothing else remains, we follow it
-  until it succeeds, and then for one more quiet period, so that its writes become visible.
+  until it succeeds, and then for one more quiet period, so that its writes become visible. A client that has succeeded
+  there since the last change has arrived, even if its later requests are refused.
 
 Some runs never settle, so there is a *limit* of ten quiet periods. Packet loss and latency take effect by chance, and a
 quiet period says little about them. They are therefore always followed for as long as the limit.
@@ -50,7 +51,7 @@ def until_settled(run: Run) -> Iterator[float]:
     end = start + limit + TIME_TOLERANCE
     requests = _PendingRequests(world, end)
     changes = _Changes(run)
-    is_following_client = False
+    is_following_client, followed_until = False, start
 
     interval = period / SAMPLES_PER_PERIOD
     for sample in range(1, round(limit / interval) + 1):
@@ -58,12 +59,12 @@ def until_settled(run: Run) -> Iterator[float]:
         if changes.sample() or _time_to_delayed_election(world) > timeout:
             changed_at = world.now
         if is_following_client:
-            changed_at = world.now
-            is_following_client = _has_client_on_its_way(run, limit)
-        quiet_until = changed_at + _quiet_period(world, timeout, limit)
+            followed_until = world.now
+            is_following_client = _has_client_on_its_way(run, limit, changed_at)
+        quiet_until = max(changed_at, followed_until) + _quiet_period(world, timeout, limit)
         settles_at = max(quiet_until, _bonds_time_out_at(world), _degraded_at(world) + limit)
         if world.now + TIME_TOLERANCE >= settles_at and not (requests.remain() or run.next_scheduled_time() <= end):
-            if not _has_client_on_its_way(run, limit):
+            if not _has_client_on_its_way(run, limit, changed_at):
                 return
             is_following_client = True
 
@@ -172,8 +173,8 @@ def _quiet_period(world: World, timeout: float, limit: float) -> float:
 # -- what is on its way
 
 
-def _has_client_on_its_way(run: Run, limit: float) -> bool:
-    return any(is_on_its_way(client, max_pause=limit) for client in run.clients.values())
+def _has_client_on_its_way(run: Run, limit: float, changed_at: float) -> bool:
+    return any(is_on_its_way(client, max_pause=limit, since=changed_at) for client in run.clients.values())
 
 
 def _time_to_delayed_election(world: World) -> float:

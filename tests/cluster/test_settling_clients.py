@@ -194,3 +194,46 @@ async def test_client_that_fails_at_every_peer_is_followed_for_only_one_round():
     for _ in range(3):
         cluster.drift("a", 1.01)
         assert await seconds_to_settle(cluster) == pytest.approx(QUIET_PERIOD)
+
+
+class Shop(Node):
+    """Peer a always leads. Every peer responds, but refuses to sell cake."""
+
+    def on_start(self):
+        self.role, self.leader = "leader" if self.id == "a" else "follower", "a"
+
+    def on_client_request(self, request, item):
+        if item == "cake":
+            self.refuse(request, "sold out")
+        else:
+            self.answer(request, "ok")
+
+
+@pytest.mark.parametrize("seed", seeds(8))
+@virtual
+async def test_clients_that_succeed_now_and_then_do_not_prolong_settling(seed):
+    """A rate of 8 repeats two commands exactly once per sample, so each sample may see the same refusal."""
+    chance = random.Random(seed)
+    cluster = Cluster(chance.choice([3, 5]), node=Shop)
+    for _ in range(chance.randint(1, 3)):
+        commands = chance.sample(["tea", *["cake"] * 3], k=4) if chance.random() < 0.5 else ["tea", "cake"]
+        cluster.client(commands=commands, **chance.choice([{"every": 0.2}, {"rate": 8}, {"rate": 4}]))
+    for _ in range(3):
+        assert await seconds_to_settle(cluster) <= QUIET_PERIOD + SAMPLE_INTERVAL
+
+
+@virtual
+async def test_success_at_a_peer_without_a_leader_does_not_count_as_arriving():
+    class Reader(Shop):
+        def on_client_request(self, request, item):
+            if item == "tea" or self.id != "b":
+                self.answer(request, "ok")
+
+    cluster = Cluster(3, node=Reader)
+    cluster.kill("a")
+    client = cluster.client(commands=["tea", "cake"], timeout=8)
+    await cluster.clock.advance(0.01)
+    cluster.restart("a")
+    cluster.isolate("b")
+    assert client.peer == "b"
+    assert await seconds_to_settle(cluster) > 8 and client.peer == "c"
