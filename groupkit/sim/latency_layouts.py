@@ -31,7 +31,8 @@ def layout_advice(frame: Any, peers: Sequence[str], places: Collection[str]) -> 
             continue
         if advice := _title_advice(frame, names) or _links_advice(frame, names):
             return advice
-    return SHIFTED_NUMBERS if has_shifted_numbers(without_empty_lines(frame), {*peers, *places}) else ""
+    is_shifted = has_shifted_numbers(without_empty_lines(frame), {*peers, *places}, is_refused=True)
+    return SHIFTED_NUMBERS if is_shifted else ""
 
 
 def _numbers_advice(frame: Any, peers: Sequence[str]) -> str:

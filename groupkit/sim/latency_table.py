@@ -47,9 +47,10 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
     if unknown := [name for pair in cells for name in pair if isinstance(name, str) and name not in known]:
         nearest, *_ = get_close_matches(missing[0], set(unknown), n=1) or unknown
         raise _name_error(unknown_name_text(nearest, peers, places), missing)
-    _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
-    if has_shifted_numbers(given, known):
+    # A shift also breaks the symmetry, but the advice to average both directions would then give wrong latencies.
+    if has_shifted_numbers(given, known, is_refused=bool(_asymmetric_pairs(cells))):
         raise ValueError(_labels_text(list(given.index), list(given.columns)))
+    _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
     return cells
 
 
@@ -61,7 +62,7 @@ def _labels_text(rows: Sequence[Any], columns: Sequence[Any]) -> str:
     )
 
 
-def has_shifted_numbers(frame: Any, names: Collection[str]) -> bool:
+def has_shifted_numbers(frame: Any, names: Collection[str], *, is_refused: bool) -> bool:
     """Whether a square matrix numbers its rows and its columns differently, such as from 1 and from 0.
 
     Reading it by its labels would take the latencies from the wrong cells. The result of ``pivot`` can correctly have
@@ -69,7 +70,8 @@ def has_shifted_numbers(frame: Any, names: Collection[str]) -> bool:
     has lost these, it still has a latency on its diagonal, or else one in each row and none between a site and itself.
 
     Measured pings have a diagonal too. Such a matrix counts as shifted if it is full and symmetric, and if the shift
-    changes a latency between two of the ``names`` of peers and places.
+    changes a latency between two of the ``names`` of peers and places. If the table ``is_refused`` anyway, so that only
+    the advice is at stake, it is enough that the diagonal has the smallest latency of each row.
     """
     if frame.index.name is not None and frame.columns.name is not None:
         return False
@@ -81,6 +83,8 @@ def has_shifted_numbers(frame: Any, names: Collection[str]) -> bool:
     matrix = [list(map(_latency_in, values)) for values in frame.to_numpy(dtype=object, na_value="").tolist()]
     filled = [[value != 0 for value in values] for values in matrix]
     if any(row[position] for position, row in enumerate(filled)):
+        if is_refused and _has_smallest_on_diagonal(matrix):
+            return True
         return _is_full_and_symmetric(matrix) and _readings_differ(matrix, rows, columns, names)
     links_to_itself = any(row[columns.index(number)] for number, row in zip(rows, filled) if number in columns)
     return links_to_itself or not all(map(any, filled))
@@ -97,6 +101,13 @@ def _latency_in(value: Any) -> Any:
 def _is_full_and_symmetric(matrix: list[list[Any]]) -> bool:
     pairs = permutations(range(len(matrix)), 2)
     return all(matrix[row][column] == matrix[column][row] != 0 for row, column in pairs)
+
+
+def _has_smallest_on_diagonal(matrix: list[list[Any]]) -> bool:
+    if not all(isinstance(value, int | float) for row in matrix for value in row):
+        return False
+    pairs = permutations(range(len(matrix)), 2)
+    return all(matrix[row][row] < matrix[row][column] for row, column in pairs)
 
 
 def _readings_differ(matrix: list[list[Any]], rows: list[Any], columns: list[Any], names: Collection[str]) -> bool:
@@ -295,8 +306,12 @@ def _without_half_of_zeros(cells: Cells, rows: Sequence[str]) -> Cells:
     return cells
 
 
+def _asymmetric_pairs(cells: Cells) -> list[tuple[str, str]]:
+    return [(a, b) for (a, b), value in cells.items() if cells.get((b, a), value) != value]
+
+
 def _check_symmetry(cells: Cells, *, is_full: bool) -> None:
-    differing = [(a, b) for (a, b), value in cells.items() if cells.get((b, a), value) != value]
+    differing = _asymmetric_pairs(cells)
     if not differing:
         return
     with_zero = [(a, b) for a, b in differing if cells[b, a] == 0]

@@ -277,3 +277,31 @@ def test_long_table_of_links_is_refused_in_linear_time(index_col):
     """With a quadratic step, eight times as many rows take about 60 times as long."""
     short, long = (seconds_to_refuse(rows, index_col) for rows in (2_000, 16_000))
     assert long < 25 * short
+
+
+@pytest.mark.parametrize("axis", ["index", "columns"])
+@pytest.mark.parametrize("diagonal", [0, 0.0005])
+@pytest.mark.parametrize("noise", [0, 0.0004], ids=["symmetric", "measured"])
+def test_shifted_matrix_is_relabelled_before_it_is_averaged(axis, diagonal, noise):
+    for seed in range(6):
+        random = Random(seed)
+        sites = list(range(1, random.randint(3, 5) + 1))
+        table = random_table(random, sites)
+        for a in sites:
+            table.loc[a] += [random.uniform(0, noise) for _ in sites]
+            table.loc[a, a] = diagonal
+        frame, places = table.set_axis(range(len(sites)), axis=axis), {1: ["a"], 2: ["b"]}
+
+        with pytest.raises(ValueError) as refusal:
+            checked_latencies(frame, places, PEERS)
+        assert "frame.T" not in str(refusal.value) and "set_axis" in advised_code(frame, places)
+
+
+@pytest.mark.parametrize("diagonal", [0.001, 0.5])
+def test_part_of_a_larger_matrix_is_not_taken_for_a_shifted_one(diagonal):
+    frame = pd.DataFrame([[diagonal, 0.002, 0.1], [0.2, 0.1, 0.002], [0.3, 0.4, 0.5]], [1, 2, 3], [0, 1, 2])
+    places = {1: ["a"], 2: ["b"]}
+    assert checked_latencies(frame, places, PEERS).between("a", "b") == (0.1, 0.1)
+    frame.loc[1, 2] = 0.12
+    with pytest.raises(ValueError, match=r"pass \(frame \+ frame.T\) / 2"):
+        checked_latencies(frame, places, PEERS)
