@@ -15,6 +15,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+from groupkit.internal.console import show
 from groupkit.lesson_files import PACKAGED, contents, digest_of_cells, place_of_copy
 
 RECORD = ".copied.json"  # stores the digests of copied files, except that notebooks have theirs in their metadata
@@ -58,11 +59,11 @@ def main(arguments: list[str]) -> int:
     if folder.is_file():
         parser.error(f"{folder} is a file: choose a folder")
     try:
-        written = copy(root, folder, print, options.teacher)
+        written = copy(root, folder, show, options.teacher)
     except OSError as error:
         parser.error(f"the lessons cannot be copied to {folder} ({error}): choose another folder")
-    print(f"{folder} has {len(lessons)} lessons. New or corrected files: {written}.")
-    print(f'Open {lessons[0].name} in Jupyter, for example with: jupyter lab "{folder}"')
+    show(f"{folder} has {len(lessons)} lessons. New or corrected files: {written}.")
+    show(f'Open {lessons[0].name} in Jupyter, for example with: jupyter lab "{folder}"')
     return 0
 
 

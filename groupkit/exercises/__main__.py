@@ -30,7 +30,7 @@ from groupkit.exercises.grading.catalogue import ALL, Entry, look_up
 from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.handed_out import classes_in
 from groupkit.experiments.cpu_limits import add_workers_option
-from groupkit.internal.console import print_any_text
+from groupkit.internal.console import print_any_text, show
 from groupkit.internal.whole_files import write_whole
 from groupkit.internal.wording import counted
 
@@ -51,7 +51,7 @@ def main(arguments: list[str] | None = None) -> int:
             case _:
                 return _grade_one_file(arguments)
     except OSError as error:  # from writing a result or a temporary file, usually because the disk is full
-        print(f"{PROGRAM}: {error}. Free up disk space, or use another folder", file=sys.stderr)
+        show(f"{PROGRAM}: {error}. Free up disk space, or use another folder", sys.stderr)
         return 2
 
 
@@ -75,7 +75,7 @@ def _grade_one_file(arguments: list[str]) -> int:
         parser.error(f"there is no file {path!r}")
     _check_options(parser, options.json, options.seed)
     result = grade_file(options.exercise, path, names, options.seed, LIMIT)
-    print(result.printed)
+    show(result.printed)
     if options.json:
         _write_json(parser, Path(options.json), result.grade)
     return result.status
@@ -185,7 +185,7 @@ def _grade_class(arguments: list[str]) -> int:
         if worksheet is not None and course.layout != "moodle":
             parser.error(f"--worksheet is only for Moodle, but the layout is {LAYOUTS[course.layout]}: omit the option")
         count = len(course.submissions)
-        print(f"Layout: {LAYOUTS[course.layout]}, {counted(count, 'student')}", flush=True)
+        show(f"Layout: {LAYOUTS[course.layout]}, {counted(count, 'student')}")
         grading = class_grading.GradingOptions(
             options.exercise, options.seed, options.file, options.names, options.workers
         )
@@ -226,13 +226,13 @@ def _save_tables(path: Path, course: submissions.Course, marks: list[class_gradi
     path = tables.save_table(path, tables.grades(course, marks, points))
     not_graded = sum(mark.result.grade["score"] is None for mark in marks)
     without_grade = f", {not_graded} of them without a grade" if not_graded else ""
-    print(f"{path}: {counted(len(marks), 'submission')}{without_grade}")
+    show(f"{path}: {counted(len(marks), 'submission')}{without_grade}")
     rows = tables.files(course, marks)
     files_path = tables.save_table(path.with_stem(f"{path.stem}-files"), rows)
-    print(f"{files_path}: the outcome for {counted(len(rows) - 1, 'file')}")
+    show(f"{files_path}: the outcome for {counted(len(rows) - 1, 'file')}")
     for file, why in course.others.items():  # files that belong to no submission
         if why != submissions.OF_THE_SYSTEM:  # hidden and operating system files are not worth reporting
-            print(f"  {file} {why}")
+            show(f"  {file} {why}")
     return path
 
 
@@ -241,12 +241,12 @@ def _save_import(grades: Path, layout: str, table: gradebooks.ImportTable, point
     path = grades.with_stem(f"{grades.stem}-{layout}")
     if table.rows:
         path = tables.save_table(path, table.rows, "utf-8")
-        print(f"{path}: import this into {LAYOUTS[layout]}, for an assignment worth {points:g} points (--points)")
+        show(f"{path}: import this into {LAYOUTS[layout]}, for an assignment worth {points:g} points (--points)")
     else:
         warning = f" Do not import {path}, which is out of date." if path.exists() else ""
-        print(f"No import table was written for {LAYOUTS[layout]}.{warning}")
+        show(f"No import table was written for {LAYOUTS[layout]}.{warning}")
     for note in table.notes:
-        print(f"  {note}")
+        show(f"  {note}")
 
 
 # -- notebooks
@@ -264,9 +264,9 @@ def _new_notebook(arguments: list[str]) -> int:
     if path.exists():
         parser.error(f"{path} already exists: move it, or pass another file name: new {entry.address} FILE")
     _write_json(parser, path, notebook(entry))
-    print(f"Created {path}. Open it with: jupyter lab {path}")
+    show(f"Created {path}. Open it with: jupyter lab {path}")
     if entry.file:
-        print(f"The notebook imports {entry.file.name}, so hand out both files. They must be in the same folder.")
+        show(f"The notebook imports {entry.file.name}, so hand out both files. They must be in the same folder.")
     return 0
 
 

@@ -7,7 +7,7 @@
 - ``private_api.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
 - ``bytecode.py``: guesses what a user's function reads and assigns, for use in warnings.
 - ``colours.py``: the light and dark colour themes of the plots and widgets.
-- ``printing.py``: captures what user code prints or logs. ``console.py``: avoids encoding errors on the command line.
+- ``printing.py``: captures what user code prints or logs. ``console.py``: prints on the command line.
 - ``interruptible.py``: lets the stop button interrupt a long computation in a cell that contains ``await``.
 - ``kernel_requests.py``: tells a batch run of a notebook from interactive use.
 - ``notes.py``: ``hint``, which shows advice as a grey note in a notebook, and logs it elsewhere.

@@ -21,6 +21,7 @@ from groupkit.exercises.grading.file_formats import Unreadable, read
 from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.results import FileResult, ungraded
 from groupkit.experiments.cpu_limits import cores
+from groupkit.internal.console import show
 
 # Seconds of wall-clock time per file. On POSIX, processor time is limited separately, so this limit can be generous
 # enough that a busy computer does not cost students points.
@@ -53,7 +54,7 @@ def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Ma
         students = {pool.submit(grade_student, options, one, ended): one.student for one in submissions}
         for count, done in enumerate(as_completed(students), 1):
             text = done.result().result.printed.splitlines()[0]
-            print(f"[{count}/{len(students)}] {students[done]}: {text}", file=sys.stderr, flush=True)
+            show(f"[{count}/{len(students)}] {students[done]}: {text}", sys.stderr)
     finally:
         # After Ctrl-C or sys.exit, stop any grading that is still in progress. Otherwise, ``shutdown`` could wait for a
         # student's endless loop.

@@ -13,6 +13,7 @@ from pathlib import Path
 from groupkit.exercises.classroom.class_grading import Mark
 from groupkit.exercises.classroom.submissions import Course
 from groupkit.exercises.grading.results import FileResult
+from groupkit.internal.console import show
 from groupkit.internal.whole_files import replacing
 
 Rows = list[list[str]]
@@ -63,7 +64,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
         return path
     except OSError as error:
         hint = "" if error.errno == errno.ENOSPC else " Is it open in another program?"
-        print(f"{path} cannot be written ({error.strerror}), so it was left unchanged.{hint}", file=sys.stderr)
+        show(f"{path} cannot be written ({error.strerror}), so it was left unchanged.{hint}", sys.stderr)
     numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
     other = next(candidate for candidate in numbered if not os.path.lexists(candidate))
     try:
@@ -75,7 +76,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
         except OSError:
             other.parent.rmdir()
             raise
-    print(f"The table was written to {other} instead.", file=sys.stderr)
+    show(f"The table was written to {other} instead.", sys.stderr)
     return other
 
 
