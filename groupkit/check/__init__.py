@@ -21,7 +21,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #
 #   checker.py         the function ``linearizable`` and the invariant ``Linearizable``. Start here.
 #   models.py          the ``Model`` protocol and the built-in models
-#   ambiguity.py       rejects a table if its verdict may depend on a slip in a key or a value
+#   ambiguity.py       rejects a file with transactions, or with a slip in a key or a value
 #   search/            the algorithm that searches for a valid order of the operations
 #   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
 #   conflict.py        finds the requests that contradict the failed response
@@ -34,8 +34,8 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   svg.py             renders that plot as SVG
 #   label_layout.py    positions its rows and labels
 #   bar_label.py       a label that matplotlib draws only if its bar is wide enough
-#   clock_text.py      formats times of day
-#   clock_axis.py      the ticks of a plot with times of day
+#   clock_text.py      formats times of day and dates
+#   clock_axis.py      the ticks of a plot with such times
 #   history_warnings.py          warnings about histories that pass the check but prove little
 #   formats/           ``read_history``, which reads Jepsen histories and tables
 #   result_words.py    the words that report success or failure, such as "ok"

@@ -7,11 +7,13 @@ import shlex
 import sys
 import warnings
 from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import TextIO
 
 from groupkit.check import CounterModel, KeyValueModel, Model, Operation, RegisterModel, linearizable
+from groupkit.check.clock_text import operation_text
 from groupkit.check.failed_calls import is_left_out, split_failed
 from groupkit.check.formats import read
 from groupkit.check.formats.cells import value_of
@@ -20,6 +22,7 @@ from groupkit.check.formats.text import MAX_BYTES
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
 from groupkit.check.report import report
+from groupkit.internal.console import show
 from groupkit.internal.wording import counted
 
 MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
@@ -139,7 +142,11 @@ def _history_and_model(options: argparse.Namespace) -> tuple[ParsedHistory, Mode
     """Reads the file and chooses its model. Raises ``ValueError`` with the location of a call that is not supported."""
     # The reader's warnings become part of the summary or of the refusal, which they would otherwise repeat.
     with warnings.catch_warnings(record=True, action="default", category=HistoryWarning) as caught:
-        history = read(options.file, max_bytes=options.max_bytes, max_memory=options.max_memory, brackets=True)
+        history = read(
+            options.file, max_bytes=options.max_bytes, max_memory=options.max_memory, brackets=True, is_for_command=True
+        )
+    if history.ambiguity.transaction:  # Otherwise, the choice of a model could fail for a less helpful reason.
+        raise ValueError(history.ambiguity.transaction)
     remarks = dict.fromkeys(f"Note that {warning.message}." for warning in caught)
     history.notes += remarks
 
@@ -160,7 +167,8 @@ def _check_calls(history: ParsedHistory, model: RegisterModel | KeyValueModel | 
             if not is_left_out(operation, model):
                 model.check(operation)
         except ValueError as error:
-            raise _UnsupportedCall(operation, f"{error}, in history[{position}]: {operation}") from None
+            call = operation_text(operation, history.clock)
+            raise _UnsupportedCall(operation, f"{error}, in history[{position}]: {call}") from None
 
 
 def _initial_option(value: object) -> str:
@@ -175,19 +183,20 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
     Failed calls are taken into account only if the user did not pass ``--model``.
     """
     calls = history.operations if options.model else history.operations + history.failed
+    describe = partial(operation_text, clock=history.clock)
     name = options.model or intended_model(calls[0].input)
     for operation in calls:
         fitting = intended_model(operation.input)
         if fitting is None:
             raise _UnsupportedCall(
                 operation,
-                f"no built-in model supports {operation}. The supported calls are read, write V, cas OLD NEW "
-                "(register); get K, put K V, append K V, delete K, cas K OLD NEW (key-value); and value, inc N, dec N, "
-                f"reset (counter); {OWN_MODEL}",
+                f"no built-in model supports {describe(operation)}. The supported calls are read, write V, cas OLD "
+                "NEW (register); get K, put K V, append K V, delete K, cas K OLD NEW (key-value); and value, inc N, "
+                f"dec N, reset (counter); {OWN_MODEL}",
             )
         if fitting != name:
             raise _UnsupportedCall(
-                operation, f"{operation} belongs to the {fitting} model, not to the {name} model; {OWN_MODEL}"
+                operation, f"{describe(operation)} belongs to the {fitting} model, not to the {name} model; {OWN_MODEL}"
             )
     # A history that contains only reads looks like that of a register. But if the reads return lists or dicts, it may
     # come from a different workload, and "not linearizable" would be misleading. By passing --model or --initial, the
@@ -198,7 +207,8 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
             if isinstance(operation.output, dict | list):
                 raise _UnsupportedCall(
                     operation,
-                    f"no call writes the value returned by {operation}. For a register, pass --initial; {OWN_MODEL}",
+                    f"no call writes the value returned by {describe(operation)}. For a register, pass --initial; "
+                    f"{OWN_MODEL}",
                 )
     return str(name)
 
@@ -240,7 +250,7 @@ class ProgressPrinter:
 def _print(text: str, stream: TextIO) -> None:
     """Prints the text, escaping characters that the stream cannot encode. On Windows, a pipe may not use UTF-8."""
     encoding = getattr(stream, "encoding", None) or "utf-8"
-    print(text.encode(encoding, "backslashreplace").decode(encoding), file=stream, flush=True)
+    show(text.encode(encoding, "backslashreplace").decode(encoding), stream)
 
 
 if __name__ == "__main__":

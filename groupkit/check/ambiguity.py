@@ -1,7 +1,7 @@
-"""Decides whether a word that a table spells in two ways, such as “v” and v, prevents a verdict.
+"""Decides whether something that a built-in model could misread in a file prevents a verdict.
 
-``formats/spellings.py`` finds these words. The reader cannot reject them itself, because the user's own model may
-interpret their punctuation.
+``formats/spellings.py`` finds words that a table spells in two ways, such as “v” and v, and ``formats/transactions.py``
+finds transactions. The reader cannot reject them itself, because the user's own model may interpret them correctly.
 """
 
 from __future__ import annotations
@@ -14,17 +14,18 @@ from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation,
 
 
 class Ambiguity(NamedTuple):
-    """The error messages for a table's first key and first value with two spellings. Each is "" if there is none."""
+    """The error messages for the first finding of each kind in a file. Each is "" if there is none."""
 
-    key: str = ""
-    value: str = ""
+    key: str = ""  # a key with two spellings
+    value: str = ""  # a value with two spellings
+    transaction: str = ""
 
     def check(self, operations: Iterable[Operation], model: Model, verdict: bool | None) -> None:
-        """Raises ``ValueError`` if a built-in model's verdict may be wrong in case both spellings mean the same."""
+        """Raises ``ValueError`` if a built-in model's verdict may be wrong because of one of these findings."""
         if type(model) not in (RegisterModel, KeyValueModel, CounterModel):
             return
-        if self.key:
-            raise ValueError(self.key)
+        if message := self.transaction or self.key:
+            raise ValueError(message)
         # An order that is valid for two different values stays valid if they are equal, unless it relies on a
         # compare-and-set that found them to be different.
         if self.value and (verdict is False or any(map(_is_refused_swap, operations))):

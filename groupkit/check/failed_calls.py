@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from groupkit.check.ambiguity import Ambiguity
+from groupkit.check.clock_text import Clock
 from groupkit.check.history_warnings import name_of_call
 from groupkit.check.models import KeyValueModel, Model
 from groupkit.check.report import request_text
@@ -21,10 +22,15 @@ class LoggedHistory(list[Operation]):
     failed: Sequence[Operation] = ()  # the calls that the reader has left out
     locations: Mapping[Any, str] = {}  # where a failed call was read, by the ``id`` of its operation
     ambiguity = Ambiguity()
-    has_clock_times = False  # whether the times were written as times of day
+    clock: Clock | None = None  # None if the times were written as numbers
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
+
+
+def clock_of(history: object) -> Clock | None:
+    """Returns how to display the times of a history, or None if they are shown as numbers."""
+    return history.clock if isinstance(history, LoggedHistory) else None
 
 
 def split_failed(operations: Iterable[Operation], model: Model) -> tuple[tuple[Operation, ...], list[Operation]]:

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.check.clock_text import clock_texts
+from groupkit.check.clock_text import Clock
 from groupkit.check.explanation import LINES_SHOWN, headline, start_hint, undecided_keys
 from groupkit.check.history_warnings import name_of_call
 from groupkit.history.operation import Operation
@@ -122,8 +122,11 @@ def initial_value_hints(result: LinearizabilityResult, initial_option: Show | No
 
 
 def table_title(result: LinearizabilityResult) -> str:
-    """Says which requests the table shows."""
-    return f"Requests{' for this key' if result.parts > 1 else ''} up to that response"
+    """Says which requests the table shows. It also has the date and the time zone, if these apply to all rows."""
+    title, clock = f"Requests{' for this key' if result.parts > 1 else ''} up to that response", result._findings.clock
+    if clock and (date := _only_date(result.prefix, clock)):
+        title += f", on {date}"
+    return f"{title} ({clock.zone})" if clock and clock.zone else title
 
 
 def request_table(
@@ -154,7 +157,8 @@ def request_rows(
     remarks[failed] = expected and f"expected {expected}"
     numbers = shown_numbers(result, max(limit, len(remarks)))
     operations = [result.prefix[number - 1] for number in numbers]
-    times = _time_texts(operations, result._findings.has_clock_times)
+    clock = result._findings.clock
+    times = _clock_texts(operations, result.prefix, clock) if clock else _time_texts(operations)
     has_clients = len({str(operation.client) for operation in operations}) > 1
 
     origin = ["client" if has_clients else "", "peer" if peer_of else ""]
@@ -226,14 +230,32 @@ def _order_text(result: LinearizabilityResult) -> str:
     return ("..., " if len(order) > LINES_SHOWN else "") + ", ".join(map(str, order[-LINES_SHOWN:]))
 
 
-def _time_texts(operations: Sequence[Operation], has_clock_times: bool) -> dict[float, str]:
+def _times_of(operations: Sequence[Operation]) -> set[float]:
+    return {time for operation in operations for time in (operation.call, operation.ret) if time is not None}
+
+
+def _only_date(operations: Sequence[Operation], clock: Clock) -> str:
+    """Returns the date of these operations, or "" if they have none or several."""
+    times = _times_of(operations)
+    first, last = clock.date_of(min(times)), clock.date_of(max(times))
+    return first if first == last else ""
+
+
+def _clock_texts(operations: Sequence[Operation], prefix: Sequence[Operation], clock: Clock) -> dict[float, str]:
+    """Formats the times of these operations, with their dates unless ``table_title`` has the date of the ``prefix``."""
+    times = list(_times_of(operations))
+    texts = dict(zip(times, clock.times_of_day(times)))
+    if _only_date(prefix, clock):
+        return texts
+    return {time: f"{clock.date_of(time)} {text}".lstrip() for time, text in texts.items()}
+
+
+def _time_texts(operations: Sequence[Operation]) -> dict[float, str]:
     """Formats the times of these operations with the same number of decimals.
 
     Decimals are added to tell close times apart, because requests that seem to touch would count as concurrent.
     """
-    times = {time for operation in operations for time in (operation.call, operation.ret) if time is not None}
-    if has_clock_times:
-        return dict(zip(times, clock_texts(times)))
+    times = _times_of(operations)
     if all(time == int(time) for time in times):
         return {time: str(int(time)) for time in times}
     distinct = {round(time, MAX_DECIMALS) for time in times}

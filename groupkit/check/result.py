@@ -7,6 +7,7 @@ from dataclasses import InitVar, dataclass, field, replace
 from html import escape
 from typing import TYPE_CHECKING, Any
 
+from groupkit.check.clock_text import Clock
 from groupkit.check.conflict import conflicting_positions
 from groupkit.check.explanation import explanation, headline
 from groupkit.check.history_warnings import doubt, warn_user
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 
 BARS_SHOWN = 30  # how many operations the HTML output shows
 # The ``Findings`` that a pickle stores if they are set.
-_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "has_clock_times")
+_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "clock")
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -83,7 +84,7 @@ class Findings:
     failed_write: str = ""  # a hint, if the failed request has read the value of a write that is logged as failed
     similar_keys: str = ""  # a hint, if two keys differ only in letter case
     is_out_of_time: bool = False  # whether ``seconds`` has ended a search before it was finished
-    has_clock_times: bool = False  # whether times are displayed as times of day
+    clock: Clock | None = None  # None if times are displayed as numbers
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -171,6 +172,8 @@ class LinearizabilityResult:
         # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
         expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
         hints = {name: fields.pop(name) for name in _HINTS if name in fields}
+        if fields.pop("has_clock_times", False):  # 1.2.0 stores this instead of ``clock``
+            hints["clock"] = Clock()
         self._set_findings(Findings(expected, fields.pop("_model", None), conflict, **hints))
         vars(self).update(fields)
 
@@ -329,10 +332,10 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     """Lays out the plot of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
-    title, on_clock = headline(result), result._findings.has_clock_times
+    title, clock = headline(result), result._findings.clock
     if result.failed is None:
         shown = tuple(sorted(result.history, key=lambda operation: operation.call))[:limit]
-        return lay_out(title, shown, result.order, None, len(result.history) - len(shown), has_clock_times=on_clock)
+        return lay_out(title, shown, result.order, None, len(result.history) - len(shown), clock=clock)
 
     prefix = result.prefix
     numbers = shown_numbers(result, limit)
@@ -348,4 +351,4 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     since = min(operation.call for operation in needed)
     shown = tuple(one for one in candidates if (one.call if one.ret is None else one.ret) >= since)
     left_out = len(prefix) - len(shown)
-    return lay_out(title, shown, result.order, result.failed, left_out, conflicting, since, has_clock_times=on_clock)
+    return lay_out(title, shown, result.order, result.failed, left_out, conflicting, since, clock=clock)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from html import escape
 from typing import Final
 
-from groupkit.check.clock_text import clock_texts
 from groupkit.check.label_layout import BAR_HEIGHT, FONT_SIZE, LINE_HEIGHT, PADDING, Label, Layout, text_width
 from groupkit.check.picture import FADED_OPACITY, GREY, RED, CallBar, Drawing
 
@@ -32,7 +31,7 @@ def svg(drawn: Drawing) -> str:
     parts += [_bar(drawn, layout, bar, layout.labels.get(index)) for index, bar in enumerate(drawn.bars)]
     parts.append(f'<path d="M0 {base:g}H{length}" stroke="currentColor" stroke-opacity=".4"/>')
     limits = drawn.start, drawn.last
-    start_label, last_label = clock_texts(limits) if drawn.has_clock_times else map(_time_label, limits)
+    start_label, last_label = drawn.clock.texts(limits) if drawn.clock else map(_time_label, limits)
     parts.append(f'<text x="0" y="{base + 13:g}">{start_label}</text>')
     last = layout.x(drawn.last)
     if last > 100:

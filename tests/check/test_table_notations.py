@@ -30,7 +30,7 @@ def test_date_may_contain_the_name_of_its_month(day):
             assert operation(start=(day + time).format(date)).call == date.timestamp()
 
 
-@pytest.mark.parametrize("date", ["30 Feb 2026", "4 Marx 2026", "4 Mar 26", "04/03/2026", "4 Mar 2026 13:00 am"])
+@pytest.mark.parametrize("date", ["30 Feb 2026", "4 Marx 2026", "4 Mar 26", "13/13/2026", "4 Mar 2026 13:00 am"])
 def test_impossible_or_ambiguous_date_is_refused(date):
     with pytest.raises(ValueError, match=f"start is '{date}'"):
         operation(start=date)

@@ -49,9 +49,8 @@ def test_sim_package_imports_no_protocol_code():
 
 @pytest.mark.habit
 def test_check_package_imports_only_the_standard_library_and_optional_extras():
-    shared = [
-        f"groupkit.internal.{name}." for name in ("bases", "formulas", "interruptible", "report_layout", "wording")
-    ]
+    helpers = "bases", "console", "formulas", "interruptible", "report_layout", "wording"
+    shared = [f"groupkit.internal.{name}." for name in helpers]
     strangers = [
         (file, name)
         for file, name in imports_of(CHECK_PACKAGE.replace(".", "/"))

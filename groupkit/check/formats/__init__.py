@@ -4,12 +4,12 @@ Start reading here: this module detects the format. A format records each operat
 return) or as one row of a table.
 
 - Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
-  returns.
+  returns. ``transactions.py`` recognises events that are transactions.
 - Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
   such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``spellings.py`` finds keys
   and values that differ only by punctuation or typographic quotes.
-- Shared: ``text.py`` reads the file, ``times.py`` parses times, ``twelve_hours.py`` notices a missing AM or PM, and
-  ``reading.py`` defines ``ParsedHistory`` and lists the calls of the built-in models.
+- Shared: ``text.py`` reads the file, ``times.py`` and ``dates.py`` parse times, ``twelve_hours.py`` notices a missing
+  AM or PM, and ``reading.py`` defines ``ParsedHistory`` and lists the calls of the built-in models.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from typing import Any, Final
 from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats import edn, events, jepsen_log, json_events, table
 from groupkit.check.formats.reading import ParsedHistory
-from groupkit.check.formats.text import MAX_BYTES, read_text
+from groupkit.check.formats.text import MAX_BYTES, read_text, with_prefix
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
 from groupkit.check.models import Operation
 from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
@@ -130,14 +130,23 @@ def read_history(
     day (``12:00:01.5``). All times in a file must be of the same kind. Dates without a time zone are in UTC. If a call
     starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
     A date may also contain the English name of its month, as in ``4 Mar 2026 12:00:01`` or ``March 4, 2026``.
+    Numbers with a unit, as in ``5 ms``, are converted to seconds. The units are ns, us or µs, ms, s or sec, min and h.
+
+    A date may end with its year. With dots, as in ``24.03.2027``, the day comes first. With slashes or hyphens, any
+    date in the file that is valid in only one order, such as ``3/24/2027``, decides the order for all of them. If no
+    date decides it, the file is rejected unless all rows have the same date. That date is then displayed as it was
+    written, and converted to seconds with the month first. A year may have two digits if a time of day follows it,
+    and all such years are the same.
 
     A time of day may omit its seconds (``9:58``) or end with AM or PM (``9:58 AM``), and each of these forms is a
     separate kind. Missing seconds are read as 0. The header may give both time columns the same unit, as in
     ``start (ms)`` and ``end (ms)``. The times are not converted.
 
-    Times of day become seconds since midnight. Reports and plots of the returned list (but not of a copy) show them on
-    a 24-hour clock. If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a gap of
-    more than six hours, this function logs that they may be from a 12-hour clock. If the times have no seconds, as in
+    Dates become seconds since 1970, and times of day become seconds since midnight. Reports and plots of the returned
+    list (but not of a copy) show dates and a 24-hour clock, in the time zone of the first time in the file.
+
+    If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a gap of more than six
+    hours, this function logs that they may be from a 12-hour clock. If the times have neither seconds nor a date, as in
     ``9:58``, such a gap raises ``ValueError`` instead.
 
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
@@ -152,6 +161,10 @@ def read_history(
     Calls that no built-in model supports are converted for use with your own model. For example, the events
     ``:invoke :dequeue nil`` and ``:ok :dequeue 7`` become an operation with the input ``("dequeue", None)`` and the
     output ``7``.
+
+    The built-in models cannot check transactions. If a ``:read`` or a ``:write`` turns out to be one, such as
+    ``[[:r 4 nil]]`` that returns ``[[:r 4 1]]``, this function logs that. With a built-in model, ``linearizable`` then
+    rejects the returned list (but not a copy of it).
 
     EDN keywords, symbols and characters become strings, so ``:a`` equals ``"a"``. Sets become sorted lists, and tags
     are dropped. The built-in models treat ``1`` and ``1.0`` as equal.
@@ -171,6 +184,7 @@ def read(
     max_bytes: int = MAX_BYTES,
     max_memory: float = MAX_MEMORY,
     brackets: bool | None = None,
+    is_for_command: bool = False,
 ) -> ParsedHistory:
     """Reads a history like ``read_history``, but also returns the name of its format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
@@ -179,7 +193,7 @@ def read(
         raise TypeError(f"raw_results must be True or False, not {brief_repr(raw_results)}")
     if not isinstance(brackets, bool | None):
         raise TypeError(f"brackets must be True, False or None, not {brief_repr(brackets)}")
-    notation = table.Notation(raw_results, brackets)
+    notation = table.Notation(raw_results, brackets, is_for_command)
     monitor = WorkMonitor(max_memory)
     if is_frame(source):
         name, text = "the DataFrame", None
@@ -193,9 +207,7 @@ def read(
         else:
             history = _from_text(text, notation, monitor)
     except ValueError as error:
-        refusal = ValueError(f"{name}, {error}")
-        for note in getattr(error, "__notes__", ()):
-            refusal.add_note(note)
+        refusal = with_prefix(f"{name}, ", error)
         if text is None and {"ret", "input", "output"} <= set(source.columns):
             refusal.add_note(
                 "Pass the history itself, as in check.linearizable(cluster.history(), model). A DataFrame that is made "

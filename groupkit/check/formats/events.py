@@ -15,9 +15,11 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Any, Final
 
+from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats.reading import NAMES, ParsedHistory, call_name
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
+from groupkit.check.formats.transactions import transaction_message
 from groupkit.check.formats.twelve_hours import TimedRow, twelve_hour_notice
 from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
@@ -47,13 +49,13 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
     times = Times()
     events = _client_events(monitor.track(items, "Reading: {:,} events"), times)
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
-    history = ParsedHistory(format)
+    history = ParsedHistory(format, ambiguity=Ambiguity(transaction=transaction_message(events)))
     if any(event.time is None for event in events):
         history.notes.append(
             "Times are missing, so the events are taken in the order in which they appear in the file."
         )
     else:
-        history.has_clock_times = times.are_times_of_day
+        history.clock = times.clock
     if times.may_lack_am_or_pm:
         timed = [TimedRow(event.where, event.process, event.time) for event in events if event.time is not None]
         history.clock_notice = twelve_hour_notice(timed)
@@ -70,7 +72,13 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
             raise ValueError(f"{event.where}: {returns} without a matching :invoke event")
         operation = _pending_operation(called_at, call, keyed)
         if event.kind == "ok":
-            operation = Operation(operation.client, called_at, now, operation.input, _output(call, event, keyed))
+            try:
+                output = _output(call, event, keyed)
+            except ValueError as error:
+                if history.ambiguity.transaction:  # A transaction of two steps looks like a key and a value.
+                    error.add_note(f"In {history.ambiguity.transaction}.")
+                raise
+            operation = Operation(operation.client, called_at, now, operation.input, output)
         history.add(operation, call.where, has_failed=event.kind == "fail")
     for called_at, call in open_calls.values():
         history.add(_pending_operation(called_at, call, keyed), call.where)
@@ -86,6 +94,8 @@ def _client_events(items: Iterable[tuple[int, Any]], times: Times) -> list[Jepse
         if not (isinstance(item, dict) and item.get("process") in ("nemesis", ":nemesis"))
     ]
     times.check()
+    for event in events:
+        event.time = None if event.time is None else times.resolved(event.time)
     # The nemesis may have a different name. If a process has only ``info`` events, drop those whose function is neither
     # supported by a built-in model (``NAMES``) nor called by a client.
     clients = {event.process for event in events if event.kind != "info"}

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from groupkit.check.ambiguity import Ambiguity
+from groupkit.check.clock_text import Clock
 from groupkit.check.failed_calls import LoggedHistory
 from groupkit.history.operation import FailedKeyedOperation, Operation
 
@@ -27,7 +28,7 @@ class ParsedHistory:
     failed: list[Operation] = field(default_factory=list)  # the calls that had no effect
     notes: list[str] = field(default_factory=list)  # sentences that tell the user what the parser assumed
     ambiguity: Ambiguity = field(default_factory=Ambiguity)
-    has_clock_times: bool = False  # whether the times are times of day
+    clock: Clock | None = None  # None if the times are numbers
     clock_notice: str = ""  # a message, if the times may be from a 12-hour clock
     _locations: dict[int, str] = field(default_factory=dict)  # by the ``id`` of an operation
 
@@ -44,7 +45,7 @@ class ParsedHistory:
         """Returns the operations in the form that ``linearizable`` expects."""
         history = LoggedHistory(self.operations)
         history.failed, history.ambiguity = self.failed, self.ambiguity
-        history.has_clock_times = self.has_clock_times
+        history.clock = self.clock
         keyed = [operation for operation in self.operations if type(operation) is FailedKeyedOperation]
         history.locations = {id(operation): self.location(operation) for operation in (*self.failed, *keyed)}
         return history

@@ -65,3 +65,11 @@ def check_value(value: Any, levels: int = MAX_DEPTH) -> None:
             raise ValueError(TOO_DEEP)
         for part in [*value, *value.values()] if isinstance(value, dict) else value:
             check_value(part, levels - 1)
+
+
+def with_prefix(prefix: str, error: ValueError) -> ValueError:
+    """Returns an error with the same notes as ``error``, whose message begins with a location in the file."""
+    located = ValueError(f"{prefix}{error}")
+    for note in getattr(error, "__notes__", ()):
+        located.add_note(note)
+    return located

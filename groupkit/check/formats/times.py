@@ -1,4 +1,4 @@
-"""Parses the times in a history, which can be numbers, dates or times of day.
+"""Parses the times in a history, which can be numbers with or without a unit, dates or times of day.
 
 Times are kept as exact integers or decimals until they have been sorted. A *mark* is a point or a comma in a number. It
 may be either a decimal mark or a thousands separator.
@@ -9,12 +9,13 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterable
-from contextlib import suppress
 from datetime import UTC, datetime
 from decimal import Context, Decimal
 from itertools import pairwise
 from typing import Any, Final
 
+from groupkit.check.clock_text import Clock
+from groupkit.check.formats.dates import DateOrder, Readings, hour_of_day, parse_date, parse_year_last
 from groupkit.history.short_text import brief_repr
 
 Time = int | Decimal
@@ -26,20 +27,12 @@ TWELVE_HOURS: Final = re.compile(r"(0?\d|1[0-2]):([0-5]\d)(?::([0-5]\d))?\s*([ap
 MAYBE_TWELVE_HOURS: Final = re.compile(r"(?:.*\d,?\s+)?(?:0?[1-9]|1[0-2]):[\d:.,]+")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
-MONTHS: Final = (
-    "january", "february", "march", "april", "may", "june",
-    "july", "august", "september", "october", "november", "december",
-)  # fmt: skip
-_DAY, _MONTH = r"(?P<day>\d\d?)(?:\.|st|nd|rd|th)?", r"(?P<month>[a-z]{3,9})\.?"
-_TIME = r",?\s+(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])\.?m\.?)?"
-_YEAR_AND_TIME = rf"(?P<year>\d{{4}})(?:{_TIME})?"
-DATES_WITH_MONTH_NAME: Final = [
-    re.compile(rf"{first}[\s/-]+{second},?[\s/-]+{_YEAR_AND_TIME}", re.IGNORECASE)
-    for first, second in ((_DAY, _MONTH), (_MONTH, _DAY))
-]
-DATE_WITH_MONTH_NUMBER: Final = re.compile(
-    rf"(?P<year>\d{{4}})[-/](?P<month>\d\d)[-/](?P<day>\d\d){_TIME}", re.IGNORECASE
-)
+WITH_THOUSANDS: Final = re.compile(r"\d{1,3}(?:[.,'\s]\d{3})+(?:[.,]\d+)?")
+SECONDS_PER_UNIT: Final = {
+    "ns": "1e-9", "us": "1e-6", "µs": "1e-6", "μs": "1e-6", "ms": "1e-3",
+    "s": "1", "sec": "1", "min": "60", "h": "3600",
+}  # fmt: skip
+WITH_UNIT: Final = re.compile(rf"(?P<number>{NUMBER.pattern})\s*(?P<unit>{'|'.join(SECONDS_PER_UNIT)})")
 HOUR: Final = 3600  # seconds
 # A time has at most 60 characters, so 130 digits are enough for its seconds and its fraction. The default precision of
 # 28 digits could round them.
@@ -54,8 +47,18 @@ class _Doubtful(Decimal):
     __slots__ = ()
 
 
+class _MonthFirst(Decimal):
+    """A date such as 3/4/2027, read with the month first. A later row may show that ``day_first`` is correct."""
+
+    __slots__ = ("day_first",)
+    day_first: Decimal
+
+
 class Times:
     """Parses the times of one file, which must all be of the same kind.
+
+    The meaning of a time can depend on later rows. So ``read`` all times, call ``check``, and then pass each time to
+    ``resolved``.
 
     With ``decimal_comma=True``, ``1,500`` is accepted as 1.5 without further evidence that the comma is a decimal mark.
     """
@@ -66,16 +69,15 @@ class Times:
         self._decimal_marks: set[str] = set()  # the marks that were unambiguously used as a decimal mark
         self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where it first occurred
         self._of_day: list[Time] = []
+        self._first_date: datetime | None = None
+        self._date_order = DateOrder()
         self.may_lack_am_or_pm = True  # whether all times so far could be from a 12-hour clock
 
     def read(self, value: Any, name: str) -> Time:
         """Returns the time in seconds, or in the file's own unit. ``name`` is its location, for error messages."""
         parsed = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parse(str(value), name)
         if parsed is None:
-            raise ValueError(
-                f"{name} is {brief_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a "
-                "time such as 12:00:01.5"
-            )
+            raise _not_a_time(value, name)
         kind, time = parsed
         self._kinds.setdefault(kind, value)
         if len(self._kinds) > 1:
@@ -92,31 +94,56 @@ class Times:
         if len(text) > 60:
             return None
         if NUMBER.fullmatch(text):
-            mark = "," if "," in text else "."
-            if MAYBE_THOUSANDS.fullmatch(text):
-                self._doubtful.setdefault(mark, f"{name} is {text!r}")
-                return "a number", _Doubtful(text.replace(",", "."))
-            if mark in text:
-                self._decimal_marks.add(mark)
-            return "a number", Decimal(text.replace(",", "."))
+            return "a number", self._number(text, text, name)
+        if match := WITH_UNIT.fullmatch(text):
+            number = self._number(match["number"], text, name)
+            seconds = EXACT_ARITHMETIC.multiply(number, Decimal(SECONDS_PER_UNIT[match["unit"]]))
+            return "a number with a unit", _Doubtful(seconds) if isinstance(number, _Doubtful) else seconds
         decimals = FRACTION.search(text)  # parsed separately, because datetime would truncate nanoseconds
         whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
         if clock := _clock_time(whole, has_fraction=bool(decimals)):
-            kind, seconds = clock
-            time = EXACT_ARITHMETIC.add(seconds, fraction)
+            kind, whole_seconds = clock
+            time = EXACT_ARITHMETIC.add(whole_seconds, fraction)
             if "day" not in whole:
                 self._of_day.append(time)
             return kind, time
-        with suppress(ValueError):
-            date = datetime.fromisoformat(_in_iso_format(whole).replace(" UTC", "Z").replace("/", "-"))
-            stamp = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
-            return f"a date {'with' if date.tzinfo else 'without'} a time zone", EXACT_ARITHMETIC.add(
-                Decimal(stamp), fraction
-            )
+        if date := parse_date(whole):
+            self._first_date = self._first_date or date
+            return f"a date {_zone_phrase(date)}", _timestamp(date, fraction)
+        if readings := parse_year_last(whole):
+            self._date_order.add(readings, f"{name} is {text!r}")
+            return self._date_with_year_last(readings, fraction)
         return None
+
+    def _number(self, digits: str, text: str, name: str) -> Decimal:
+        """Parses the ``digits`` of the time ``text``, and notes how they use a mark."""
+        mark = "," if "," in digits else "."
+        if MAYBE_THOUSANDS.fullmatch(digits):
+            self._doubtful.setdefault(mark, f"{name} is {text!r}")
+            return _Doubtful(digits.replace(",", "."))
+        if mark in digits:
+            self._decimal_marks.add(mark)
+        return Decimal(digits.replace(",", "."))
+
+    def _date_with_year_last(self, readings: Readings, fraction: Decimal) -> tuple[str, Time]:
+        date = readings.month_first or readings.day_first
+        assert date is not None
+        self._first_date = self._first_date or date
+        time = _timestamp(date, fraction)
+        if readings.month_first and readings.day_first:
+            time = _MonthFirst(time)
+            time.day_first = _timestamp(readings.day_first, fraction)
+        # This is a kind of its own, so that ``DateOrder`` sees all dates. Dots prove nothing about dates with slashes.
+        marks = "dots" if "." in readings.written else "slashes or hyphens"
+        return f"a date with {marks}, with the year last and {_zone_phrase(date)}", time
+
+    def resolved(self, time: Time) -> Time:
+        """Returns the final value of a time that ``read`` has returned."""
+        return time.day_first if isinstance(time, _MonthFirst) and self._date_order.is_day_first else time
 
     def check(self) -> None:
         """Raises ``ValueError`` if the times are still ambiguous after all have been read."""
+        self._date_order.check()
         for mark, where in self._doubtful.items():
             # "1.500" counts as 1.5, unless the file has numbers with both marks. "1,500" also needs evidence that
             # the comma is a decimal mark: a time such as "2,5", or ``decimal_comma``.
@@ -137,9 +164,12 @@ class Times:
             )
 
     @property
-    def are_times_of_day(self) -> bool:
-        """Whether the times were read from a clock, without dates."""
-        return bool(self._of_day)
+    def clock(self) -> Clock | None:
+        """How to display the times, or None if they are shown as numbers."""
+        if self._first_date is not None:
+            offset = self._first_date.utcoffset()
+            return Clock(has_dates=True, utc_offset=offset, written_date=self._date_order.undecided_date)
+        return Clock() if self._of_day else None
 
     @property
     def decimal_marks(self) -> set[str]:
@@ -181,32 +211,27 @@ def _clock_time(text: str, has_fraction: bool) -> tuple[str, int] | None:
     if clock := TWELVE_HOURS.fullmatch(text):
         *numbers, half = clock.groups("0")
         hours, minutes, seconds = map(int, numbers)
-        return "a time with AM or PM", _hour_of_day(hours, half) * HOUR + minutes * 60 + seconds
+        return "a time with AM or PM", hour_of_day(hours, half) * HOUR + minutes * 60 + seconds
     return None
 
 
-def _in_iso_format(text: str) -> str:
-    """Rewrites a date such as "4 Mar 2026 9:30" or "2026-03-04 9:30 PM" in ISO format. Other text is left unchanged.
-
-    ``strptime`` is not used, because its names of months depend on the locale.
-    """
-    patterns = (DATE_WITH_MONTH_NUMBER, *DATES_WITH_MONTH_NAME)
-    date = next(filter(None, (pattern.fullmatch(text) for pattern in patterns)), None)
-    if date is None:
-        return text
-    named = (f"{number:02}" for number, name in enumerate(MONTHS, 1) if name.startswith(date["month"].lower()))
-    month = date["month"] if date["month"].isdigit() else next(named, None)
-    hour = int(date["hour"] or 0)
-    if month is None or (date["half"] and hour > 12):
-        return text
-    if date["half"]:
-        hour = _hour_of_day(hour, date["half"])
-    return f"{date['year']}-{month}-{int(date['day']):02} {hour:02}{date['rest'] or ':00'}"
+def _timestamp(date: datetime, fraction: Decimal) -> Decimal:
+    """Returns the seconds since 1970. A date without a time zone is in UTC."""
+    return EXACT_ARITHMETIC.add(Decimal(date.replace(tzinfo=date.tzinfo or UTC).timestamp()), fraction)
 
 
-def _hour_of_day(hour: int, half: str) -> int:
-    """Converts an hour of a 12-hour clock to one from 0 to 23. ``half`` is the first letter of AM or PM."""
-    return hour % 12 + (12 if half.lower() == "p" else 0)
+def _zone_phrase(date: datetime) -> str:
+    return f"{'with' if date.tzinfo else 'without'} a time zone"
+
+
+def _not_a_time(value: Any, name: str) -> ValueError:
+    error = ValueError(
+        f"{name} is {brief_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a time "
+        "such as 12:00:01.5"
+    )
+    if isinstance(value, str) and WITH_THOUSANDS.fullmatch(value):
+        error.add_note("Write numbers without thousands separators.")
+    return error
 
 
 def _may_be_thousands(mark: str, where: str) -> ValueError:

@@ -9,12 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain, pairwise
 from operator import attrgetter
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
-from groupkit.check.clock_text import clock_texts
+from groupkit.check.clock_text import DAY, clock_texts
 from groupkit.check.formats.times import HOUR, Time
-
-DAY: Final = 24 * HOUR
 
 
 class TimedRow(NamedTuple):
