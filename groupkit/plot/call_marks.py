@@ -49,8 +49,8 @@ def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
                 yield CallMark(time, peer, ANSWER, "committed")
             case (time, "call", peer, _, "answered", answer):  # older recordings do not store the response
                 yield CallMark(time, peer, ANSWER, str(answer or ""))
-            case (time, "command" | "call", peer, _, "lost", _):  # "lost" alone could refer to a nearby message
-                yield CallMark(time, peer, FAILURE, "write lost")
+            case (time, "command" | "call", peer, _, "lost", _):  # Unlike a "lost write", it was never acknowledged.
+                yield CallMark(time, peer, FAILURE, "write discarded")
             case (time, "command" | "call", peer, _, "refused" | "unknown" | "offline" as outcome, _):
                 yield CallMark(time, peer, FAILURE, outcome)
             case (time, "query", peer, _, _, query):

@@ -24,7 +24,7 @@ NEEDED = {
     "log_matching": ["+10", "committed", "committed"],
     "conflicts_removed": ["+1", "+10", "committed", "committed"],
     "commit_bounded": ["+1", "+10", "committed", "committed"],
-    "stale_ignored": ["+10", "write lost"],
+    "stale_ignored": ["+10", "write discarded"],
     "applied_once": ["+1"],
     "one_change_at_a_time": ["+10", "+100"],
     "own_term_before_change": ["+10", "+100"],
@@ -70,7 +70,7 @@ def test_request_is_labelled_above_its_mark_and_the_response_below_both_to_the_l
 @pytest.mark.further
 def test_only_the_label_of_a_failed_request_is_slate():
     colours = {label.get_text(): label.get_color() for label in diagram_of("stale_ignored").texts}
-    assert (colours["+10"], colours["committed"], colours["write lost"]) == (LIGHT.ink, LIGHT.ink, LIGHT.slate)
+    assert (colours["+10"], colours["committed"], colours["write discarded"]) == (LIGHT.ink, LIGHT.ink, LIGHT.slate)
 
 
 @pytest.mark.further
