@@ -160,6 +160,7 @@ def test_date_is_shown_as_written_only_if_its_order_is_unknown():
 def test_plot_may_extend_beyond_the_last_possible_date():
     ax = stale_result("2027-01-01", "2027-01-02", "2027-01-03", "9999-12-31").plot(Figure().subplots())
     ax.set_xlim(3e11, 4e11)
+    ax.figure.draw_without_rendering()
     assert all("-" not in label.get_text() for label in ax.get_xticklabels())
 
 

@@ -49,6 +49,23 @@ def test_each_view_equals_one_that_is_built_from_scratch(kind, seed):
         assert view == ViewBuilder(state, recording.meta).view(view.time)
 
 
+def test_leader_without_a_majority_holds_only_the_running_peers_that_hear_it():
+    async def main():
+        async with Cluster(7, seed=1) as cluster:
+            leader = await cluster.when().leader_elected()
+            await cluster.clock.advance(1)
+            follower, frozen, *_ = (peer.id for peer in cluster if peer.id != leader)
+            cluster.partition({leader, follower, frozen})
+            cluster.freeze(frozen)
+            await cluster.clock.advance(0.1)
+        return cluster.timeline, leader, follower
+
+    timeline, leader, follower = run(main)
+    views = Evidence(timeline, 0).views(0, timeline.end)
+    assert views.at(timeline.end - 0.2).held == {}
+    assert views.at(timeline.end).held == {leader: leader, follower: leader}
+
+
 def memory_to_explain_even_split(peers):
     async def main():
         async with Cluster(peers, seed=1) as cluster:
