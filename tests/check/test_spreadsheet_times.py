@@ -206,3 +206,7 @@ def test_refusal_of_a_number_with_thousands_separators_names_them(text):
     with pytest.raises(ValueError, match="write a number such as") as refusal:
         starts([text])
     assert ("thousands separators" in "".join(getattr(refusal.value, "__notes__", []))) == (text != "about 900")
+
+
+def test_report_names_utc_if_the_file_does():
+    assert "on 2027-03-24 (UTC):" in str(stale_result(*[f"2027-03-24T09:00:0{second}Z" for second in range(4)]))
