@@ -1,8 +1,12 @@
 """Lists the faults that the analysis blames for an outage or a wait, for code that needs them rather than a sentence.
 
 These are the faults in the outage's ``Cause`` (see ``outage_causes.py``). A cause also mentions faults that were merely
-in effect. Such a fault is blamed in only two cases: it helped to remove the majority, or it is the only fault that
-loses or delays anything, so that nothing else can explain the outage.
+in effect. Such a fault is blamed in only three cases:
+
+- It helped to remove the majority.
+- Without pre-vote, it is a cut that kept the leader's heartbeats from the peer that then deposed the leader.
+- It is the only fault that loses or delays anything, and nothing else can explain the outage. Without pre-vote, a cut
+  link can.
 """
 
 from __future__ import annotations
@@ -13,8 +17,9 @@ from typing import Final, NamedTuple
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.outage_causes import Cause, is_fatal
 from groupkit.timeline.analysis.outages import Outage, fault_history_of, known_cause_of
-from groupkit.timeline.recording import Recording
-from groupkit.timeline.verbs import KINDS, kind_of
+from groupkit.timeline.recording import Recording, rules_off
+from groupkit.timeline.schema import is_builtin_raft
+from groupkit.timeline.verbs import CUTTING, KINDS, kind_of
 
 # With these reasons, the fatal faults that were in effect are the cause itself.
 REASONS_OF_LASTING_FAULTS: Final = ("start", "peer_cut_off")
@@ -38,9 +43,19 @@ def culprits_of(run: Recording, outage: Outage) -> Culprits:
     if cause.reason in REASONS_OF_LASTING_FAULTS:
         return Culprits(fatal, cause.later)
 
+    if cause.reason not in INDEFINITE_REASONS:
+        return Culprits((), cause.later)
+    if not _has_pre_vote(run) and any(fault.verb in CUTTING for fault in cause.lasted):
+        return Culprits(cause.silencing, cause.later)
+
     hindering = [fault for fault in cause.lasted if _hinders(fault)]
     is_one_fault = len({(kind_of(fault.verb, fault.args), fault.start) for fault in hindering}) == 1
-    return Culprits(hindering if is_one_fault and cause.reason in INDEFINITE_REASONS else (), cause.later)
+    return Culprits(hindering if is_one_fault else (), cause.later)
+
+
+def _has_pre_vote(run: Recording) -> bool:
+    """Whether a peer that is cut off from the leader is known to be unable to depose it. A ``Node`` has no rules."""
+    return is_builtin_raft(run.meta) and "pre_vote" not in rules_off(run.meta)
 
 
 def _hinders(fault: Fault) -> bool:
