@@ -316,3 +316,31 @@ async def test_every_wording_names_the_action_and_is_shorter_than_the_previous_o
 @virtual
 async def test_shortest_wording_of_two_writes_keeps_both_results():
     assert (await last_headline("write a; write d"))["texts"][-1] == "Write at d returned 1; write at a returned 2"
+
+
+class Seats(KeyValue):
+    """Unlike ``KeyValue`` itself, it is not known to have independent keys."""
+
+
+@virtual
+async def test_stale_read_is_explained_by_the_users_latest_write_rather_than_by_a_clients():
+    cluster = await cluster_after("isolate e", machine=Seats)
+    cluster.client(every=0.4, peer="d", commands=[KeyValue.Put("other", 1)])
+    await cluster.clock.settle()
+    for key in ("earlier", "wanted"):
+        STEPS.put(cluster, key)
+        await cluster.clock.settle()
+    STEPS.get(cluster, "e", "wanted")
+    await cluster.clock.settle()
+    assert re.match(r"Peer e had not applied “[^”]*wanted[^”]*”, among other", latest_headline(cluster)["cause"])
+
+
+@pytest.mark.parametrize(("verb", "repaired"), [("kill", "restarted"), ("freeze", "thawed")])
+@pytest.mark.parametrize("older", [1, 2])
+@virtual
+async def test_repair_names_all_its_peers_even_if_some_of_their_faults_began_before_the_window(verb, repaired, older):
+    cluster = await cluster_after(f"{verb} e | {verb} d | {verb} b | recover")
+    start = cluster.timeline.faults()["time"].iloc[older] - 0.5
+    texts = headline_of(cluster.timeline, start, is_live=True).texts
+    repairs = {found for text in texts for found in re.findall(f"peers? [a-e, nd]+ {repaired}", text.lower())}
+    assert repairs == {f"peers b, d and e {repaired}"}

@@ -49,7 +49,10 @@ class Request:
     why: Reason | str = ""  # The reason for a failure.
     answer: Any = None  # The result of a read, or the text of a node's reply.
     index: int = 0  # The log index of a committed write.
-    missed: Sequence[Any] = ()  # For a stale read: the acknowledged commands that its peer had not applied.
+    # For a stale read: the acknowledged commands that its peer had not applied. The user's own come before those of
+    # clients, and the newest comes first, because that is the write which the user expects to read.
+    missed: Sequence[Any] = ()
+    is_own: bool = True  # False if a ``cluster.client()`` made it.
 
     def as_of(self, time: float) -> Request:
         """Returns the request as it was at ``time``."""
@@ -92,11 +95,11 @@ class OwnRequests:
 
     def _begin(self, request: Request) -> None:
         self._pending[request.number] = request
-        if request.number not in self._of_clients:
+        request.is_own = request.number not in self._of_clients
+        if request.is_own:
             self.newest.append(request)
 
     def _end(self, number: int, time: float, outcome: str, info: Any) -> None:
-        is_own = number not in self._of_clients
         self._of_clients.discard(number)
         request = self._pending.pop(number, None)
         if request is None:
@@ -111,7 +114,7 @@ class OwnRequests:
             request.why = info or ""
         else:
             request.answer = info
-            if is_own and request.kind == "read" and (missed := self._missed_by(request)):
+            if request.is_own and request.kind == "read" and (missed := self._missed_by(request)):
                 request.missed = missed
                 self.stale_reads.append(request)
 
@@ -121,9 +124,9 @@ class OwnRequests:
             return []
 
         missed: list[Any] = []
-        for write in self._acknowledged:
+        for write in sorted(self._acknowledged, key=attrgetter("is_own", "index"), reverse=True):
             if write.index + len(write.values) > applied + 1 and write.end <= read.start:
-                missed += write.values[max(0, applied + 1 - write.index) :]
+                missed += reversed(write.values[max(0, applied + 1 - write.index) :])
         if self._has_keys and hasattr(query := opened(read.values[0]), "key"):
             return [command for command in missed if getattr(opened(command), "key", query.key) == query.key]
         return missed
