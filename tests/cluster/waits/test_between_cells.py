@@ -139,7 +139,8 @@ def test_leader_changed_prints_the_time_of_a_change_that_happened_between_cells(
     expected = """
 rows = [row for row in cluster.recorder.rows if row[1:3] == ("state", peer) and row[5] == new]
 time, ago = rows[0][0], cluster.clock.now - rows[0][0]
-print(f"leader_changed() on {peer}: {new} became the leader at {time:.3f} s, {ago:.1f} s before this call")
+change = f"{new} became the leader" if new == peer else f"{peer} learned that {new} is the leader"
+print(f"leader_changed() on {peer}: {change} at {time:.3f} s, {ago:.1f} s before this call")
 """
     assert said == notebook.run(expected)
 

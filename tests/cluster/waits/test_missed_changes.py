@@ -122,3 +122,17 @@ async def test_wait_timeout_reports_no_missed_change_if_it_was_awaited_or_a_last
     await cluster[new].group.execute(INC())
     cluster.kill(others(cluster, leader, new)[:2])
     assert "missed" not in await text_of(cluster[new].group.when().committed().advanced(timeout=1))
+
+
+@virtual
+async def test_missed_leader_is_dated_by_its_election_unless_the_message_says_that_a_peer_learned_of_it():
+    cluster = Cluster(3, seed=7)
+    old = await cluster.when().leader_elected()
+    cluster.isolate(old)
+    await cluster.clock.advance(20)
+    cluster.heal()
+    await cluster.clock.advance(5)
+    new = cluster.leader()
+    for peer, change in [(old, f"{old} learned that {new} is the leader"), (new, f"{new} became the leader")]:
+        with pytest.raises(TimeoutError, match=f"before the call: {change}"):
+            await cluster[peer].group.when().leader_changed(timeout=1)

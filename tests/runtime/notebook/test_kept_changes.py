@@ -56,14 +56,15 @@ def test_each_peer_and_the_cluster_receive_a_new_leader_once(notebook, autopause
             assert [received(notebook, condition), received(notebook, condition)] == [new, None]
 
 
-def test_cell_prints_when_the_leader_was_elected(notebook, capsys):
+def test_cell_prints_when_the_peer_learned_of_the_leader(notebook, capsys):
     notebook.run("cluster.kill('a')")
     clock, times = notebook.peek("cluster.clock"), []
     notebook.peek("b.when().leader_changed()").add_done_callback(lambda _: times.append(clock.now))
     notebook.read()
     leader, when = notebook.peek("b.leader()"), f"{times[0]:.3f} s, {clock.now - times[0]:.1f} s before this call"
     assert received(notebook, "b.when().leader_changed") == leader
-    assert capsys.readouterr().out == f"leader_changed() on b: {leader} became the leader at {when}\n"
+    change = "b became the leader" if leader == "b" else f"b learned that {leader} is the leader"
+    assert capsys.readouterr().out == f"leader_changed() on b: {change} at {when}\n"
 
 
 @pytest.mark.further(main=4)
