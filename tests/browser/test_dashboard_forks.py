@@ -94,6 +94,67 @@ def test_clicking_a_fault_in_the_chart_offers_to_fork_the_run_without_that_fault
     assert focused(nb) == "Without this"
 
 
+SIX_EXPERIMENTS = """
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard
+cluster = Cluster(5, machine=Counter, seed=7, autopause=True, pace=100)
+cluster.client(every=0.2)
+await cluster.clock.advance(20)
+experiments = [("cut", "a", "b"), ("kill", "d"), ("recover",), ("cut", "a", "b"), ("heal",), ("drift", "a", 1.1)]
+for verb, *arguments in experiments:
+    await cluster.clock.settle()
+    getattr(cluster, verb)(*arguments)
+await cluster.clock.settle()
+run = cluster.timeline
+kill = run.faults().query("verb == 'kill'").iloc[0]
+print((kill.start + kill.end) / 2 / run.end)
+Dashboard(cluster)
+"""
+# It prints the heading that the DataFrames of the original and of an equal fork call for.
+EXPECTED_HEADING = """
+from groupkit import fork
+other = fork(run, without=kill)
+await other.clock.advance(run.end - kill.time)
+surplus = other.timeline.committed().iloc[-1].max() - run.committed().iloc[-1].max()
+assert other.timeline.outages().empty
+print(f"Without the kill of d: no outage instead of {run.outages().duration.sum():.1f} s; {surplus} more commits")
+"""
+
+
+def click_on_bar(nb, share, label):
+    """Click the bar with this label, at this share of the time axis. Its lane depends on the other faults."""
+    box = nb.locator(".gk-timeline").bounding_box()
+    for height in range(28, 120, 10):
+        point = x_of(box, share), box["y"] + box["height"] - height
+        nb.page.mouse.move(*point)
+        nb.page.evaluate("() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
+        if label in nb.locator(".gk-timeline .gk-tip").text_content():
+            return nb.page.mouse.click(*point)
+    pytest.fail(f"no bar says {label!r}")
+
+
+@pytest.mark.slow
+def test_without_this_and_play_answer_the_question_and_a_cell_on_the_original_is_reported(notebook):
+    nb = notebook([SIX_EXPERIMENTS, "cluster.kill('a', 'b', 'c')", EXPECTED_HEADING])
+    nb.page.evaluate("() => localStorage.removeItem('groupkit.side')")
+    nb.run_cell(0)
+    nb.run_cell(2)
+    share, expected = float(nb.outputs()[0].split()[0]), nb.outputs()[2]
+    nb.click("Whole run")
+    wait_attribute(nb, "[data-view=whole]", "aria-pressed", "true")
+    click_on_bar(nb, share, "d down")
+    nb.click("Without this")
+    nb.wait_text(".gk-heading", "nothing to compare yet")
+    nb.click("Play")
+    nb.wait_text(".gk-change", "the recording ends here")
+    nb.wait_text(".gk-heading strong", expected.replace(" ", r"\s"))
+
+    nb.run_cell(1)
+    nb.wait_text("[data-do=origin]", "The original changed, not this fork")
+    nb.click("Back to the original")
+    wait_attribute(nb, "[data-view=whole]", "aria-pressed", "true")
+
+
 @pytest.mark.slow
 def test_try_another_future_creates_a_fork_that_survives_a_reload_and_leaves_the_original_unchanged(notebook):
     cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]

@@ -47,3 +47,17 @@ def test_hint_mentions_an_outage_only_if_there_is_one(has_outage, has_window):
 def test_heading_keeps_each_number_together_with_its_unit(text, quantities):
     pieces = ask_node(["splitAtQuantities", text], SCRIPT)
     assert pieces[1::2] == quantities and "".join(pieces) == text
+
+
+@pytest.mark.parametrize(
+    ("machine", "values", "facts"),
+    [
+        ([["landed", "33"], ["gates", "2"]], [["landed", "33"]], "gates 2, landed 33"),
+        ([["", "33"]], [["landed", "33"]], "landed 33"),
+        ([["", "33"]], [["double", "66"]], "value 33, double 66"),
+        ([["", "33"]], [["term", "33"]], "value 33"),
+    ],
+)
+def test_menu_of_a_peer_names_an_attribute_once_even_if_it_is_in_shows(machine, values, facts):
+    peer = {"name": "a", "role": "leader", "faults": {}, "machine": machine, "values": values}
+    assert ask_node(["peerText", peer], SCRIPT) == f"a: leader, {facts}"

@@ -28,11 +28,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.run import VERBS
+from groupkit.internal.wording import counted
 from groupkit.plain import short_repr
 from groupkit.sim.places import Latencies
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import Fault, faults
-from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS
+from groupkit.timeline.analysis.outage_causes import named_peers
+from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, PEER_VERBS, kind_of
 
 if TYPE_CHECKING:
     from groupkit.cluster.replays.playback import Call
@@ -41,6 +43,7 @@ if TYPE_CHECKING:
 RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal", "end_cut"})
 COLUMNS: Final = ("time", "verb", "peer", "args")  # the columns that identify a row of ``timeline.faults()``
 MAX_LISTED_FAULTS: Final = 3  # the maximum number of faults to list in one sentence
+NOUNS: Final = {"isolate": "isolation", "loss": "packet loss", "fail_disk": "disk failure"}  # where the verb is no noun
 HOW_TO_PICK_A_ROW: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
 
 
@@ -54,6 +57,7 @@ class Omissions:
     first: float = math.inf  # the time of the first omitted fault, or the time from which all faults are omitted
     differs_from: float = math.inf  # the time from which the fork may differ from the original
     text: str = ""  # a description of the omitted faults
+    brief: str = ""  # a shorter description, without times
     effects: str = ""  # a description of the selected faults that no call caused, and that may therefore recur
     unmatched: str = ""  # if ``without`` was an empty DataFrame, the verbs of the run's faults, for a hint
     # A random fault can end with several heals, which can only be omitted together. If the user selected only some of
@@ -76,7 +80,8 @@ def all_faults(calls: Sequence[Call], since: float) -> Omissions:
     }
     has_random = any(call.action.verb == "random_faults" and call.due < since for call in calls)
     differs_from = since if has_random else min((calls[place].due for place in places), default=math.inf)
-    return Omissions(places, all_random=True, first=since, differs_from=differs_from, text="the later faults")
+    text = "the later faults"
+    return Omissions(places, all_random=True, first=since, differs_from=differs_from, text=text, brief=text)
 
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
@@ -119,6 +124,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
     omissions.places.update(_without_effect(given, recorded, calls, timeline.end))
     omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
     omissions.text, omissions.effects = _listed(left_out), _listed(effects)
+    omissions.brief = _brief(left_out)
     omissions.joint_heals = _partly_selected_heals(recorded, omissions.random_times)
     if not selected and not isinstance(rows, list):
         omissions.unmatched = ", ".join(map(repr, sorted({fault.verb for fault in recorded} - {"stall"})))
@@ -265,6 +271,18 @@ def _is_random(fault: Fault, recorded: list[Fault]) -> bool:
         return False
     periods = [other for other in recorded if other.verb == "random_faults"]
     return any(period.start < fault.start and (period.open or fault.start < period.end) for period in periods)
+
+
+def _brief(named: list[Fault]) -> str:
+    """Returns a text such as "the kill of d and e" or "the packet loss". Faults of different kinds are only counted."""
+    kinds = {kind_of(fault.verb, fault.args) for fault in named}
+    if len(kinds) != 1:
+        return counted(len(named), "fault")
+    [kind] = kinds
+    noun = NOUNS.get(kind, kind.replace("_", " "))
+    if named[0].verb not in PEER_VERBS:
+        return f"the {noun}"
+    return f"the {noun} of {named_peers({str(fault.peer) for fault in named})}"
 
 
 def _listed(named: list[Fault]) -> str:

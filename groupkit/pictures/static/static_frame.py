@@ -16,8 +16,8 @@ from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.headline import Headline, headline_of
-from groupkit.timeline.content.headline.latest import latest_headline
 from groupkit.timeline.content.health import HURT, STOPPED, WELL, Health
+from groupkit.timeline.content.incident_views import focus_headline
 from groupkit.timeline.content.settings import settings_line
 from groupkit.timeline.content.times import moment_text
 from groupkit.timeline.recording import Recording
@@ -78,7 +78,7 @@ def heading_lines(finding: Headline, width: float) -> list[HeadingLine]:
 def focus_lines(focus: Window, width: float) -> list[HeadingLine]:
     """Returns the heading of the incident in ``focus``, as a live chart shows it, below a line that dates it."""
     when = text_lines(f"Last change, from {moment_text(focus.start)}:", "quiet", width, svg.text_width)
-    lines = when + heading_lines(latest_headline(focus), width)
+    lines = when + heading_lines(focus_headline(focus), width)
     whole = headline_of(focus.run)
     if whole.kind in ("loss", "violation") and whole.moment is not None and whole.moment < focus.start:
         lines += text_lines(f"Whole run: {whole.texts[-1]}.", "red", width, svg.text_width)

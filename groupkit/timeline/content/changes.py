@@ -1,7 +1,8 @@
 """Lists the *changes* in a run: the events that somebody who watches a live chart wants to see.
 
 A change is a fault or its repair, an outage, a client's wait, a new leader, a membership event, a loss of writes, a
-client that starts or stops, a request from a cell or a click, or the start of a fork. ``incidents.py`` groups them.
+client that starts or stops, a request from a cell or a click, or the start of a *Watch* replay. ``incidents.py``
+groups them.
 
 Two rules keep a chart from following the present for ever, or from holding a run's first seconds for ever:
 
@@ -29,11 +30,10 @@ from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outages import attempts_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.band import Band
-from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADERLESS, LEADS, MARK, OUTAGE, VIOLATION, Bar
+from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADS, MARK, OUTAGE, VIOLATION, Bar
 from groupkit.timeline.content.bars.run_bars import bars_between, run_bars_of
-from groupkit.timeline.content.bars.stored_bars import from_stored
 from groupkit.timeline.content.bars.titles import title_bars
-from groupkit.timeline.content.chart import arrow_time, fork_facts, losses_between
+from groupkit.timeline.content.chart import arrow_time, losses_between
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL
 from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.content.user_calls import user_calls_of
@@ -51,7 +51,7 @@ LONGEST_TIMEOUTS: Final = FOLLOWED_TIMEOUTS - QUIET_TIMEOUTS  # The maximum leng
 # client at the old leader moves to a follower, which has to forward its requests.
 SLOW_FACTOR: Final = 3
 
-_FORK_STARTS: Final[WeakKeyDictionary[Recorder, float]] = WeakKeyDictionary()
+_NARRATION_STARTS: Final[WeakKeyDictionary[Recorder, float]] = WeakKeyDictionary()
 _row_time = itemgetter(TIME)
 
 
@@ -79,9 +79,9 @@ class Change(NamedTuple):
     starts_client: bool = False
 
 
-def note_fork_start(recorder: Recorder, time: float) -> None:
-    """Notes when a fork begins to differ from its original run. The fork's recording does not contain this time."""
-    _FORK_STARTS[recorder] = time
+def note_narration_start(recorder: Recorder, time: float) -> None:
+    """Notes when a *Watch* replay begins, so that its chart shows that time even if nothing else has changed."""
+    _NARRATION_STARTS[recorder] = time
 
 
 def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[Change]:
@@ -99,7 +99,7 @@ def changes_since(run: Recording, bands: Sequence[Band], since: float) -> list[C
     fault_bars = bars_between(run, earliest, run.end, DOWN, FAULT)
     faults = [bar for bar in fault_bars if bar.end > bar.start or bar.lasts or bar.style == DOWN]
     events = [
-        *_of_fork(run, earliest),
+        *_of_narration(run),
         *_of_faults(run, faults, earliest),
         *_of_outages(run, [band for band in bands if band.style == OUTAGE and band.end >= earliest]),
         *_of_damage(run, earliest),
@@ -253,17 +253,6 @@ def _of_routine(run: Recording, since: float) -> Iterator[Change]:
             yield _instant(bar.start, f"{bar.leader} took the lead")
 
 
-def _of_fork(run: Recording, since: float) -> Iterator[Change]:
-    """Yields the start of a fork, and the original run's next faults and outages, with which the user compares it."""
-    start = _FORK_STARTS.get(run.recorder)
-    if not start:
-        return
-    limit = start + LONGEST_TIMEOUTS * election_time(run.meta)
-    if limit < since:
-        return
-
-    yield _instant(start, "the fork began")
-    for bar in map(from_stored, fork_facts(run.meta)["bars"]):
-        if bar.style in (DOWN, FAULT, LEADERLESS) and start <= bar.start <= min(limit, run.end):
-            end = min(bar.end, limit, run.end) if bar.style == LEADERLESS else bar.start
-            yield Change(bar.start, end)
+def _of_narration(run: Recording) -> Iterator[Change]:
+    if start := _NARRATION_STARTS.get(run.recorder):
+        yield _instant(start, "the replay began")

@@ -10,6 +10,7 @@ import pytest
 
 from groupkit import Cluster, Counter, fork
 from groupkit.timeline.content.bands import bands_of
+from groupkit.timeline.content.incident_views import incidents_as_json
 from groupkit.timeline.content.incidents import incidents_of
 from groupkit.timeline.content.user_calls import user_calls_of
 from tests.helpers import virtual
@@ -170,14 +171,15 @@ async def test_live_chart_stops_treating_requests_as_an_incident_once_they_are_a
 
 
 @virtual
-async def test_live_chart_of_a_forked_run_has_an_incident_from_the_fork_to_the_end_of_the_avoided_outage():
+async def test_live_chart_of_a_forked_run_has_an_incident_from_the_fork_to_the_end_of_the_original():
     cluster = await settled_cluster()
     cluster.kill(cluster.leader())
     await cluster.clock.advance(10)
 
     other = fork(cluster.timeline, 15, without=cluster.timeline.faults().iloc[0])
     await other.clock.advance(15)
-    assert spans(other.timeline) == [(15, round(cluster.timeline.outages()["end"].iloc[0], 3))]
+    (incident,) = incidents_as_json(other.timeline, bands_of(other.timeline))
+    assert (incident["start"], incident["end"]) == (15, cluster.clock.now)
 
 
 @virtual

@@ -12,6 +12,7 @@ from groupkit.pictures import static
 from groupkit.pictures.page.outline import MAX_CHANGES, MAX_OUTAGES, start_of_newest
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content.bands import newest_bands
+from groupkit.timeline.content.comparison import comparison_of
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.incident_views import latest_focus
 from groupkit.timeline.protocols import recorded
@@ -62,7 +63,8 @@ def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = No
 
 def focus_on_screen(network: Network, view: str | None = None) -> Window | None:
     """Returns the incident that heads a live chart, if any. ``view`` is the view that the user has chosen, if any."""
-    default = "latest" if network.view(wires=False)["random_faults"] is None else "whole"
+    has_random_faults = network.view(wires=False)["random_faults"] is not None
+    default = "whole" if has_random_faults and not comparison_of(network.timeline) else "latest"
     if (view or default) != "latest":
         return None
     return latest_focus(network.timeline, newest_bands(network.timeline, MAX_OUTAGES).in_chart())

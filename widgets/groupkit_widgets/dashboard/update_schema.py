@@ -83,6 +83,7 @@ class Status(TypedDict):
     answers: dict[str, str]  # The recent outcome of a read from the menu at each peer, such as "answered 3".
     outcomes: JsonList  # What became of the latest requests from the form. See ``forms/outcomes.py``.
     clients: int | None  # The number of running background clients. None for a ``Network``, which cannot have any.
+    hidden_changes: bool  # Whether the original has been changed while the widget shows a fork of it.
     cells: int  # How many cells the notebook has run. When this changes, the page closes its card.
 
 

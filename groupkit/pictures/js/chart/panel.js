@@ -553,6 +553,7 @@ export class ChartPanel extends CanvasPanel {
     this.zoomButton.hidden = (isZoomed && this.store.isLive) || Boolean(explanation);
     setData(this.zoomButton, { do: isZoomed ? "whole-run" : "zoom" });
     this.heading.classList.toggle("gk-close-up", isZoomed);
+    this.heading.classList.toggle("gk-comparison", Boolean(period.incident?.is_comparison));
     setData(this.below, { safe: !isZoomed && !cause && Boolean(safe) });
 
     this.cards?.button.toggleAttribute("hidden", Boolean(explanation) || !this.cards.openCard.latestOutage);

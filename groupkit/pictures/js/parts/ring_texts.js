@@ -18,11 +18,14 @@ export function peerText({ name, place, role, leader, term, committed, faults, b
   const facts = [`${!role || role === "peer" ? "up" : role}${follows}${ballot ? ` (${votesText(ballot)})` : ""}`];
   if (hasValue(term)) facts.push(`term ${term}`);
   if (hasValue(committed)) facts.push(`committed ${committed}`);
-  for (const [attribute, text] of machine) facts.push(`${attribute || "value"} ${text}`);
+  // `values` has the attributes in `shows`, which `machine` may repeat. It has no name for a machine's only attribute.
+  const shows = [...values].filter(([attribute]) => attribute !== "role" && attribute !== "term");
+  const isShown = ([attribute, text]) => shows.some(([name, shown]) => (attribute ? name === attribute : String(shown) === text));
+  for (const [attribute, text] of machine.filter((one) => !isShown(one))) facts.push(`${attribute || "value"} ${text}`);
   if (isFrozen({ faults })) facts.push("frozen");
   facts.push(...faultLabels({ faults }));
   if (place) facts.push(`in ${place}`);
-  for (const [attribute, text] of values) if (attribute !== "role" && attribute !== "term") facts.push(`${attribute} ${text}`);
+  for (const [attribute, text] of shows) facts.push(`${attribute} ${text}`);
   return `${name}: ${facts.join(", ")}`;
 }
 

@@ -19,6 +19,7 @@ import { clamp } from "../base/drawing.js";
  * @property {Headline | null} headline
  * @property {boolean} heads_short_run whether it gives the headline even to a run that is shown whole
  * @property {boolean} is_late_experiment whether it makes the run too long to read whole
+ * @property {boolean} [is_comparison] whether it is the period in which a fork is compared with its original
  * @property {boolean} is_busy
  * @property {boolean} is_cut_short
  */
