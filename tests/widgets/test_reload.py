@@ -10,7 +10,7 @@ import ipywidgets
 import pytest
 
 import groupkit_widgets
-from groupkit import Cluster
+from groupkit import Cluster, Register
 from groupkit_widgets import Dashboard, LivePlot, TimelinePlot, bind
 from groupkit_widgets.dashboard.reload_notice import NOTHING_TO_REPORT
 from tests.cluster.replays.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug
@@ -134,6 +134,7 @@ async def test_copied_cell_omits_the_undone_clicks_and_reproduces_the_run(is_pau
     cluster = await started()
     wire = await opened(Dashboard(cluster))
     await cluster.clock.advance(5)
+    await click(wire, "pause")
     await click(wire, "pause" if is_paused else "resume")
     await click(wire, "verb", verb="set_latency", args=[0.02])
     (form,) = (await click(wire, "form", mode="write"))["templates"]
@@ -150,6 +151,7 @@ async def test_copied_cell_omits_the_undone_clicks_and_reproduces_the_run(is_pau
     await cluster.clock.advance(2)
     await click(wire, "verb", verb="kill", args=["c"])
     script = (await click(wire, "script"))["text"]
+    assert ("clock.advance(2" in script, "clock.sleep(2" in script) == (is_paused, not is_paused)
     variables = {"cluster": await started()}
     await eval(compile(script, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), variables)
     assert variables["cluster"].timeline.digest() == cluster.timeline.digest()
@@ -166,3 +168,14 @@ async def test_plot_keeps_its_title_and_any_window_that_the_new_run_has():
     cluster.reload()
     assert (early.window, early.time, early.title) == ((2, 8), 5, "Mine")
     assert (late.window, late.time, late.timeline.end) == ((0, math.inf), math.inf, 11)
+
+
+@virtual
+async def test_example_writes_stay_distinct():
+    cluster = Cluster(3, machine=Register)
+    wire = await opened(Dashboard(cluster))
+    for _ in range(2):
+        await cluster.clock.advance(5)
+        await click(wire, "write", peer=None)
+        await click(wire, "reload")
+    assert cluster.timeline.commands()["command"].nunique() == 2

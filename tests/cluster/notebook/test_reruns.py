@@ -317,6 +317,15 @@ def test_no_note_if_all_cells_are_run_twice_and_the_commands_are_defined_below_t
     assert note.startswith("Pay was defined again")
 
 
+@pytest.mark.parametrize("command", ["Pay(1)", "[Pay(1)]"])
+def test_first_redefinition_after_a_command_was_sent_gets_the_note(notebook, command):
+    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
+    write = f"await cluster['a'].group.execute({command})"
+    assert notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf)", write) == []
+    (note,) = notes_of(notebook, PAY, ADVANCE)
+    assert note.startswith("Pay was defined again")
+
+
 def test_old_command_object_that_is_first_sent_after_a_rerun_gets_the_note(notebook):
     machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
     notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf); old = Pay(1)", PAY)

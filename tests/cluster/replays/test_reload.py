@@ -474,3 +474,28 @@ def test_repetition_reports_its_progress_and_does_not_print_again(capsys):
     stages = set()
     groupkit.run(main)
     assert "playing" in stages and capsys.readouterr().out == "applied\n" * 3
+
+
+def test_cluster_can_be_reloaded_before_an_event_loop_runs():
+    cluster = Cluster(3, machine=Shares)
+    cluster.kill("a")
+    cluster.reload(machine=FixedShares)
+    assert groupkit.run_sync(cluster["b"].group.execute(FATAL)).result == 100
+
+
+@virtual
+async def test_client_continues_if_the_same_class_is_passed_with_other_arguments():
+    class Floored(Shares):
+        def __init__(self, floor):
+            self.total, self.floor = 0, floor
+
+        def apply(self, people, ctx):
+            return super().apply(max(people, self.floor), ctx)
+
+    cluster = Cluster(1, machine=partial(Floored, 0))
+    client = cluster.client(command=FATAL)
+    with pytest.raises(ApplyFailed):
+        await cluster.clock.advance(5)
+    cluster.reload(machine=partial(Floored, 1))
+    await cluster.clock.advance(5)
+    assert client.running and totals(cluster) != {0}

@@ -1,7 +1,7 @@
 """Tests that no object silently shows the earlier run after a reload.
 
 Each public class belongs to exactly one of the groups below, so a new class fails until someone has decided what a
-reload does to it. An object *follows* if it reads the same as one that the cluster hands out after the reload.
+reload does to it. An object *follows* if it reads the same as its counterpart in a replay of the new run.
 """
 
 import asyncio
@@ -11,7 +11,7 @@ from operator import attrgetter
 import pytest
 
 import groupkit
-from groupkit import GroupTerminated
+from groupkit import GroupTerminated, replay
 from tests.cluster.replays.shares import FATAL, FixedShares, after_a_failover, hit_the_bug
 from tests.helpers import virtual
 from tests.repository import tree
@@ -21,7 +21,7 @@ FOLLOWS = {
     "Bond": (lambda cluster: cluster["a"].group.bonds()["b"], lambda bond: (bond.is_up(), repr(bond))),
     "Bonds": (lambda cluster: cluster["a"].group.bonds(), repr),
     "Client": (lambda cluster: cluster.clients[0], lambda client: (client.running, client.peer, repr(client))),
-    "Clock": (attrgetter("clock"), repr),
+    "Clock": (attrgetter("clock"), attrgetter("now")),
     "Cluster": (lambda cluster: cluster, lambda cluster: (cluster.timeline.end, cluster.status())),
     "ClusterWhen": (lambda cluster: cluster.when(), lambda when: when.latest().get()),
     "CursorWatcher": (lambda cluster: cluster["a"].group.when().committed(), repr),
@@ -29,7 +29,7 @@ FOLLOWS = {
     "Hold": (lambda cluster: cluster.clock.hold(), attrgetter("holds")),
     "Link": (lambda cluster: cluster.link("a", "b"), repr),
     "Network": (lambda cluster: cluster["a"].group.network, lambda network: network.clock.now),
-    "Peer": (lambda cluster: cluster["a"], lambda peer: (peer.alive, peer.node.machine.total)),
+    "Peer": (lambda cluster: cluster["a"], lambda peer: (peer.alive, repr(peer), peer.node.machine.total)),
     "When": (lambda cluster: cluster["a"].group.when(), lambda when: when.latest().get()),
 }
 # How to get an object from a cluster, and the uses of it that must raise an error.
@@ -86,7 +86,7 @@ async def test_handle_follows(name):
     kept = get(cluster)
     assert name in [kind.__name__ for kind in type(kept).__mro__]
     await reload_and_continue_differently(cluster)
-    assert read(kept) == read(get(cluster))
+    assert read(kept) == read(get(replay(cluster.timeline)))
     assert cluster.clock.paused == (name == "Hold")
 
 
