@@ -5,6 +5,7 @@ import asyncio
 import gc
 import math
 import weakref
+from decimal import Decimal
 
 import ipywidgets
 import pytest
@@ -179,3 +180,22 @@ async def test_example_writes_stay_distinct():
         await click(wire, "write", peer=None)
         await click(wire, "reload")
     assert cluster.timeline.commands()["command"].nunique() == 2
+
+
+@virtual
+async def test_copied_cell_keeps_an_import_whose_first_use_was_undone():
+    async def started():
+        cluster = Cluster(3, machine=Shares)
+        await cluster["a"].group.execute(Decimal(50))
+        return cluster
+
+    cluster = await started()
+    wire = await opened(Dashboard(cluster))
+    await click(wire, "pause")
+    cluster["a"].group.execute(FATAL)
+    await cluster.clock.advance(1)
+    for button in ("keep_writing", "reload", "keep_writing"):
+        await click(wire, button, **({} if button == "reload" else {"on": True}))
+
+    script = (await click(wire, "script"))["text"]
+    assert script.count("import decimal") == script.count("decimal.Decimal(") == 1

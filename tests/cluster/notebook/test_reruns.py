@@ -326,6 +326,14 @@ def test_first_redefinition_after_a_command_was_sent_gets_the_note(notebook, com
     assert note.startswith("Pay was defined again")
 
 
+def test_command_class_that_was_defined_twice_before_its_first_use_gets_one_note_after_the_next_rerun(notebook):
+    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
+    start, write = "cluster = Cluster(1, machine=Bank, pace=math.inf)", "await cluster['a'].group.execute([Pay(1)])"
+    assert notes_of(notebook, PAY, machine, start, PAY, ADVANCE, write, ADVANCE, ADVANCE) == []
+    (note,) = notes_of(notebook, PAY, ADVANCE)
+    assert note.startswith("Pay was defined again")
+
+
 def test_old_command_object_that_is_first_sent_after_a_rerun_gets_the_note(notebook):
     machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
     notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf); old = Pay(1)", PAY)
