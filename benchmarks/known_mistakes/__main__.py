@@ -18,10 +18,11 @@ from benchmarks.known_mistakes.leases import Leases
 from benchmarks.known_mistakes.multi_paxos import AcceptKeepsPromise, MultiPaxos
 from benchmarks.known_mistakes.quorums import Quorums
 from benchmarks.known_mistakes.raft import Raft
+from benchmarks.known_mistakes.viewstamped import Viewstamped
 from benchmarks.known_mistakes.zab import Zab
 from groupkit import Storm, check, storm
 
-RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums, Leases, Zab, Gossip, Invalidation)
+RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums, Leases, Zab, Gossip, Invalidation, Viewstamped)
 WRONG: Final = [wrong for right in RIGHT for wrong in right.__subclasses__()]
 KINDS: Final = ("ordinary", "deep", "races")
 
