@@ -6,6 +6,6 @@ The sources are named from memory.
 - ``raft.py``, ``multi_paxos.py``, ``chain.py``, ``quorums.py``, ``leases.py``, ``zab.py``, ``gossip.py``: the
   protocols and their mistakes.
 - ``invalidation.py``: a protocol whose bugs were not used to develop any kind of storm.
-- ``viewstamped.py``: a protocol whose followers pull, with three bugs that need two failovers.
+- ``isr.py``, ``viewstamped.py``: protocols whose followers pull, with bugs that need two failovers.
 - ``__main__.py``: counts the storms that find them.
 """

@@ -14,6 +14,7 @@ from typing import Any, Final
 from benchmarks.known_mistakes.chain import Chain
 from benchmarks.known_mistakes.gossip import Gossip, converged
 from benchmarks.known_mistakes.invalidation import Invalidation
+from benchmarks.known_mistakes.isr import Broker, storm_arguments
 from benchmarks.known_mistakes.leases import Leases
 from benchmarks.known_mistakes.multi_paxos import AcceptKeepsPromise, MultiPaxos
 from benchmarks.known_mistakes.quorums import Quorums
@@ -22,7 +23,7 @@ from benchmarks.known_mistakes.viewstamped import Viewstamped
 from benchmarks.known_mistakes.zab import Zab
 from groupkit import Storm, check, storm
 
-RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums, Leases, Zab, Gossip, Invalidation, Viewstamped)
+RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums, Leases, Zab, Gossip, Invalidation, Broker, Viewstamped)
 WRONG: Final = [wrong for right in RIGHT for wrong in right.__subclasses__()]
 KINDS: Final = ("ordinary", "deep", "races")
 
@@ -35,7 +36,10 @@ def requests(random: Random) -> tuple[Any, ...]:
 
 def storm_over(node: type, seed: int, *, deep: bool = False, races: bool = False, shrink: bool = False) -> Storm:
     """Returns one storm over one of the classes, with as many peers as that needs."""
-    options: dict[str, Any] = {"node": node, "requests": requests, "deep": deep, "races": races, "shrink": shrink}
+    options: dict[str, Any] = {"deep": deep, "races": races, "shrink": shrink}
+    if issubclass(node, Broker):
+        return storm(seed, **storm_arguments(node), **options)
+    options |= {"node": node, "requests": requests}
     if issubclass(node, Gossip):
         return storm(seed, invariants=[], settled=converged, **options)
     peers = 5 if issubclass(node, AcceptKeepsPromise | Leases) else 4 if issubclass(node, Chain) else 3

@@ -10,8 +10,7 @@ storm therefore watches the run, and works in *rounds*. A typical round has thre
 3. Clients send requests to the other peers. They read first, and then write to a different key. The round ends after a
    few responses.
 
-If the storm passes, some seeds add an extra run, in which either the last fault lasts longer or different tactics are
-used.
+If the storm passes, an extra run follows, in which either the last fault lasts longer or different tactics are used.
 
 To choose its targets, a deep storm observes only which peer sends which kind of message, which peer responds to a
 client, and how long the timers are. It does not read the nodes' state.
@@ -20,9 +19,9 @@ Although the actions are chosen during the run, they are ordinary timed actions.
 plan, which can be replayed, shrunk and exported like any other plan.
 
 - ``rounds.py``: the tactics, and the reason for each. Start here.
-- ``plans.py``: the plan before and after the first run, and the extra run that some seeds add.
+- ``plans.py``: the plan before and after the first run, and the extra run.
 - ``director.py``: turns the rounds into actions while the cluster runs.
-- ``lease_tactics.py``: additional tactics for the extra run.
+- ``lease_tactics.py`` and ``failover_tactics.py``: additional tactics for the extra run.
 - ``strikes.py``: the faults with which a round begins.
 - ``steps.py``: what the director can observe about the run.
 - ``time_scale.py``: estimates how long the protocol needs for a failover.

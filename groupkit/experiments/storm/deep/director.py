@@ -150,7 +150,7 @@ class DirectedRun:
         self._planned: list[RawAction] = []  # scheduled faults and repairs
         self._asked: list[tuple[str, bool]] = []  # requests that are due, as (peer, whether to read)
         self._sleep: Wait[None] | None = None
-        self._seen: dict[Hashable, float] = {}  # when each sort of step was last seen
+        self._seen: dict[tuple[str, str, str, bool], float] = {}  # when each sort of step was last seen
         self._late_kinds: dict[str, tuple[float, str]] = {}  # see ``_make_late``
         self._last = Step(next(iter(self._hosts)), "", [], False)  # the latest progress; its peer is the next victim
         self._key: Hashable = None if self._workload is None else self._workload.written  # the majority writes this key

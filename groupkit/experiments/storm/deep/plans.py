@@ -15,6 +15,7 @@ from groupkit.check import Linearizable
 from groupkit.experiments.storm.actions import StormAction
 from groupkit.experiments.storm.clocks import StormClocks
 from groupkit.experiments.storm.deep.director import Director
+from groupkit.experiments.storm.deep.failover_tactics import FailoverRun, failover_rounds
 from groupkit.experiments.storm.deep.lease_tactics import EchoRun, echo_rounds
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.faults import ALL_KINDS
@@ -27,6 +28,8 @@ LATENCIES: Final = ((0.005, 0.0051), (0.01, 0.0102), (0.005, 0.0075), (0.01, 0.0
 ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``lease_tactics.py``
 LASTING_SHARE: Final = 0.15  # the fraction of seeds that add a run whose last fault persists
 QUICK_SECONDS: Final = 2.0  # shorter runs may end before any timer fires, so they always get that extra run
+# The other seeds add a run with the tactic of ``failover_tactics.py``, which gets this fraction of the main run's budget.
+FAILOVER_BUDGET: Final = 0.3
 
 
 def deep_plan(
@@ -43,16 +46,18 @@ def deep_plan(
     return replace(usual, latency=latency, kinds=(), actions=(), options=options, deep=True, director=director)
 
 
-def director_of_extra_run(last: Director, length: float) -> Director | None:
-    """Returns a new director for the extra run that follows the run of ``last``, or None if the seed has none."""
+def director_of_extra_run(last: Director, length: float) -> Director:
+    """Returns a new director for the extra run that follows the run of ``last``."""
     director = replace(last)
-    return director if prepare_extra_run(director, length) else None
+    director.learned = last.learned
+    prepare_extra_run(director, length)
+    return director
 
 
-def prepare_extra_run(director: Director, length: float) -> bool:
-    """Configures ``director`` for the extra run of its seed, and returns whether the seed has such a run.
+def prepare_extra_run(director: Director, length: float) -> None:
+    """Configures ``director`` for the extra run of its seed.
 
-    ``length`` is how long the faults of the first run lasted. An extra run is too expensive to add to every seed.
+    ``length`` is how long the faults of the first run lasted. It would be too expensive to run all three variants.
 
     The variant with a lasting fault is for protocols that respond immediately and replicate later, such as gossip. With
     such protocols, ordinary rounds end before any timer fires, and a later write repairs a lost one.
@@ -66,7 +71,9 @@ def prepare_extra_run(director: Director, length: float) -> bool:
         director.rounds, director.rest = [*drawn, last], round(random.uniform(0.5, 15), 3)
     elif draw < LASTING_SHARE + ECHO_SHARE:
         director.rounds, director.run_class = echo_rounds(random), EchoRun
-    return director.rounds is not None
+    else:
+        director.rounds, director.run_class = failover_rounds(random), FailoverRun
+        director.scale, director.spent_before = director.learned, 1 - FAILOVER_BUDGET
 
 
 def directed_plan(plan: NodePlan, chosen: Sequence[StormAction], now: float) -> NodePlan:

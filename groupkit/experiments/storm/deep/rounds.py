@@ -67,6 +67,7 @@ class Round:
     # - "step": at a randomly chosen new step of any kind.
     # - "time": at a random time.
     # - "quiet": see ``lease_tactics.py``.
+    # - "recovered" and "successor": see ``failover_tactics.py``.
     end: str = "answers"
 
 
