@@ -1,8 +1,8 @@
 """``python -m benchmarks.failovers``: what a deep storm's run with two failovers in a row finds, and what it costs.
 
-That run is the last one of its storm, and does not affect the earlier runs. A single storm therefore gives both results:
-without the run, the storm would have failed only if an earlier run failed, and would have been shorter by the run's CPU
-time. The times are summed over all storms that pass, including those whose seed has a different extra run.
+That run is the last one of its storm, and does not affect the earlier runs. A single storm therefore gives both
+results: without the run, the storm would have failed only if an earlier run failed, and would have been shorter by the
+run's CPU time. The times are summed over all storms that pass, including those whose seed has a different extra run.
 """
 
 from __future__ import annotations

@@ -133,9 +133,7 @@ class NodeEvents:
                 describe = partial(response_text, request, response)
                 self._events.append(Event(time, [peer], describe, self._client_weight, ["client"]))
             case (time, "values", peer, values):
-                describe = partial(changes_text, self._shown_values.get(peer, ()), values)
-                self._add_change(Event(time, [peer], describe, Weight.MILESTONE))
-                self._shown_values[peer] = values
+                self._add_shown_values(time, peer, values)
             case (_, "caller", *_) | (_, "state", _, "down", _, _) | (_, "state", _, "peer", None, None):
                 pass  # The row of a request, a crash or a restart already says this.
             case (time, "log", peer, *_):
@@ -148,6 +146,15 @@ class NodeEvents:
             case _:
                 self._events.append(event_of(row))
 
+    def _add_shown_values(self, time: float, peer: str, values: Sequence[tuple[str, Any]]) -> None:
+        before = self._shown_values.get(peer, ())
+        self._shown_values[peer] = values
+        # The recorder reuses the object of a value that has not changed, so the values need not be compared.
+        old = dict(before)
+        changed = tuple((peer, name) for name, value in values if name not in old or old[name] is not value)
+        describe = partial(changes_text, before, values)
+        self._add_change(Event(time, [peer], describe, Weight.MILESTONE, changed_attributes=changed))
+
     def _add_change(self, change: Event) -> None:
         """Attaches a change of state to its trigger. A peer's initial state has none, so it is an event of its own."""
         trigger = self._last_event_at(change.time, change.peers[0])
@@ -155,6 +162,8 @@ class NodeEvents:
             self._events.append(change)
             return
         trigger.changes = (*trigger.changes, change.describe)
+        trigger.changes_role |= change.changes_role
+        trigger.changed_attributes += change.changed_attributes
         if trigger.weight is Weight.DETAIL:
             trigger.weight = change.weight
 

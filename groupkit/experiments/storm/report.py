@@ -59,7 +59,6 @@ def report(storm: Storm, again: str = "") -> str:
     details = run.details or _stored_details(run)
     secrets = secrets_of(storm) | secrets_of(run)
     notes = remarks([*_warnings(storm), *_outside_memories(run), *_shrunk_to(storm, details), storm.note], secrets)
-    settings = settings_text(storm.plan, has_lost_peers=run.plan.peers != storm.plan.peers)
     text = join_sections(
         [*_verdict(details), *notes],
         _where(run, details),
@@ -68,7 +67,7 @@ def report(storm: Storm, again: str = "") -> str:
         [
             *([f"again: {hide(without_secrets(again), secrets)}"] if again else []),
             *_locations(run.plan),
-            *remarks([_hash_seed_remark(storm), f"settings: {settings}"], secrets),
+            *remarks([_hash_seed_remark(storm), *_settings(storm.plan, run.plan)], secrets),
         ],
     )
     if HIDDEN in text:
@@ -93,7 +92,24 @@ def remarks(texts: Iterable[str], secrets: Secrets = frozenset()) -> list[str]:
     return [line for text in texts for line in paragraph(masked(text, secrets), hanging="  ")]
 
 
-def settings_text(plan: Plan | NodePlan, *, has_lost_peers: bool = False) -> str:
+def _settings(original: Plan | NodePlan, shown: Plan | NodePlan) -> Iterator[str]:
+    """Yields the settings of the ``original`` storm, but with the timings of the run that the report shows."""
+    has_other_timings = _timings(shown) != _timings(original)
+    if has_other_timings:
+        yield f"timings after shrinking: {', '.join(_timings(shown))}"
+    text = settings_text(original, has_lost_peers=shown.peers != original.peers, with_timings=not has_other_timings)
+    yield f"settings: {text}"
+
+
+def _timings(plan: Plan | NodePlan) -> list[str]:
+    timings = [f"latency {latency_text(plan.latency)}"]
+    if isinstance(plan, Plan):
+        timings.append(f"heartbeat {plan.config.heartbeat_interval:g} s")
+        timings.append(f"election timeout {plan.config.election_timeout:g}–{plan.longest_timeout:g} s")
+    return timings
+
+
+def settings_text(plan: Plan | NodePlan, *, has_lost_peers: bool = False, with_timings: bool = True) -> str:
     """Describes the cluster and the faults that were drawn from the seed.
 
     ``has_lost_peers`` means that the rest of the report describes a shrunk run with fewer peers.
@@ -102,11 +118,10 @@ def settings_text(plan: Plan | NodePlan, *, has_lost_peers: bool = False) -> str
         peers = without_secrets(f"Cluster({plan.cluster})")
     else:
         peers = counted(plan.peers, "peer")
-    parts = [f"{peers} before shrinking" if has_lost_peers else peers, f"latency {latency_text(plan.latency)}"]
+    parts = [f"{peers} before shrinking" if has_lost_peers else peers]
+    if with_timings:
+        parts += _timings(plan)
     if isinstance(plan, Plan):
-        config = plan.config
-        parts.append(f"heartbeat {config.heartbeat_interval:g} s")
-        parts.append(f"election timeout {config.election_timeout:g}–{plan.longest_timeout:g} s")
         if plan.quorum != "members":
             parts.append(f"{plan.quorum} quorum")
         if plan.rules.off():

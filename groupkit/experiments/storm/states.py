@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import run_of
+from groupkit.experiments.storm.cut_values import LongValue, first_differences
 from groupkit.experiments.storm.secrets import Secrets, masked
-from groupkit.experiments.storm.trace import named_value
+from groupkit.experiments.storm.trace import long_value, named_value
 from groupkit.internal.report_layout import REPORT_WIDTH, labelled, paragraph
 from groupkit.nodes.adapter import declared_state
 from groupkit.nodes.host import NodeHost
-from groupkit.plain import attributes, short_repr
+from groupkit.plain import attributes
 from groupkit.raft.host import RaftHost
 
 MAX_STATES: Final = 5  # the maximum number of distinct states that are shown
@@ -22,7 +22,7 @@ MAX_STATES: Final = 5  # the maximum number of distinct states that are shown
 
 class _Attribute(NamedTuple):
     shown: str  # such as "total = 3"
-    full: str  # distinguishes long values that look the same after truncation
+    full: LongValue  # distinguishes long values that look the same after truncation
 
 
 States = dict[tuple[_Attribute, ...], list[str]]  # For each state, the peers that have it, such as "a" or "b (down)".
@@ -37,14 +37,14 @@ def states_of(cluster: Cluster) -> States:
             if isinstance(host, NodeHost) and host.has_adapter:
                 state |= declared_state(host.node, (*host.durable, *host.recording.shows)) | _differing_entries(host)
             if state:
-                key = tuple(_Attribute(named_value(*item), short_repr(item, sys.maxsize)) for item in state.items())
+                key = tuple(_Attribute(named_value(*item), long_value(*item)) for item in state.items())
                 groups.setdefault(key, []).append(peer if process.alive else f"{peer} (down)")
     return groups
 
 
 def full_texts(states: States) -> list[str]:
     """Returns each attribute as the text of a pair ``(name, value)``, neither shortened nor masked."""
-    return [attribute.full for state in states for attribute in state]
+    return [f"({full.name!r}, {full.text})" for state in states for _, full in state]
 
 
 def state_lines(states: States) -> tuple[str, ...]:
@@ -69,7 +69,20 @@ def state_table(states: States, secrets: Secrets) -> list[str]:
     lines = labelled((label, _packed(own, width, secrets) or "no other attributes") for label, own in rows)
     if omitted := [peer for peers in list(states.values())[MAX_STATES:] for peer in peers]:
         lines += paragraph(f"... omitted: {', '.join(omitted)}", "  ")
+    if differences := labelled(_hidden_differences(states, secrets)):
+        lines += ["where the shortened values first differ:", *differences]
     return ["the state at the end:", *lines]
+
+
+def _hidden_differences(states: States, secrets: Secrets) -> Iterator[tuple[str, str]]:
+    """Yields (peers, excerpt) for the values of an attribute that are cut off before they differ."""
+    alike: dict[str, dict[LongValue, list[str]]] = {}  # the peers, by the printed text and the whole value
+    for state, peers in list(states.items())[:MAX_STATES]:
+        for shown, full in state:
+            alike.setdefault(masked(shown, secrets), {}).setdefault(full, []).extend(peers)
+    for holders in alike.values():
+        for value, excerpt in first_differences(holders, secrets):
+            yield ", ".join(holders[value]), excerpt
 
 
 def _packed(state: Iterable[_Attribute], width: int, secrets: Secrets) -> str:

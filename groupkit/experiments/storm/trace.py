@@ -24,6 +24,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.apps import first_error
 from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.explore.models.global_state import Outside
+from groupkit.experiments.storm.cut_values import LongValue, first_differences
 from groupkit.experiments.storm.secrets import HIDDEN, is_secret
 from groupkit.nodes.node import Node, Nodes
 from groupkit.plain import attributes, short_repr
@@ -149,14 +150,25 @@ def _source_lines(
     paths = re.findall(PATH, "\n".join(source.values())) if source else code.co_varnames
     known = {*code.co_varnames, *code.co_freevars, *code.co_cellvars, *code.co_names}  # excludes words in comments
     values = dict(_value_at(path, variables) for path in paths if path.partition(".")[0] in known)
-    for path, value in values.items():
-        if _is_data(value):
-            yield f"    {_variable_text(path, value)}"
+    shown = {path: _variable_text(path, value) for path, value in values.items() if _is_data(value)}
+    yield from (f"    {text}" for text in shown.values())
     # If the last line is like ``assert got == self.expected``, also show where the two values differ.
     if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
         with suppress(Exception):  # comparing the user's values may raise
             left, right = compared.groups()
             yield from _difference(left, values[left], right, values[right])
+    else:
+        yield from _hidden_differences(shown, values)
+
+
+def _hidden_differences(shown: Mapping[str, str], values: Mapping[str, Any]) -> Iterator[str]:
+    """Yields excerpts of the variables that look alike in ``shown`` only because they are cut off."""
+    alike: dict[str, list[LongValue]] = {}
+    for path, line in shown.items():
+        if line.endswith("…"):
+            alike.setdefault(line.removeprefix(path), []).append(long_value(path, values[path]))
+    for group in alike.values():
+        yield from (f"    {excerpt}" for _, excerpt in first_differences(group))
 
 
 def _file_text(file: str) -> str:
@@ -210,12 +222,18 @@ def _variable_text(name: str, value: Any) -> str:
     return named_value(name, value)
 
 
-def value_line(value: Any) -> str:
+def long_value(name: str, value: Any) -> LongValue:
+    """Formats a value like ``value_line``, but does not shorten it."""
+    length = len(value) if type(value) in (list, tuple) else None
+    return LongValue(name, value_line(value, sys.maxsize), length)
+
+
+def value_line(value: Any, most: int = MAX_VALUE_CHARS) -> str:
     """Formats a value on one line. For an object without a custom ``repr``, its attributes are shown."""
-    text = short_repr(value, MAX_VALUE_CHARS)
+    text = short_repr(value, most)
     if text == without_address(object.__repr__(value)):
-        text = f"{type(value).__name__} with {short_repr(attributes(value), MAX_VALUE_CHARS)}"
-    return cut(" ".join(text.splitlines()), MAX_VALUE_CHARS)
+        text = f"{type(value).__name__} with {short_repr(attributes(value), most)}"
+    return cut(" ".join(text.splitlines()), most)
 
 
 def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:

@@ -52,7 +52,7 @@ class FailoverRun(DirectedRun):
         self._takeovers = self._takeover_steps(since=progress.began - scale)
 
     def _takeover_steps(self, since: float) -> set[tuple[str, str]]:
-        """Returns each (peer, kind of message) such that the victim has recently reacted to it, but the peer has not."""
+        """Returns (peer, kind) for each kind of message to which the victim has reacted lately, but not that peer."""
         recent = {(peer, cause) for (peer, cause, _, _), time in self._seen.items() if time > since}
         duties = {cause for peer, cause in recent if peer in self.strikes.side[:1] and cause != "timer"}
         return {(peer, cause) for peer in self._hosts for cause in duties} - recent

@@ -28,7 +28,7 @@ LATENCIES: Final = ((0.005, 0.0051), (0.01, 0.0102), (0.005, 0.0075), (0.01, 0.0
 ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``lease_tactics.py``
 LASTING_SHARE: Final = 0.15  # the fraction of seeds that add a run whose last fault persists
 QUICK_SECONDS: Final = 2.0  # shorter runs may end before any timer fires, so they always get that extra run
-# The other seeds add a run with the tactic of ``failover_tactics.py``, which gets this fraction of the main run's budget.
+# The other seeds add the run of ``failover_tactics.py``, which gets this fraction of the main run's budget.
 FAILOVER_BUDGET: Final = 0.3
 
 
