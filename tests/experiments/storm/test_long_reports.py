@@ -216,6 +216,20 @@ def test_values_that_differ_only_in_a_secret_get_no_excerpt():
     assert differences([[0] * 120 + [{"password": password}] for password in ("first", "second")]) == ""
 
 
+def test_excerpt_shows_a_whole_value_that_only_its_secret_made_long():
+    values = [{"password": SECRET * 20, "port": port} for port in (80, 443)]
+    assert differences(values) == "b log = {'password': ***, 'port': 443} a log = {'password': ***, 'port': 80}"
+
+
+def test_attribute_with_a_secret_name_gets_no_excerpt():
+    class Keeper(Node):
+        def __init__(self):
+            self.secret_digits = [*range(120), self.peers.index(self.id)]
+
+    result = play(NodePlan(0, 2, Keeper, (0.01, 0.01), (), (), 1.0, (lambda nodes: False,), None))
+    assert unwrapped(section(result, "the state")) == "a secret_digits = *** b secret_digits = ***"
+
+
 def test_traceback_shows_where_two_long_variables_differ():
     def compare(nodes):
         mine, known = nodes[0].log, nodes[1].log
