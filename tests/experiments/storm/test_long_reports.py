@@ -5,6 +5,7 @@ The runs and values are generated, so the expected lines follow from what was ge
 
 import asyncio
 import re
+from dataclasses import replace
 from itertools import pairwise
 from random import Random
 
@@ -13,7 +14,8 @@ import pytest
 from benchmarks.known_mistakes.isr import IgnoresProposedIsr, storm_arguments
 from groupkit import Node, Rules, run, storm
 from groupkit.experiments.storm.actions import in_time_order
-from groupkit.experiments.storm.events import SEE_OMITTED
+from groupkit.experiments.storm.events import SEE_OMITTED, Event, Weight, event_table
+from groupkit.experiments.storm.explain import with_shrunk
 from groupkit.experiments.storm.plan import NodePlan
 from groupkit.experiments.storm.play import play
 from tests.repository.cells import run_cell
@@ -98,6 +100,16 @@ def test_report_prefers_the_newest_faults_and_terms_if_the_story_exceeds_eighty_
     assert is_shown == sorted(is_shown) and sum(is_shown) > 30
 
 
+def test_short_run_that_fails_in_the_final_checks_gets_neither_more_events_nor_a_hint():
+    events = [
+        Event(1.0, ["a"], lambda: "leader", Weight.MILESTONE, changes_role=True),
+        Event(2.0, ["b"], lambda: "follower", changes_role=True),
+    ]
+    lines = event_table(events, "events", space=10, at_end=True, is_complete=True)
+    assert lines == ["selected events (1 omitted):", "  1.000  a  leader"]
+
+
+@pytest.mark.further
 def test_code_of_a_long_report_gives_access_to_the_omitted_events():
     result, names = busy_run([]), {}
     assert "c.timeline.events() and .messages()" in section(result, "last events|selected events")[0]
@@ -142,6 +154,7 @@ def draw_log(random):
     return [(1, random.choice(commands)) for _ in range(random.randint(40, 80))]
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(8))
 def test_report_shows_the_first_conflicting_entries_of_long_logs(seed):
     random = Random(seed)
@@ -150,6 +163,7 @@ def test_report_shows_the_first_conflicting_entries_of_long_logs(seed):
     assert differences([log + ours, log + theirs]) == f"a log[{len(log)}:] = {ours} b log[{len(log)}:] = {theirs}"
 
 
+@pytest.mark.further(main=1)
 @pytest.mark.parametrize("seed", seeds(4))
 def test_log_that_lags_behind_does_not_hide_a_conflict_between_two_others(seed):
     random = Random(seed)
@@ -196,6 +210,7 @@ def test_report_adds_no_excerpts_unless_values_are_cut_off_before_they_differ(va
     assert differences(values) == ""
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("padding", range(0, 60, 6))
 def test_excerpt_shows_no_part_of_a_secret_whose_name_lies_outside_it(padding):
     def log(last):
@@ -240,6 +255,20 @@ def test_traceback_shows_where_two_long_variables_differ():
 
 
 # -- Settings
+
+
+@pytest.mark.parametrize(
+    ("latency", "expected"),
+    [
+        (0.01, "settings: seed 0, 2 peers, latency 10 ms; 0 actions"),
+        (0.02, "timings after shrinking: latency 20 ms settings: seed 0, 2 peers; 0 actions"),
+    ],
+)
+def test_report_has_a_line_of_timings_only_if_shrinking_changed_them(latency, expected):
+    original = report_of_values([1, 2])
+    shrunk = play(replace(original.plan, latency=(latency, latency)))
+    text = unwrapped(section(with_shrunk(original, shrunk), "again"))
+    assert expected in text and text.count("latency") == 1
 
 
 def unfenced_job(cluster):
