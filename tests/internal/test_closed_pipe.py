@@ -17,6 +17,15 @@ class Mine(exercises.vote.Start):
     def grants_vote(self, *_):
         return True
 """
+MACHINE = """
+from groupkit import Counter
+
+class Mine(Counter):
+    pass
+
+def commands(random):
+    return Counter.Increment(1)
+"""
 
 
 def closed_pipe():
@@ -49,11 +58,13 @@ def test_full_disk_is_still_an_error():
         ("exercises vote class/ann.py --json grade.json", 1, "grade.json"),
         ("exercises class vote class", 0, "grades-files.csv"),
         ("exercises new vote", 0, "vote.ipynb"),
+        ("storm machine.py --seeds 1 --workers 1 --json storms.json", 0, "storms.json"),
         ("lessons", 0, "my-lessons/.copied.json"),
     ],
 )
 def test_command_finishes_although_its_output_is_a_closed_pipe(arguments, status, written, tmp_path):
     (tmp_path / "calls.csv").write_text("client,call,start,end,result\nann,get x,0,1,5\n", encoding="utf-8")
+    (tmp_path / "machine.py").write_text(MACHINE, encoding="utf-8")
     (tmp_path / "class").mkdir()
     (tmp_path / "class" / "ann.py").write_text(SOLUTION, encoding="utf-8")
     with closed_pipe() as pipe:

@@ -40,6 +40,7 @@ from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs
 from groupkit.experiments.storm.user_files import load_file
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.internal.arguments import check_function
+from groupkit.internal.console import show
 from groupkit.internal.printing import silence
 from groupkit.internal.report_layout import join_sections, labelled
 from groupkit.internal.warning_types import StormWarning
@@ -142,10 +143,10 @@ def main(arguments: Sequence[str]) -> int:
     except (Exception, SystemExit) as error:  # caused by an argument or by the user's functions
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
-    print(_table(task, results, checked, failure, time.monotonic() - begun), flush=True)
+    show(_table(task, results, checked, failure, time.monotonic() - begun))
     for kind, texts in (("warning", checked.warnings), ("error", checked.errors)):
         for text in texts:
-            print(f"{kind}: {text}", file=sys.stderr)
+            show(f"{kind}: {text}", sys.stderr)
     try:
         if given.json:
             write_whole(given.json, _as_json(task, results, checked, failure))
