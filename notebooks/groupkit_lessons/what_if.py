@@ -14,6 +14,7 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, show_dashboard
 from groupkit_lessons.checks import async_verdict_of, show_verdict
+from groupkit_widgets.exports import in_document_cell
 
 __all__ = ["Lesson"]
 
@@ -89,10 +90,15 @@ class Lesson(BaseLesson):
             },
         )
 
-    def show(self, cluster: Cluster) -> None:
-        """Shows a paused cluster in the dashboard, where it will run in real time if it is resumed."""
+    def show(self, cluster: Cluster, answers: Predict | None = None) -> None:
+        """Shows a paused cluster in the dashboard, where it will run in real time if it is resumed.
+
+        The heading of a fork's timeline states its result. If that ``answers`` a question which the student has
+        skipped, as with *Run All*, the dashboard opens on the logs instead.
+        """
+        is_skipped = answers is not None and answers._guess.chosen is None and not in_document_cell()
         cluster.clock.pace = 1
-        show_dashboard(cluster, show=("ring", "timeline"))
+        show_dashboard(cluster, show=("ring", "logs" if is_skipped else "timeline"))
 
     def reveal_partition(self, with_partition: int, with_crash: int) -> None:
         """Marks the prediction about the partition. Pass the number of committed writes in each run."""

@@ -2,7 +2,8 @@
 
 import pytest
 
-from groupkit import fork, sweep
+from groupkit import Cluster, fork, sweep
+from groupkit.pictures.page.outage_data import outages_as_json
 from groupkit_lessons import what_if
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
@@ -60,6 +61,8 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     calm = fork(run, without=reader["crash"])
     await calm.clock.advance(5)
     assert [reader["writes"](one) for one in (calm.timeline, reader["other"].timeline, run)] == [32, 12, 24]
+    reader.reads("the heading says “8 more commits”")
+    assert outages_as_json(calm.timeline, 100)["incidents"][-1]["headline"]["texts"][0].endswith("; 8 more commits")
 
     reader.reads("No. The leader and three followers are still a majority", "without `b` its writes fail")
     for follower in "abce":
@@ -92,3 +95,16 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     reader.reads("that write was on all five peers almost three seconds before the crash")
     extra = (await reader["story"](7, extra=True)).timeline
     assert extra.until(3.1).entries()["copies"].tolist() == [5, 5]  # with the client's first write
+
+
+@virtual
+async def test_lesson_05_opens_a_forks_heading_only_once_the_question_that_it_answers_has_a_prediction(monkeypatch):
+    opened = []
+    monkeypatch.setattr(what_if, "show_dashboard", lambda cluster, show: opened.append(show[1]))
+    lesson, cluster = what_if.Lesson(), Cluster(3)
+    lesson.show(cluster)
+    lesson.show(cluster, answers=lesson.guess_partition)
+    lesson.guess_partition._buttons["more"].click()
+    lesson.show(cluster, answers=lesson.guess_partition)
+    lesson.reveal_partition(12, 24)  # This locks the choice, so that a later test gets a fresh question.
+    assert opened == ["timeline", "logs", "timeline"]
