@@ -128,11 +128,14 @@ async def test_wait_timeout_reports_no_missed_change_if_it_was_awaited_or_a_last
 async def test_missed_leader_is_dated_by_its_election_unless_the_message_says_that_a_peer_learned_of_it():
     cluster = Cluster(3, seed=7)
     old = await cluster.when().leader_elected()
+    await cluster.clock.advance(1)
     cluster.isolate(old)
     await cluster.clock.advance(20)
-    cluster.heal()
-    await cluster.clock.advance(5)
     new = cluster.leader()
-    for peer, change in [(old, f"{old} learned that {new} is the leader"), (new, f"{new} became the leader")]:
+    for peer in sorted("abc", key=lambda name: name == old):
+        if peer == old:
+            cluster.heal()
+            await cluster.clock.advance(5)
+        change = f"{new} became the leader" if peer == new else f"{peer} learned that {new} is the leader"
         with pytest.raises(TimeoutError, match=f"before the call: {change}"):
             await cluster[peer].group.when().leader_changed(timeout=1)

@@ -12,6 +12,9 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, Node, Rules, Timeline, fork, replay, textbook
 from groupkit.pictures.page.outage_data import outages_as_json
+from groupkit.timeline.content.bands import bands_of
+from groupkit.timeline.content.comparison import Service
+from groupkit.timeline.content.incident_views import focus_headline, latest_focus
 from tests.helpers import virtual
 from tests.seeds import seeds
 
@@ -44,6 +47,10 @@ def incidents(cluster):
 def lines(cluster):
     headline = incidents(cluster)[-1]["headline"]
     return headline["texts"][0], headline["cause"]
+
+
+def first_line_of_static_image(cluster):
+    return focus_headline(latest_focus(cluster.timeline, bands_of(cluster.timeline))).texts[0]
 
 
 def headings(cluster):
@@ -159,7 +166,7 @@ OPENINGS = {
     "Without the kill of d": lambda run: fork(run, without=run.faults().iloc[0]),
     "Without the isolation of [a-e]": lambda run: fork(run, without=run.faults().iloc[1]),
     "Without 2 faults": lambda run: fork(run, without=run.faults()),
-    "Without the later faults, with seed 3": lambda run: fork(run, 5, without="all", seed=3),
+    "Without the later faults, with seed 0": lambda run: fork(run, 5, without="all", seed=0),
     "With election_timeout=1.0 and seed 3": lambda run: fork(run, seed=3, config=ConsensusConfig(election_timeout=1.0)),
     "With the code of Counting": lambda run: fork(run, 0, machine=type("Counting", (Counter,), {})),
     "This fork": lambda run: fork(run, 5),
@@ -206,11 +213,11 @@ async def test_next_experiment_brings_the_ordinary_headings_back(seconds):
 @virtual
 async def test_fault_after_the_end_of_the_original_gets_an_ordinary_heading():
     other = await without_the_kill(0)
-    other.at(40, "kill", "a")
-    await other.clock.advance(39)
-    assert is_compared(other)
+    other.at(60, "kill", "a")
+    await other.clock.advance(59)
+    assert is_compared(other) and first_line_of_static_image(other) == lines(other)[0]
     await other.clock.advance(2)
-    assert not is_compared(other) and "killed" in lines(other)[0]
+    assert not is_compared(other) and "killed" in lines(other)[0] == first_line_of_static_image(other)
 
 
 @virtual
@@ -315,6 +322,61 @@ async def test_protocol_without_leaders_is_compared_by_the_outages_of_its_client
     if clients:  # Their outages overlap, and do not add up.
         answer = f"no client outage instead of {10 - cluster.timeline.outages(clients=True)['start'].min():.1f} s"
     assert lines(other)[0] == f"Without the later faults: {answer}"
+
+
+@pytest.mark.parametrize("seed", seeds(5))
+def test_overlapping_outages_count_each_second_once(seed):
+    rng = random.Random(seed)
+    outages = sorted(tuple(sorted(rng.sample(range(30), 2))) for _ in range(4))
+    seconds = {second for began, ended in outages for second in range(began, ended) if 5 <= second < 25}
+    assert Service(outages, None, True, True).downtime(5, 25) == len(seconds)
+
+
+@pytest.mark.parametrize("has_healed", [False, True])
+@virtual
+async def test_split_brain_or_its_lost_writes_are_named_if_only_the_original_has_them(has_healed):
+    cluster = Cluster(4, machine=Counter, seed=7, quorum="bonded")
+    for peer in "ad":
+        cluster.client(every=0.2, peer=peer)
+    await cluster.clock.advance(10)
+    cluster.partition({"a", "b"})
+    await cluster.clock.advance(30)
+    if has_healed:
+        cluster.heal()
+        await cluster.clock.advance(20)
+    other = fork(cluster.timeline, without="all")
+    await other.clock.advance(50)
+    problem = "[0-9]+ acknowledged writes were lost" if has_healed else "there was a split brain"
+    assert re.match(f"In the original, {problem}", lines(other)[1])
+
+
+@virtual
+async def test_comparison_begins_with_the_oldest_row_that_both_runs_have_kept():
+    cluster = Cluster(3, machine=Counter, seed=7)
+    cluster.recorder.keep_rows = 1000
+    cluster.client(every=0.2)
+    await cluster.clock.advance(60)
+    cluster.recorder.trim()
+    other = fork(cluster.timeline, 5, seed=1)
+    await other.clock.advance(1)
+    assert cluster.timeline.start > 6 and lines(other)[0] == "With seed 1: nothing to compare yet"
+
+    await other.clock.advance(54)
+    assert f"from {round(max(cluster.timeline.start, other.timeline.start), 2):g} s to 60 s" in lines(other)[1]
+
+
+@virtual
+async def test_commits_of_writes_at_fixed_times_are_compared():
+    cluster = Cluster(3, machine=Counter, seed=7)
+    cluster.at(5, "partition", {"a"}, {"b"}, {"c"})
+    cluster.at(9, "heal")
+    await cluster.clock.advance(4)
+    for _ in range(20):
+        cluster["b"].group.feed(Counter.Increment(1))
+        await cluster.clock.advance(0.5)
+    other = fork(cluster.timeline, without="all")
+    await other.clock.advance(9)
+    assert not other.timeline.caveat and "commit" in lines(other)[0]
 
 
 @virtual

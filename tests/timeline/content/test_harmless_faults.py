@@ -93,3 +93,9 @@ def test_headline_does_not_blame_the_fault_that_causes_no_outage_on_its_own(seed
 def test_headline_blames_the_cut_that_makes_a_follower_depose_the_leader(slowing):
     timeline = recorded(0, 3, RULES[-1], [SLOWING[slowing][1], BLOCKING["cut"][1]])
     assert re.match(r"Link \w–\w cut for 15 s: .*outage", headline_of(timeline).texts[0])
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_headline_does_not_blame_a_drift_for_the_outages_of_heavy_packet_loss(order):
+    timeline = recorded(0, 3, Rules(), [SLOWING["heavy loss"][1], SLOWING["drift"][1]][::order])
+    assert len(timeline.outages()) and not [text for text in first_lines(timeline) if blames(text, "drifting")]

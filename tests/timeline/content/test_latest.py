@@ -344,3 +344,11 @@ async def test_repair_names_all_its_peers_even_if_some_of_their_faults_began_bef
     texts = headline_of(cluster.timeline, start, is_live=True).texts
     repairs = {found for text in texts for found in re.findall(f"peers? [a-e, nd]+ {repaired}", text.lower())}
     assert repairs == {f"peers b, d and e {repaired}"}
+
+
+@virtual
+async def test_short_headline_names_a_shared_restart_once():
+    cluster = await cluster_after("client d | kill a | kill b | recover")
+    start = cluster.timeline.faults()["time"].iloc[1] - 0.5
+    openings = [text.partition(": ")[0] for text in headline_of(cluster.timeline, start).texts if ": " in text]
+    assert openings[-1] == "Peers a and b restarted"

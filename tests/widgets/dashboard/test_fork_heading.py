@@ -8,6 +8,7 @@ from math import inf
 import pytest
 
 from groupkit import Cluster, Counter, fork
+from groupkit.timeline.content.comparison import comparison_of
 from groupkit_widgets import Dashboard, TimelinePlot
 from groupkit_widgets.dashboard import selection, static_image
 from tests.fake_time import in_wall_time
@@ -131,5 +132,18 @@ def test_dashboard_is_told_if_the_original_changes_while_its_fork_is_shown(monke
         assert not warns()
         monkeypatch.setattr(selection, "cell_count", lambda: 1)
         assert warns()
+
+    in_wall_time(main)
+
+
+def test_fork_of_a_fork_is_not_compared_if_it_begins_after_the_end_of_the_original():
+    async def main(_):
+        cluster, kills = await after_experiments(1)
+        board = Dashboard(cluster)
+        tab = Tab(board=board)
+        click(tab, "fork", time=round(kills.iloc[0].time, 6), bar="down")
+        await board._selection.network.clock.advance(cluster.clock.now)
+        click(tab, "fork", time=cluster.clock.now + 1)
+        assert comparison_of(board._selection.network.timeline) is None
 
     in_wall_time(main)
