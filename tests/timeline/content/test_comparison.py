@@ -288,6 +288,19 @@ async def test_safety_problem_of_the_fork_keeps_the_first_line():
 
 
 @virtual
+async def test_commits_are_omitted_if_only_the_fork_is_unsafe():
+    unsafe = (await run_that_loses_writes()).timeline
+    safe = fork(unsafe, 8, without="all")
+    await safe.clock.advance(22)
+    other = fork(safe.timeline, 8)
+    for fault in unsafe.faults().query("time > 8").itertuples():
+        arguments = [fault.peer] if isinstance(fault.peer, str) else []
+        other.at(fault.time - 8, fault.verb, *arguments, *[True] * bool(fault.args))
+    await other.clock.advance(22)
+    assert other.violations and lines(other)[1].startswith("Compared with") and "commits" not in lines(other)[1]
+
+
+@virtual
 async def test_safety_problem_of_the_original_is_named_once_the_fork_has_reached_its_time():
     cluster = await run_that_loses_writes()
     violation, other = cluster.violations[0], fork(cluster.timeline, 8, without="all")

@@ -99,3 +99,8 @@ def test_headline_blames_the_cut_that_makes_a_follower_depose_the_leader(slowing
 def test_headline_does_not_blame_a_drift_for_the_outages_of_heavy_packet_loss(order):
     timeline = recorded(0, 3, Rules(), [SLOWING["heavy loss"][1], SLOWING["drift"][1]][::order])
     assert len(timeline.outages()) and not [text for text in first_lines(timeline) if blames(text, "drifting")]
+
+
+def test_headline_still_blames_heavy_packet_loss_beside_a_cut_that_pre_vote_makes_harmless():
+    timeline = recorded(0, 5, Rules(), [BLOCKING["cut"][1], SLOWING["heavy loss"][1]])
+    assert blames(headline_of(timeline).texts[0], "loss")

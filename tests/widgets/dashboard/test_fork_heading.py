@@ -147,3 +147,15 @@ def test_fork_of_a_fork_is_not_compared_if_it_begins_after_the_end_of_the_origin
         assert comparison_of(board._selection.network.timeline) is None
 
     in_wall_time(main)
+
+
+def test_fork_of_a_fork_that_begins_earlier_is_compared_from_its_own_start():
+    async def main(_):
+        cluster, kills = await after_experiments(2)
+        board = Dashboard(cluster)
+        tab = Tab(board=board)
+        for kill in (kills.iloc[1], kills.iloc[0]):
+            click(tab, "fork", time=round(kill.time, 6), bar="down")
+        assert comparison_of(board._selection.network.timeline).start == kills.iloc[0].time
+
+    in_wall_time(main)
