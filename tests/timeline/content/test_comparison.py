@@ -235,6 +235,7 @@ async def test_chart_holds_the_compared_period_unless_an_outage_lasts():
 
     other = await without_the_kill(0)
     other.kill("a", "b", "c")
+    assert "so far" in lines(other)[0]
     await other.clock.advance(100)
     bounds, (first, second) = incidents(other)[-1]["bounds"], lines(other)
     assert bounds["hold"] is None and bounds["max_length"] >= 102
@@ -376,6 +377,11 @@ async def test_comparison_begins_with_the_oldest_row_that_both_runs_have_kept():
 
     await other.clock.advance(54)
     assert f"from {round(max(cluster.timeline.start, other.timeline.start), 2):g} s to 60 s" in lines(other)[1]
+
+    await other.clock.advance(60)
+    other.recorder.keep_rows = 1000
+    other.recorder.trim()
+    assert other.timeline.start > 60 and not is_compared(other)
 
 
 @virtual

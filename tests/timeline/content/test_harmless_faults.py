@@ -9,9 +9,10 @@ import re
 
 import pytest
 
-from groupkit import Cluster, Counter, Rules, run
+from groupkit import Cluster, Counter, Rules, run, textbook
 from groupkit.pictures.page.outage_data import outages_as_json
 from groupkit.timeline.content.headline import headline_of
+from tests.helpers import virtual
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
@@ -104,3 +105,17 @@ def test_headline_does_not_blame_a_drift_for_the_outages_of_heavy_packet_loss(or
 def test_headline_still_blames_heavy_packet_loss_beside_a_cut_that_pre_vote_makes_harmless():
     timeline = recorded(0, 5, Rules(), [BLOCKING["cut"][1], SLOWING["heavy loss"][1]])
     assert blames(headline_of(timeline).texts[0], "loss")
+
+
+@virtual
+async def test_headline_of_a_node_without_pre_vote_does_not_blame_a_drift_for_a_cut():
+    cluster = Cluster(3, node=textbook.Raft, seed=1)
+    await cluster.clock.advance(3)
+    leader = cluster.leader()
+    far, near = (name for name in "abc" if name != leader)
+    cluster.drift(near, 0.9)
+    await cluster.clock.advance(1)
+    cluster.cut(leader, far)
+    await cluster.clock.advance(2)
+    texts = first_lines(cluster.timeline)
+    assert len(cluster.timeline.outages()) and not [text for text in texts if blames(text, "drifting")]
