@@ -66,16 +66,14 @@ def _describe_row(row: Row, earlier: Earlier) -> str:
     return sentence(row)
 
 
-def new_leader_text(peer: str, leader: str) -> str:
-    """Describes how ``peer`` came to know of a new ``leader``. A follower may hear of it long after the election."""
-    return f"{leader} became the leader" if peer == leader else f"{peer} learned that {leader} is the leader"
-
-
 def _describe_peer_leader(row: Row, earlier: Earlier) -> str:
     """Describes a "state" row in which a peer's leader differs from the last leader that it knew of."""
     _, _, peer, _, _, leader = row
     before = next((old_leader for *_, old_leader in earlier("state") if old_leader is not None), leader)
-    return new_leader_text(peer, leader) if leader not in (None, before) else ""
+    if leader in (None, before):
+        return ""
+    # A follower may hear of its leader long after the election.
+    return f"{leader} became the leader" if peer == leader else f"{leader} became the leader in the view of {peer}"
 
 
 def _describe_cluster_leader(row: Row, earlier: Earlier) -> str:

@@ -125,7 +125,7 @@ async def test_wait_timeout_reports_no_missed_change_if_it_was_awaited_or_a_last
 
 
 @virtual
-async def test_missed_leader_is_dated_by_its_election_unless_the_message_says_that_a_peer_learned_of_it():
+async def test_missed_leader_is_dated_by_its_election_unless_the_message_names_the_view_of_a_follower():
     cluster = Cluster(3, seed=7)
     old = await cluster.when().leader_elected()
     await cluster.clock.advance(1)
@@ -136,6 +136,6 @@ async def test_missed_leader_is_dated_by_its_election_unless_the_message_says_th
         if peer == old:
             cluster.heal()
             await cluster.clock.advance(5)
-        change = f"{new} became the leader" if peer == new else f"{peer} learned that {new} is the leader"
+        change = f"{new} became the leader" + (r"\." if peer == new else f" in the view of {peer}")
         with pytest.raises(TimeoutError, match=f"before the call: {change}"):
             await cluster[peer].group.when().leader_changed(timeout=1)
