@@ -91,7 +91,7 @@ def test_mark_is_on_the_first_and_the_last_line_because_either_may_be_off_the_sc
     paragraphs = re.findall("<p .*?</p>", reveal(guess, "b", "html", measured="3 votes"))
     first, *_, last = [re.sub("<.*?>", "", paragraph) for paragraph in paragraphs]
     assert re.findall("[✓✗]", first + last) == marks
-    assert last == (f"{marks[0]} The result was “b”." if choice else "reply-b")
+    assert last == (f"{marks[0]} You chose “{choice}”; the result was “b”." if choice else "reply-b")
 
 
 def test_revealed_choice_is_locked_until_the_question_is_created_again(reveal):

@@ -154,9 +154,9 @@ class Predict(VBox):
         if chosen is not None and is_choice:
             colour, symbol = (GREEN, "✓") if chosen == actual else (ORANGE, "✗")
             mark = f'<span style="color: {colour}; font-size: 1.3em">{symbol}</span>'
-            # After Shift+Enter, JupyterLab may show only the end of this output, so the last line repeats the mark.
-            footer = _paragraph(f"{mark} The result was {self._quote(actual)}.")
-            heading = f"<b>{mark} You chose {self._quote(chosen)}; the result was {self._quote(actual)}.</b>"
+            verdict = f"{mark} You chose {self._quote(chosen)}; the result was {self._quote(actual)}."
+            # After Shift+Enter, JupyterLab may show only the end of this output, so the last line repeats the verdict.
+            heading, footer = f"<b>{verdict}</b>", _paragraph(verdict)
             self._guess.locked, self._guess.revealed_in = True, _execution_count()
             self._draw_guess()
         paragraphs = [heading, f"<i>{_markup_lines(self._question)}</i>"]
