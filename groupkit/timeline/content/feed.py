@@ -28,10 +28,11 @@ from typing import Any, Final
 from groupkit.internal import progress
 from groupkit.plain import opened
 from groupkit.sim.recorder import Input, Recorder, Row
+from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.command_labels import command_texts
 from groupkit.timeline.rerun_cause import rerun_cause
 from groupkit.timeline.schema import KIND, PEER, TIME
-from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary, write_parts
+from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary, stepped_down, write_parts
 from groupkit.timeline.short_texts import checksum
 
 FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
@@ -40,7 +41,7 @@ FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
         "state", "log", "command", "call", "print", "values", "request", "discard", "loss",
     }
 )  # fmt: skip
-# Changes to these roles are not shown in the feed. "peer" means that the node has no role.
+# The feed shows a change to one of these roles only if it deposes a leader. "peer" means that the node has no role.
 QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})
 WRITE_KINDS: Final = frozenset({"command", "call", "request"})
 # Writes are merged across lines of these kinds, which can occur between any two writes and would otherwise prevent
@@ -73,6 +74,7 @@ class FeedWriter:
         self._most = most
         self._values: dict[str, dict[str, Any]] = {}  # The latest attributes of each user-defined node.
         self._pending: dict[tuple[str, int], Any] = {}  # (peer, number) -> commands that have no outcome yet
+        self._leaders: dict[str, int | None] = {}  # The term of each peer that believes that it leads.
         self._lines: list[_Line] = []
         self._discarding: Row | None = None  # The "log" row that the most recent "discard" row describes.
         self._omitted: tuple[float, float] | None = None  # The times of the first and last omitted lines.
@@ -81,11 +83,14 @@ class FeedWriter:
         """Returns a writer that continues from this one's state, but starts with an empty feed."""
         other = FeedWriter(most)
         other._values, other._pending = dict(self._values), dict(self._pending)
+        other._leaders = dict(self._leaders)
         return other
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        if not is_in_feed(row) or row is self._discarding:
+        is_shown = is_in_feed(row) or self._deposes_leader(row)
+        self._update_leaders(row)
+        if not is_shown or row is self._discarding:
             return
         if row[KIND] == "discard":
             # This derived row comes just before the "log" row that it describes. Skip the "log" row, so that the event
@@ -107,6 +112,24 @@ class FeedWriter:
             return lines
         first, last = self._omitted
         return [[round(first, 6), "omitted", [], OMITTED, 0, [OMITTED, 0, round(last, 6)]], *lines]
+
+    def _deposes_leader(self, row: Row) -> bool:
+        """Whether a leader steps down in this row, and moves to another term if its protocol has terms.
+
+        If Raft's leader steps down within its own term, an "unseated" row follows, which also gives the reason.
+        """
+        match row:
+            case (_, "state", peer, role, term, leader) if peer in self._leaders:
+                has_stepped_down = shown_role(peer, role, leader) not in ("leader", "down")
+                return has_stepped_down and (term is None or term != self._leaders[peer])
+        return False
+
+    def _update_leaders(self, row: Row) -> None:
+        match row:
+            case (_, "state", peer, role, term, leader) if shown_role(peer, role, leader) == "leader":
+                self._leaders[peer] = term
+            case (_, "state", peer, _, _, _):
+                self._leaders.pop(peer, None)
 
     def _commands_of(self, row: Row) -> Sequence[Any]:
         """Returns the commands of the write that ``row`` belongs to, or () if the row is not about a write.
@@ -175,7 +198,7 @@ def whole_feed(rows: Sequence[Row], inputs: Iterable[Input], most: int) -> list[
 
 
 def is_in_feed(row: Row) -> bool:
-    """Whether the feed shows this row.
+    """Whether the feed shows this row, whatever precedes it. ``FeedWriter`` adds the rows that depose a leader.
 
     The feed shows writes, commits, discarded entries, new leaders and the events that led to them, and anything that
     goes wrong. For a user-defined protocol, it also shows other roles, changed attributes and printed output.
@@ -243,6 +266,8 @@ def _line_as_json(line: _Line, live_run: Recorder | None = None) -> list[Any]:
     match row:
         case (_, "vote", _, candidate, term, _, _, _):
             peers, shown_term = [peer, candidate], term
+        case (_, "state", _, role, term, leader) if role in QUIET_ROLES:
+            shown_term, own_sentence = term or 0, stepped_down(peer, term, leader)
         case (_, "state", _, _, term, _) | (_, "election", _, term, _, _):
             shown_term = term or 0
         case (_, "violation", _, property, _, violators, _, _):

@@ -52,8 +52,9 @@ def effects_of(rows: Sequence[Row], feed: FeedWriter) -> list[str]:
             break
         line_count = len(feed.as_json())
         feed.take(_with_reflexive_reason(row))
-        sentences += [text for _, _, _, text, *_ in feed.as_json()[line_count:]]
-        if row[KIND] in details and not is_in_feed(row):
+        new_lines = feed.as_json()[line_count:]
+        sentences += [text for _, _, _, text, *_ in new_lines]
+        if row[KIND] in details and not (new_lines or is_in_feed(row)):
             sentences.append(_detail_sentence(row))
     return sentences if len(sentences) <= MAX_EFFECTS else [*sentences[:MAX_EFFECTS], "and more"]
 
