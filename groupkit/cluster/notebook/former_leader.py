@@ -4,6 +4,9 @@ Users often isolate the leader, read for a while, and then write to it. By then 
 seconds the error only says that it found no leader. If the peer is still *stranded*, that is, cut off from a majority,
 the explanation appears as soon as the cell makes the request. Otherwise, it follows the traceback.
 
+The immediate note is only for a cluster that a notebook variable holds. A function such as a lesson's check may strand
+a leader on purpose, in a cluster of its own, and the user cannot apply the advice to that cluster.
+
 The explanation is a separate note, because programs depend on the text of errors.
 ``add_note`` would not do either: ``pytest.raises(match=...)`` and the text of ``AppFailed`` both include such notes.
 """
@@ -16,6 +19,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.cluster.errors import QueryError
+from groupkit.cluster.notebook.earlier_clusters import variable_of
 from groupkit.cluster.waits.obstacles import can_lead
 from groupkit.internal.notes import hint
 from groupkit.runtime.event_loop.defaults import in_script
@@ -64,7 +68,8 @@ def explain_if_stranded(member: Member, *, is_read: bool) -> None:
     if host.world.random_faults is not None or can_lead(host, member.group_hosts()):  # It may soon find a leader.
         return
     _follow_cells(jupyter_shell())
-    text = _explained[host, is_read] = why_stepped_down(host.recorder.rows, host.id, is_read=is_read)
+    text = why_stepped_down(host.recorder.rows, host.id, is_read=is_read) if variable_of(member.run) else ""
+    _explained[host, is_read] = text
     if text:
         hint(text)
 

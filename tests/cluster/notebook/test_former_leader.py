@@ -156,6 +156,28 @@ def test_request_gets_no_advice_about_a_stranded_leader_where_it_would_not_help(
     assert stranded.notes == []
 
 
+OWN_CLUSTER = """
+async def trial():
+    own = Cluster(3, machine=Counter, seed=7, pace=math.inf)
+    group = own[await own.when().leader_elected()].group
+    own.isolate(group.peer_id())
+    await own.clock.advance(5)
+    await group.{call}
+"""
+
+
+@pytest.mark.parametrize("call", ADVICE)
+def test_cluster_inside_a_function_gets_a_note_only_if_its_error_ends_the_cell(call):
+    with simulated_notebook() as notebook:
+        notebook.run(OWN_CLUSTER.format(call=call))
+        notebook.run("with contextlib.suppress(CommandError, QueryError): await trial()")
+        assert notebook.notes == []
+        with pytest.raises((CommandError, QueryError)):
+            notebook.run("await trial()")
+        (note,) = notebook.notes
+        assert note.texts[0].startswith("a was the leader of term 1")
+
+
 @pytest.mark.slow
 def test_notebook_notes_at_a_request_or_else_below_its_uncaught_error_that_the_leader_stepped_down(tmp_path):
     with front_end(tmp_path) as front:
