@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from html import escape
 from typing import Final
 
@@ -31,7 +32,7 @@ def svg(drawn: Drawing) -> str:
     parts += [_bar(drawn, layout, bar, layout.labels.get(index)) for index, bar in enumerate(drawn.bars)]
     parts.append(f'<path d="M0 {base:g}H{length}" stroke="currentColor" stroke-opacity=".4"/>')
     limits = drawn.start, drawn.last
-    start_label, last_label = drawn.clock.texts(limits) if drawn.clock else map(_time_label, limits)
+    start_label, last_label = drawn.clock.texts(limits) if drawn.clock else _time_labels(*limits)
     parts.append(f'<text x="0" y="{base + 13:g}">{start_label}</text>')
     last = layout.x(drawn.last)
     if last > 100:
@@ -40,9 +41,11 @@ def svg(drawn: Drawing) -> str:
     return "".join(parts)
 
 
-def _time_label(time: float) -> str:
-    """Formats a time for the axis. Six significant digits are too few for a time of day or a Unix timestamp."""
-    return f"{time:g}" if abs(time) < 1000 else str(round(time, 3)).removesuffix(".0")
+def _time_labels(start: float, last: float) -> list[str]:
+    """Formats both ends of the time axis, with enough decimal places to show its length to three digits."""
+    length = last - start
+    decimals = max(0, 2 - math.floor(math.log10(length))) if 0 < length < math.inf else 3
+    return [str(round(time, decimals)).removesuffix(".0") for time in (start, last)]
 
 
 def _bar(drawn: Drawing, layout: Layout, bar: CallBar, label: Label | None) -> str:

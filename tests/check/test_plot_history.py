@@ -1,6 +1,7 @@
 """Tests that ``plot_history`` draws the operations of a history without a verdict, by inspecting its artists."""
 
 import io
+import re
 
 import matplotlib.pyplot as plt
 import pytest
@@ -27,6 +28,20 @@ def test_plot_history_rejects_an_item_that_is_not_an_operation():
 def test_html_time_axis_shows_unix_timestamps_without_rounding():
     html = linearizable([Operation("a", 1769860800, 1769860805.25, ("read",))], RegisterModel)._repr_html_()
     assert ">1769860800</text>" in html and ">1769860805.25</text>" in html
+
+
+@pytest.mark.parametrize(
+    "call, ret, labels",
+    [
+        (6.151873, 13.137021, ["6.15", "13.14"]),
+        (6.151873, 6.163219, ["6.1519", "6.1632"]),
+        (0.4, 1234.56, ["0", "1235"]),
+        (2.123456, 2.123456, ["2.123"]),
+    ],
+)
+def test_html_time_axis_has_only_the_decimals_that_its_length_needs(call, ret, labels):
+    html = linearizable([Operation("a", call, ret, ("read",))], RegisterModel)._repr_html_()
+    assert re.findall(r">([\d.]+)</text>", html) == labels
 
 
 def drawn_labels(ax):
