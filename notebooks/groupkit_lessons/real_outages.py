@@ -13,12 +13,13 @@ from groupkit import (
     Rules,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, Predict, listed
+from groupkit_lessons.base import BaseLesson, Predict, listed, show_figures
 from groupkit_lessons.checks import async_verdict_of, is_right, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
 
 CARD_SUMMARY: Final = '<summary style="display: list-item; cursor: pointer">Explanation (it hints at the fix)</summary>'
+NATS_SYNC_DELAY: Final = 120
 
 
 class Lesson(BaseLesson):
@@ -75,8 +76,8 @@ class Lesson(BaseLesson):
         cases: dict[str, tuple[dict[str, Any], list[Any]]] = {  # each fault starts with its time in seconds
             "cloudflare": ({}, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "recover")]),
             "etcd": ({}, [*[(2, "slow_disk", peer, 4) for peer in "abc"], (62, "recover")]),
-            "nats": ({"sync_delay": 120}, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")]),
-            "nats, leader only": ({"sync_delay": 120}, [(150, "kill", "a"), (151, "recover")]),
+            "nats": ({"sync_delay": NATS_SYNC_DELAY}, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")]),
+            "nats, leader only": ({"sync_delay": NATS_SYNC_DELAY}, [(150, "kill", "a"), (151, "recover")]),
         }
         settings, faults = cases[case]
         async with await self.start(**settings | cure) as cluster:
@@ -89,9 +90,13 @@ class Lesson(BaseLesson):
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""
         outages = run.outages()
-        for ax in run.committed(resets=False).plot(subplots=True, sharey=True, ylabel="committed", figsize=(7, 4)):
+        # After Shift+Enter, JupyterLab may scroll the top of a taller figure off a laptop's screen.
+        axes = run.committed(resets=False).plot(subplots=True, sharey=True, figsize=(7, 2.8))
+        axes[1].set_ylabel("commit index")
+        for ax in axes:
             for outage in outages.itertuples():
                 ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
+        show_figures()  # Otherwise, the figure would come after any table that ends the cell.
 
     async def failover_time(self, crash_after: float, disk: float) -> float:
         """Returns how long the etcd cluster, with the solution's setting, takes to replace its leader."""
@@ -131,11 +136,13 @@ class Lesson(BaseLesson):
         show_verdict(verdict, report)
 
     async def check_cure(self, case: str, cure: object) -> None:
-        """Repeats a failure with one changed setting, and prints whether that has fixed it."""
+        """Repeats a failure with one changed setting, and prints whether that has fixed it, or why it has not."""
         show_verdict(await async_verdict_of(self._judge_cure, case, cure))
 
     async def _judge_cure(self, case: str, cure: object) -> str:
-        names = ["election_timeout", "pre_vote", "check_quorum", "sync_delay"]
+        original = {"election_timeout": 1, "pre_vote": False, "check_quorum": False}
+        original["sync_delay"] = NATS_SYNC_DELAY if case == "nats" else 0
+        names = list(original)
         if cure is Ellipsis:
             return "Not written yet"
         if not isinstance(cure, dict) or not cure or set(cure) - set(names):
@@ -144,14 +151,22 @@ class Lesson(BaseLesson):
             return f"Not yet: change only one setting, not {len(cure)}"
         if not 0.5 <= cure.get("election_timeout", 1) <= 10:
             return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
-        if cure.get("sync_delay") and (case != "nats" or cure["sync_delay"] < 0.5):
+        ((setting, value),) = cure.items()
+        if (value or 0) == original[setting]:
+            return (
+                f"Not yet: {setting} was already {original[setting]} during the failure, so this changes nothing"
+            )
+        if (case, setting) == ("nats", "sync_delay") and value and value < 0.5:  # The run may be lucky.
             return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
+
         (run := await self.record(case, **cure)).plot()
         outages, lost = run.outages()["duration"], sum(run.commands()["outcome"] == "reverted")
-        verdict = "Not yet" if lost or (len(outages) and case != "nats") else "Right"
-        if verdict == "Right" and case == "etcd" and cure["election_timeout"] < 4.1:
+        measured = f"Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
+        if lost or (len(outages) and case != "nats"):
+            return f"Not yet. {measured}\n{why_it_fails(case, setting, value)}"
+        if case == "etcd" and value < 4.1:
             return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
-        return f"{verdict}. Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
+        return f"Right. {measured}"
 
 
 def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:
@@ -192,3 +207,36 @@ def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:
         if not fits(answer):
             return f"Not yet: your value of `{name}` is not {meaning}.\n{hint}"
     return "Right. Compare your diagnosis with groupkit's explanation of the longest outage, above."
+
+
+def why_it_fails(case: str, setting: str, value: float) -> str:
+    """Explains why a case still fails after this change of one setting."""
+    match case, setting:
+        case "cloudflare", "check_quorum":
+            return (
+                "c now ignores the vote requests of b, but b still raises its term with each attempt.\n"
+                "Once the link is repaired, that higher term reaches a and forces it to step down."
+            )
+        case "cloudflare", "sync_delay":
+            return "The disks are not the problem: b still times out, and its higher term forces a to step down."
+        case "cloudflare", "election_timeout":
+            return "b still times out while the link is broken, and its higher term forces a to step down."
+        case "etcd", "election_timeout":
+            return "A follower's timer still expires while a is silent, waiting for its disk."
+        case "etcd", "pre_vote":
+            return "The leader really is silent while it waits for its disk, so a pre-vote succeeds."
+        case "etcd", "check_quorum":
+            return (
+                "The followers still time out while a waits for its disk.\n"
+                "Now a also steps down by itself, because it has not heard from a majority."
+            )
+        case "etcd", "sync_delay":
+            return (
+                "In our simulation, a still waits 4 s for each disk write, so the followers still time out.\n"
+                "A power cut could now also lose acknowledged writes."
+            )
+        case "nats", "sync_delay":
+            return f"The writes of the last {value:g} s before the power cut were acknowledged, but not yet synced."
+        case "nats", _:
+            return "This setting only affects who leads. No leader can restore writes that all three peers have lost."
+    return ""
