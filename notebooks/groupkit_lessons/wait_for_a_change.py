@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["Lesson"]
 
 REPAIR_FIGSIZE: Final = (5.2, 2.1)  # in inches; it fits beside the dashboard without being scaled down
+SEED: Final = 16  # With this seed, c wins the first election.
 
 Shop = Callable[[Group, Any], Awaitable[Any]]
 Order = Callable[[Cluster, float], Awaitable[str]]
@@ -112,7 +113,7 @@ class Lesson(BaseLesson):
 
     async def start_over(self) -> Cluster:
         """Replaces the previous cluster with one in which c leads and the logs are empty, and shows it."""
-        cluster = Cluster(3, machine=KeyValue, seed=7, autopause=True)
+        cluster = Cluster(3, machine=KeyValue, seed=SEED, autopause=True)
         await let_c_lead(cluster)
         await self._replace(cluster, show=("ring", "logs"))
         return cluster
@@ -164,7 +165,7 @@ class Lesson(BaseLesson):
         await self._puzzle.show(partial(self._try_delay, order))
 
     async def _try_delay(self, order: Order, delay: float) -> Attempt:
-        async with Cluster(3, machine=KeyValue, seed=7, pace=inf) as cluster:
+        async with Cluster(3, machine=KeyValue, seed=SEED, pace=inf) as cluster:
             await let_c_lead(cluster)
             cut = cluster.clock.now
             response = await order(cluster, delay)
@@ -212,8 +213,9 @@ def plot_repair(timeline: Timeline, cut: float, ax: Axes) -> None:
 
 
 async def let_c_lead(cluster: Cluster) -> None:
-    await cluster.clock.advance(5)
-    await cluster["b"].group.transfer_leadership("c")
+    """Runs a new cluster with the seed ``SEED`` until c leads. Unlike a wait, ``advance`` takes no real time."""
+    while cluster.leader() is None:
+        await cluster.clock.advance(0.01)
     await cluster.when().converged()
 
 

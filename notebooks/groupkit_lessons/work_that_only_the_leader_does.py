@@ -87,6 +87,7 @@ class Lesson(BaseLesson):
         if refused:
             pd.Series(refused).plot(style="rX", label="refused", ax=ax).legend()
         ax.set(xlabel="write", ylabel="term", yticks=sorted(set(sent)))
+        ax.locator_params(axis="x", integer=True)
         ax.margins(y=0.15)
 
     def check_store(self, kind: type) -> None:

@@ -148,7 +148,7 @@ def test_verdict_follows_an_ipympl_figure_and_leaves_it_open(tmp_path):
 
 @virtual
 async def test_lesson_03_diagram_counts_from_the_cut_and_gives_its_height_to_the_peers():
-    cluster = Cluster(3, machine=Counter, seed=7)
+    cluster = Cluster(3, machine=Counter, seed=wait_for_a_change.SEED)
     await wait_for_a_change.let_c_lead(cluster)
     cut = cluster.clock.now
     cluster.isolate("c")

@@ -43,6 +43,7 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
         change_at_c = cluster["c"].group.when().leader_changed()
         await reader.run("reveal_duration")
         assert not change_at_c.done()
+        assert not cluster.timeline.events().query("kind == 'transfer'").size, "the plot would label the transfer"
         assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
         reader.reads("which is now struck through in the log of `c`")

@@ -26,6 +26,7 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         """Returns the terms of the lines in the cell's plot."""
         plt.close("all")
         await reader.run(fragment)
+        assert all(tick.is_integer() for tick in plt.gca().get_xticks()), "the axis counts writes"
         return {line.get_label(): [*line.get_ydata()] for line in plt.gca().lines}
 
     reader.reads("Its app starts again and prints its line once more")
