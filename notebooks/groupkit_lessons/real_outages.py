@@ -153,9 +153,7 @@ class Lesson(BaseLesson):
             return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
         ((setting, value),) = cure.items()
         if (value or 0) == original[setting]:
-            return (
-                f"Not yet: {setting} was already {original[setting]} during the failure, so this changes nothing"
-            )
+            return f"Not yet: {setting} was already {original[setting]} during the failure, so this changes nothing"
         if (case, setting) == ("nats", "sync_delay") and value and value < 0.5:  # The run may be lucky.
             return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
 
