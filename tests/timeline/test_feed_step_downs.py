@@ -54,3 +54,9 @@ def test_feed_and_the_caption_of_a_step_word_a_step_down_once(old_term, new_term
     writer = FeedWriter(10)
     writer.take(elected)
     assert effects_of([deposed], writer) == [sentence]
+
+
+@pytest.mark.parametrize("role, leader", [("down", None), ("peer", "a")])
+def test_leader_without_terms_does_not_step_down_if_it_crashes_or_still_leads(role, leader):
+    rows = [(1.0, "state", "a", "leader", None, "a"), (2.0, "state", "a", role, None, leader)]
+    assert step_downs(whole_feed(rows, [], 10)) == []
