@@ -68,7 +68,7 @@ def keep_origin(earlier: SimulatedClient, repeated: SimulatedClient) -> None:
 
 
 def _is_kept(client: SimulatedClient) -> bool:
-    """Whether the program refers to the client. One that was started outside an ``Output`` always counts as kept."""
+    """Whether the program refers to the client. This is always true for a client started outside an ``Output``."""
     return client.has_handle or not _origins[client].outputs
 
 
