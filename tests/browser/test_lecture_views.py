@@ -92,7 +92,7 @@ def partition_and_try_another_future(lecture):
     start, _ = lecture.outage()
     lecture.click_chart(lecture.dashboard, start - 3)
     lecture.dashboard.get_by_text("Try another future").click()
-    _, high = lecture.shows(lecture.dashboard, "^No outage since")
+    _, high = lecture.shows(lecture.dashboard, "^Without the later faults: nothing to compare yet")
     assert high == pytest.approx(start - 3, abs=0.2)
     expect(lecture.plot.locator(".gk-chart-note")).to_contain_text("original run", timeout=PATIENCE)
     lecture.dashboard.get_by_text("Back to the original").click()
