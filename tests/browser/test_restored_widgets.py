@@ -78,6 +78,11 @@ CELLS_IN_VIEW = f"""() => {{
   const boxes = {PANEL}.content.widgets.map((cell) => cell.node.getBoundingClientRect());
   return boxes.flatMap((box, index) => (box.height && box.bottom > view.top && box.top < view.bottom ? [index] : []));
 }}"""
+IS_IN_VIEW = f"index => ({CELLS_IN_VIEW})().includes(index)"
+SCROLL_UNTIL_IN_VIEW = f"""index => {{
+  {PANEL}.content.scrollToItem(index).catch(() => null);
+  return ({IS_IN_VIEW})(index);
+}}"""
 
 
 @pytest.fixture(scope="module")
@@ -222,12 +227,15 @@ def test_cleared_dashboard_can_be_displayed_again_after_a_slow_start(lab):
 def test_run_all_ends_with_the_last_cell_in_view_in_full_windowing(lab):
     cells = [SETUP, "Dashboard(cluster)", *TEXT, "TimelinePlot(cluster)", *TEXT, *TEXT[:2], "Dashboard(cluster)"]
     nb = opened(lab, "run_all.ipynb", cells)
+    last = len(cells) - 1
+    # JupyterLab estimates the heights of cells that it has not shown, so its first scroll to the end can fall short.
+    nb.page.wait_for_function(SCROLL_UNTIL_IN_VIEW, arg=last, polling=250)
 
     nb.run_all()
 
     wait_until_alive(nb, 3)
     nb.page.locator(DOCKED).wait_for()
-    nb.page.wait_for_function(f"last => ({CELLS_IN_VIEW})().includes(last)", arg=len(cells) - 1)
+    nb.page.wait_for_function(IS_IN_VIEW, arg=last)
 
 
 @pytest.mark.long
