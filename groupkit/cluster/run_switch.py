@@ -27,6 +27,7 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.clock import move_clock
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.notebook import cells
+from groupkit.timeline.schema import rows_of_kind
 
 if TYPE_CHECKING:
     from groupkit.cluster.client import SimulatedClient
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
 REPLACED: Final = "reload() has replaced the run that this belongs to. The cluster continues with the new run"
+CANCELLED: Final = 'Functions that `at` had yet to call, including "recover", are cancelled. Schedule them again.'
 
 
 class Follower(Protocol):
@@ -84,7 +86,7 @@ def switch_run(
     if _has_waiting_tasks(old.pump):
         sentences.append("Tasks that were waiting for the cluster get `GroupTerminated`, so start them again.")
     if old.has_scheduled_functions():
-        sentences.append('Functions scheduled with `at`, including "recover", are cancelled. Schedule them again.')
+        sentences.append(CANCELLED)
 
     _connect_clients(old, new, clients)
     _copy_settings(old, new)
@@ -99,6 +101,7 @@ def switch_run(
     old.clock, new.clock = new.clock, old.clock
     move_clock(old.clock, old.pump)
     move_clock(new.clock, new.pump)
+    _record_current_pace(old, new)
 
     for follower in followers:
         follow_reloads(new.pump, follower)
@@ -118,11 +121,25 @@ def _has_waiting_tasks(pump: Pump) -> bool:
 def _copy_settings(old: Run, new: Run) -> None:
     """Copies what the recording lacks. Call this before ``old`` ends, which resets some of it."""
     new.strict, new.last_client = old.strict, old.last_client
+    new.continue_journal(old)
     new.pump.on_foreground_await = old.pump.on_foreground_await
     new.pump.autopause.take_over(old.pump.autopause)
     new.pump.turn_context.context = old.pump.turn_context.context
     new.pump.turn_context.capture_caller_context()  # The context of the repetition would hide printed text.
     cells.share_cell(old, new)
+
+
+def _record_current_pace(old: Run, new: Run) -> None:
+    """Records the pace if it has changed in a part of the ``old`` run that the ``new`` one lacks."""
+    pace = _last_recorded_pace(old)
+    if pace != _last_recorded_pace(new):
+        new.world.record("pace", None, pace)
+
+
+def _last_recorded_pace(run: Run) -> float | None:
+    (recorder,) = run.recorders.values()
+    paces = [pace for _, _, _, pace in rows_of_kind(recorder.rows, "pace")]
+    return paces[-1] if paces else None
 
 
 def _connect_cluster(cluster: Cluster, repeated: Cluster) -> None:

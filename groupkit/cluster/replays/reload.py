@@ -7,6 +7,8 @@ the user's cluster to the new one.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.errors import SafetyViolated
@@ -15,6 +17,7 @@ from groupkit.cluster.notebook.reruns import classes_of_peers, outdated_class, s
 from groupkit.cluster.notebook.stranded_writes import stops_in
 from groupkit.cluster.notebook.way_back import earlier_code_note
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
+from groupkit.cluster.replays.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
 from groupkit.cluster.replays.fatal_request import FatalRequest, fatal_request
 from groupkit.cluster.replays.outcomes import OutcomeCheck
 from groupkit.cluster.replays.playback import Call, Playback, calls_of, note_messages, upcoming_calls_of
@@ -26,12 +29,14 @@ from groupkit.cluster.replays.replay import (
     rebuild_cluster,
     rebuild_same_group,
 )
+from groupkit.cluster.replays.undone_functions import restore_functions
+from groupkit.cluster.run import Position
 from groupkit.cluster.run_switch import switch_run
 from groupkit.internal import printing, progress
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
 from groupkit.plain.redefined_classes import Renewer
-from groupkit.runtime.event_loop.defaults import in_script
+from groupkit.runtime.event_loop.defaults import in_script, rerun_networks
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.runtime.stop_button import indivisibly
 from groupkit.sim.world import TIME_TOLERANCE
@@ -71,6 +76,17 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
     return sentences
 
 
+@contextmanager
+def _unregistered() -> Iterator[None]:
+    """Hides a temporary cluster from ``rerun``, and from the running cell, which would close it when it is rerun."""
+    token = rerun_networks.set(None)
+    try:
+        with outside_cells():
+            yield
+    finally:
+        rerun_networks.reset(token)
+
+
 class _Repetition:
     """Repeats the run of ``cluster`` in a new cluster. ``machine`` and ``node`` are the arguments of ``reload``."""
 
@@ -79,20 +95,28 @@ class _Repetition:
         self._timeline, self._recording = cluster.timeline, cluster.recorder
         self._fatal = fatal_request(self._old)
 
-        # A subclass that only adds ``shows`` may be running under the recorded name, which is part of the digest.
-        rebuild, self._passed_code = rebuild_cluster, machine if node is None else node
-        if self._passed_code is None:
-            rebuild, latest = rebuild_same_group, latest_definition(self._recording.machine)
-            machine, node = (latest, None) if isinstance(protocol_of(cluster), RaftCluster) else (None, latest)
-        self._code = machine or node
+        self._passed_code = machine if node is None else node
+        if self._passed_code is not None:
+            self._code = self._passed_code
+        else:
+            self._code = latest_definition(self._recording.machine)
 
         self._renewer = Renewer(self._code, self._recording.machine)
         self._calls = self._renewed(calls_of(self._recording))
-        with outside_cells():  # Otherwise, rerunning the cell that reloads would close the cluster.
-            self._repeated = rebuild(self._timeline, machine, node, None, cluster.clock.pace)
+        with _unregistered():
+            self._repeated = self._rebuild(machine, node)
         self._new = run_of(self._repeated)
         self._playback = Playback(self._repeated, self._recording, self._calls_to_repeat(), other_code=True)
         self._calls_kept = len(self._calls)
+
+    def _rebuild(self, machine: Any, node: Any) -> Cluster:
+        timeline, pace = self._timeline, self._cluster.clock.pace
+        if self._passed_code is not None:
+            return rebuild_cluster(timeline, machine=machine, node=node, invariants=None, pace=pace)
+        # A subclass that only adds ``shows`` may be running under the recorded name, which is part of the digest.
+        if isinstance(protocol_of(self._cluster), RaftCluster):
+            return rebuild_same_group(timeline, machine=self._code, node=None, invariants=None, pace=pace)
+        return rebuild_same_group(timeline, machine=None, node=self._code, invariants=None, pace=pace)
 
     def repeat(self) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""
@@ -106,6 +130,7 @@ class _Repetition:
                 self._raise_errors_of_code()  # They may be the reason why a recorded call has failed.
                 raise
             self._raise_errors_of_code()
+            copy_wall_time_rows(self._recording, self._repeated.recorder)
 
             sentences = [*self._describe_past(), *self._describe_violations()]
             if self._fatal is None:
@@ -123,7 +148,11 @@ class _Repetition:
     def hand_over(self) -> list[str]:
         """Makes the new run that of the user's cluster, and returns sentences about what this has ended."""
         self._playback.move_to(self._cluster)
-        return switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
+        if self._fatal is None:
+            continue_fork(self._old, self._new, self._playback)
+        sentences = switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
+        kept_until = Position(self._new.world.now, self._calls_kept)
+        return [*sentences, *restore_functions(self._cluster, self._old.called_functions, kept_until)]
 
     # -- the past
 
@@ -139,6 +168,7 @@ class _Repetition:
         fatal = self._fatal
         if fatal is None:
             self._play_to(self._timeline.end, self._recording.events())
+            pass_timeout_marks(self._old, self._new)
         elif fatal.client is None:
             self._play_to(fatal.time, self._calls[fatal.position_in(self._calls)].events)
         else:
@@ -180,7 +210,7 @@ class _Repetition:
     def _queue_calls_of_fork(self) -> None:
         """Queues the recorded calls that a fork has yet to make."""
         if isinstance(earlier_playback := self._old.world.playback, Playback):
-            self._playback.changed |= earlier_playback.changed
+            self._playback.take_over(earlier_playback)
             upcoming = self._renewed(upcoming_calls_of(self._recording))
             self._playback.extend(upcoming)
             note_messages(self._recording, self._repeated.recorder, (), upcoming)

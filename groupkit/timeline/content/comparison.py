@@ -123,6 +123,13 @@ def copy_experiments(source: Recorder, copy: Recorder) -> None:
         _COMPARISONS[copy] = replace(comparison, end=min(comparison.end, now), max_inputs=max_inputs)
 
 
+def keep_experiments(source: Recorder, reloaded: Recorder) -> None:
+    """Passes the rests and the comparison of a run on to its reload, which also repeats the later calls of a fork."""
+    copy_rests(source, reloaded)
+    if source in _COMPARISONS:
+        _COMPARISONS[reloaded] = _COMPARISONS[source]
+
+
 def service_in(window: Window, *, of_clients: bool) -> Service:
     """Summarises the service in a window. As in a chart, a transfer that fails no write is not an outage."""
     run, start, end = window
