@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.waits.obstacles import lost_majority
 from groupkit.internal.bases import GroupkitError
@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from groupkit.raft.host import RaftHost
     from groupkit.raft.requests import AdminRequest
     from groupkit.raft.storage import DiskError
+
+MAKE_A_NEW_CLUSTER: Final = "Mend the machine, and make a new cluster"  # A notebook may replace this advice.
 
 
 class Offline(CommandError):
@@ -174,7 +176,7 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
     text = (
         f"{host.id} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(failed.cause)} {where}"
         f"{host.replica.missing_attribute_hint(failed.cause)}. "
-        "Mend the machine, and make a new cluster. A restart of the peer runs the same code again"
+        f"{MAKE_A_NEW_CLUSTER}. A restart of the peer runs the same code again"
     )
     error = ApplyFailed(text, [opened(failed.command)] if applying else [], host.id, failed.index)
     error.__cause__ = failed.cause

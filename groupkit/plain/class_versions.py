@@ -4,7 +4,8 @@ The cluster keeps its instances of the earlier classes, but their methods look u
 So ``isinstance(command, Pay)`` can become false for every command in the log, even if the cell was not edited. This is
 why classes are compared by identity, and not by their code.
 
-Only classes in ``__main__`` are followed. For an imported module, ``%autoreload`` updates the earlier classes in place.
+Importing a module again has the same effect on its classes. ``ClassVersions`` follows the classes of ``__main__``, and
+``SentClasses`` those of commands from other modules. ``cluster/notebook/user_files.py`` follows a machine's own files.
 """
 
 from __future__ import annotations
@@ -14,11 +15,14 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from enum import Enum
 from itertools import islice
+from types import FunctionType
 from typing import Any
 
 from groupkit.plain.copies import FIXED
 from groupkit.plain.pickles import Packed
+from groupkit.plain.user_code import MAIN_MODULES
 
 
 class ClassVersions:
@@ -38,6 +42,7 @@ class ClassVersions:
         self._used = {name: self._first.get(name) for kind in kinds for name in names_in_main(kind)}
         self._calls_at_last_check = 0
         self._calls_read = 0  # The calls are read only once a class has been defined again.
+        self.sent = SentClasses()
 
     def redefined(self, current: dict[str, type]) -> set[str]:
         """Returns the names of all classes that have been defined again, whether or not the cluster uses them."""
@@ -53,6 +58,11 @@ class ClassVersions:
             self._calls_read = len(calls)
             self._find_outdated(current, now)
         self._at_last_check, self._calls_at_last_check = current, len(calls)
+
+    def mark_outdated(self, name: str, now: float) -> None:
+        """Notes that the class ``name`` has been defined again, unless another class is already outdated."""
+        if not self.outdated:
+            self.outdated, self.outdated_at = name, now
 
     def inherit(self, original: ClassVersions, calls: Iterable[Any]) -> None:
         """Adopts the classes of ``original``, because this cluster repeats its ``calls`` with the recorded code."""
@@ -70,7 +80,7 @@ class ClassVersions:
 
         A packed command always opens as the current class, so its own class does not show that it is outdated.
         """
-        for kind in dict.fromkeys(_classes_in(calls)):
+        for kind in dict.fromkeys(map(type, _values_in(calls))):
             own_classes = {base.__qualname__: base for base in kind.__mro__}
             for name in names_in_main(kind):
                 is_outdated = name in own_classes and own_classes[name] is not current.get(name)
@@ -79,8 +89,62 @@ class ClassVersions:
     def _find_outdated(self, current: dict[str, type], now: float) -> None:
         redefined = self.redefined(current)
         for name, kind in self._used.items():
-            if not self.outdated and name in redefined and current[name] is not kind:
-                self.outdated, self.outdated_at = name, now
+            if name in redefined and current[name] is not kind:
+                self.mark_outdated(name, now)
+
+
+class SentClasses:
+    """The classes of the commands that a cluster has received. ``earlier`` names one that was replaced, or is ""."""
+
+    def __init__(self) -> None:
+        self.earlier = ""
+        self._kinds: dict[type, None] = {}  # an ordered set
+        self._calls_read = 0
+
+    def check(self, calls: Sequence[Any]) -> None:
+        """Looks for a command whose module has been imported again. ``calls`` are all recorded calls so far."""
+        for value in _values_in(calls[self._calls_read :]):
+            self._kinds[type(value)] = None
+            if is_earlier_member(value):
+                self.earlier = type(value).__name__
+        self._calls_read = len(calls)
+        self.earlier = self.earlier or replaced_class(self._kinds)
+
+    def accept(self, calls: Sequence[Any]) -> None:
+        """Like ``check``, but ignores the earlier classes in ``calls``, which a reload has kept on purpose."""
+        self.check(calls)
+        self.earlier = ""
+        self._kinds = {kind: None for kind in self._kinds if not replaced_class([kind])}
+
+
+def newer_version(value: Any) -> Any:
+    """Returns the class or function that has replaced ``value`` in its module, or None. ``__main__`` is excluded."""
+    if not is_definition(value) or value.__module__ in MAIN_MODULES:
+        return None
+    found: Any = sys.modules.get(value.__module__)
+    for name in value.__qualname__.split("."):
+        found = getattr(found, "__dict__", {}).get(name)  # ``getattr`` could trigger a lazy import.
+    if found is value or not is_definition(found):
+        return None
+    has_same_name = (found.__module__, found.__qualname__) == (value.__module__, value.__qualname__)
+    # A class can have the name of its base class, as in ``class Pay(namedtuple("Pay", "amount"))``.
+    are_related = value in getattr(found, "__mro__", ()) or found in getattr(value, "__mro__", ())
+    return found if has_same_name and not are_related else None
+
+
+def is_definition(value: Any) -> bool:
+    """Whether ``value`` is a class or a function. Unlike ``isinstance``, this does not wake a lazy proxy."""
+    return issubclass(type(value), type | FunctionType)
+
+
+def replaced_class(kinds: Iterable[type]) -> str:
+    """Returns the name of one of these classes, or of a base class, that has a ``newer_version``, or ""."""
+    return next((base.__name__ for kind in kinds for base in kind.__mro__ if newer_version(base) is not None), "")
+
+
+def is_earlier_member(value: Any) -> bool:
+    """Whether ``%autoreload`` has moved this member to a new version of its enum, which has other members."""
+    return isinstance(value, Enum) and type(value).__members__.get(value.name, value) is not value
 
 
 def names_in_main(kind: type) -> list[str]:
@@ -94,15 +158,14 @@ def current_classes() -> dict[str, type]:
     return {name: value for name, value in variables.items() if issubclass(type(value), type)}
 
 
-def _classes_in(value: Any) -> Iterator[type]:
-    """Yields the classes of a piece of plain data and of its parts, apart from scalars such as numbers and strings."""
-    kind = type(value)
-    if kind in FIXED:
+def _values_in(value: Any) -> Iterator[Any]:
+    """Yields a piece of plain data and its parts, apart from scalars such as numbers and strings."""
+    if type(value) in FIXED:
         return
-    yield kind
+    yield value
     with suppress(Exception):  # After an edit of its class, a packed command may lack a field or fail to open.
         for part in _parts_of(value):
-            yield from _classes_in(part)
+            yield from _values_in(part)
 
 
 def _parts_of(value: Any) -> Iterable[Any]:

@@ -23,6 +23,7 @@ from inspect import getattr_static, isdatadescriptor
 from operator import is_, or_
 from typing import Any
 
+from groupkit.plain.class_versions import is_earlier_member, newer_version
 from groupkit.plain.copies import FIXED, checked
 from groupkit.plain.encoding import Shown, decode
 from groupkit.plain.pickles import Packed
@@ -90,7 +91,7 @@ class Renewer:
 
     def _renewed_member(self, member: enum.Enum) -> enum.Enum:
         kind = self._class_for(type(member))
-        if kind is type(member):
+        if kind is type(member) and not is_earlier_member(member):
             return member
         renewed: enum.Enum = _member_of(kind, member)
         self._shared_fields[_name_of(kind)] = []
@@ -146,7 +147,7 @@ class Renewer:
 
     def _class_for(self, recorded: type) -> Any:
         if recorded not in self._classes:
-            current = find_class(_name_of(recorded), self._code)
+            current = newer_version(recorded) or find_class(_name_of(recorded), self._code)
             is_kept = current in (recorded, object) or self._used.uses_recorded(recorded, current)
             self._classes[recorded] = recorded if is_kept else current
         return self._classes[recorded]

@@ -1,5 +1,8 @@
 """Tests in JupyterLab that a lecturer can fix a machine and continue, by the dashboard's button and by a cell."""
 
+import re
+from pathlib import Path
+
 import pytest
 from playwright.sync_api import expect
 
@@ -82,3 +85,33 @@ def test_button_and_cell_continue_with_the_fixed_machine_also_after_a_page_reloa
     run(4, "cluster.reload()")
     assert "The run went back" in nb.outputs()[4]
     check_that_everything_continues("scone")
+
+
+@pytest.mark.parametrize("loader", ["", "%load_ext autoreload\n%autoreload 2"], ids=["plain", "autoreload"])
+def test_button_continues_with_the_edited_file_of_the_manual(notebook, loader):
+    manual = (Path(__file__).parents[2] / "docs" / "machines.md").read_text(encoding="utf-8")
+    bank, start, *_ = re.findall(r"```python\n(.*?)```", manual, re.DOTALL)
+    transfer = "await group.execute(Transfer({!r}, 'ann', 'eve', 5))"
+    dashboard = "from groupkit_widgets import Dashboard\nDashboard(cluster)"
+    balance = "print((await group.query('eve')).result)"
+    nb = notebook([loader, start, dashboard, transfer.format("gift"), transfer.format("tip"), balance])
+    nb.lab.resize({"width": 1366, "height": 768})
+    nb.page.evaluate("localStorage.clear()")
+    file = nb.lab.root / "bank.py"
+    without_check = bank.replace(" or transfer.payee not in self.balances", "")
+    file.write_text(without_check, encoding="utf-8")
+    for index in range(3):
+        nb.run_cell(index)
+    nb.run_cell(3, wait=False)
+    nb.wait_done(check=False)
+    notice = nb.page.locator(".gk-side .gk-reload-notice")
+    expect(notice).to_contain_text("If Bank is wrong, fix it and save its file", timeout=PATIENCE)
+    assert "new cluster" not in nb.outputs()[3]
+
+    file.write_text(without_check.replace('"bob": 100', '"bob": 100, "eve": 0'), encoding="utf-8")
+    notice.get_by_role("button", name="Reload cluster").click()
+    expect(notice).to_contain_text("Imported bank.py again", timeout=PATIENCE)
+    nb.run_cell(4)
+    nb.run_cell(5)
+    assert nb.outputs()[5].strip() == "5" and "reload" not in nb.outputs()[4]
+    expect(notice).to_be_hidden(timeout=PATIENCE)

@@ -1,7 +1,7 @@
-"""Shows one note if a cell uses a cluster after the class of its machine, its nodes or its commands was defined again.
+"""Shows one note if a cell uses a cluster after the code of its machine, its nodes or its commands has changed.
 
-``plain/class_versions.py`` finds such a class. The note waits until a cell uses the cluster, because most people make a
-new cluster after they have edited a class, and need no advice.
+``plain/class_versions.py`` finds a class that was defined again, and ``user_files.py`` finds an edited file. The note
+waits until a cell uses the cluster, because most people make a new cluster after an edit, and need no advice.
 
 To notice a use without slowing down commands, ``Pump.on_call`` is replaced from the start of each cell until that cell
 first calls the cluster.
@@ -14,9 +14,11 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.notebook.user_bugs import is_interactive
+from groupkit.cluster.notebook.user_files import latest_age, used_files
 from groupkit.internal.notes import hint
 from groupkit.nodes.host import NodeHost
 from groupkit.plain.class_versions import ClassVersions, current_classes, names_in_main
+from groupkit.plain.user_code import under_test
 from groupkit.raft.host import RaftHost
 from groupkit.runtime.notebook import cells
 from groupkit.runtime.notebook.interrupts import jupyter_shell
@@ -33,6 +35,7 @@ class _Watcher:
     """Notices whether the running cell uses one cluster."""
 
     def __init__(self, run: Run) -> None:
+        self._run: Run = weakref.proxy(run)
         self._pump: Pump = weakref.proxy(run.pump)
         self._usual_hook = run.pump.on_call
 
@@ -50,12 +53,16 @@ class _Watcher:
         if cells.calling_cell() is not None and not cells.in_tool_request():
             _used.add(self)
             self.stop_listening()
+            check_imports(self._run)  # ``%autoreload`` may have changed the code just before this cell.
 
 
 def follow_classes(run: Run) -> None:
-    """Remembers the classes of a new cluster, if the user has defined its machine or its nodes in ``__main__``."""
+    """Remembers the code of a new cluster, if it comes from ``__main__``, or from the files of a notebook's user."""
     kinds = classes_of_peers(run)
-    if not any(map(names_in_main, kinds)):
+    if is_interactive():
+        factories = under_test(recorder.machine for recorder in run.recorders.values())
+        run.files = used_files([*(base for kind in kinds for base in kind.__mro__), *factories])
+    if run.files is None and not any(map(names_in_main, kinds)):
         return
     run.classes = ClassVersions(kinds)
     for recorder in run.recorders.values():
@@ -68,6 +75,8 @@ def follow_classes(run: Run) -> None:
         for watcher in list(_used):
             watcher.listen()
     _watchers[run] = _Watcher(run)
+    if run.files is not None:  # The cell may have created the cluster from an earlier version of a file.
+        _watchers[run].listen()
     cells.before_each_cell[_on_cell_start] = None
     _follow_cell_ends(jupyter_shell())
 
@@ -87,6 +96,26 @@ def classes_of_peers(run: Run) -> list[type]:
 def outdated_class(run: Run) -> str:
     """Returns the name of a class that ``run`` uses and that has been defined again, or ""."""
     return "" if run.classes is None else run.classes.outdated
+
+
+def is_outdated(run: Run) -> bool:
+    """Whether a class or a file on which ``run`` depends is known to have changed."""
+    return bool(outdated_class(run) or (run.files is not None and run.files.change))
+
+
+def check_imports(run: Run) -> None:
+    """Marks the machine or the nodes of ``run`` as outdated if one of their files has been imported again."""
+    if run.files is not None and run.classes is not None and run.files.has_newer_code():
+        run.classes.mark_outdated(classes_of_peers(run)[0].__name__, run.world.now)
+
+
+def _check_commands(run: Run) -> None:
+    """Marks the class of a command as outdated if its module has been imported again."""
+    assert run.classes is not None
+    if latest_age() and not run.classes.outdated:  # Reading the commands takes time, and is rarely needed.
+        run.classes.sent.check(run.inputs or [])
+        if run.classes.sent.earlier:
+            run.classes.mark_outdated(run.classes.sent.earlier, run.world.now)
 
 
 def stop_watching(run: Run) -> None:
@@ -119,7 +148,9 @@ def _on_cell_end(_: object) -> None:
         watcher.stop_listening()
         assert run.classes is not None
         run.classes.check(current, run.inputs or [], run.world.now)
-        if run.classes.outdated and watcher in _used:
+        check_imports(run)
+        _check_commands(run)
+        if is_outdated(run) and watcher in _used:
             stop_watching(run)
             notes.append(earlier_code_note(run))
     _used.clear()

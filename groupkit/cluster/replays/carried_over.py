@@ -34,7 +34,7 @@ def copy_wall_time_rows(recording: Recorder, repeated: Recorder) -> None:
 def pass_timeout_marks(old: Run, new: Run) -> None:
     """Lets the timeouts of the last moment expire as far as they have in ``old``.
 
-    The timeout of an answered request is not recorded. If it stayed due, the next call would be recorded as preceding it.
+    The timeout of an answered request is not recorded. If it stayed due, the next call would appear to precede it.
     """
     while _due_timeouts(new) > _due_timeouts(old):
         new.world.run_next_alarm(new.world.now)

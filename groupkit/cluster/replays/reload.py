@@ -1,20 +1,22 @@
 """``Cluster.reload``: repeats a run with the latest definition of its machine or nodes, and continues in place.
 
-A reload has two steps. First, a ``_Repetition`` builds the new run in a cluster of its own. This can fail or be
-interrupted, but it does not touch the user's cluster. Only then does ``run_switch.py`` end the earlier run, and connect
-the user's cluster to the new one.
+A reload has two steps. First, it imports a notebook's edited files again, and a ``_Repetition`` builds the new run in a
+cluster of its own. If this fails or is interrupted, the imports are undone, and the user's cluster has not been
+touched. Only then does ``run_switch.py`` end the earlier run, and connect the user's cluster to the new one.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
-from groupkit.cluster.notebook.reruns import classes_of_peers, outdated_class, stop_watching
+from groupkit.cluster.notebook.reruns import check_imports, classes_of_peers, is_outdated, stop_watching
 from groupkit.cluster.notebook.stranded_writes import stops_in
+from groupkit.cluster.notebook.user_bugs import is_interactive
+from groupkit.cluster.notebook.user_files import latest_age
 from groupkit.cluster.notebook.way_back import earlier_code_note
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.replays.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
@@ -30,14 +32,17 @@ from groupkit.cluster.replays.replay import (
     rebuild_same_group,
 )
 from groupkit.cluster.replays.undone_functions import restore_functions
-from groupkit.cluster.run import Position
+from groupkit.cluster.run import Position, Run
 from groupkit.cluster.run_switch import switch_run
 from groupkit.internal import printing, progress
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.wording import listed
+from groupkit.plain.class_versions import replaced_class
 from groupkit.plain.redefined_classes import Renewer
 from groupkit.runtime.event_loop.defaults import in_script, rerun_networks
 from groupkit.runtime.notebook.cells import outside_cells
+from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.stop_button import indivisibly
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.schema import client_name
@@ -57,10 +62,13 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
     if why := why_no_reload(old):
         raise ValueError(f"this cluster cannot be reloaded, because {why}: make a new cluster instead")
 
+    is_code_passed = machine is not None or node is not None
     try:
-        with interruptible(), progress.shown("reload"):
+        with interruptible(), progress.shown("reload"), ExitStack() as undo:
+            sentences = [] if is_code_passed else _import_edits(old, undo)
             repetition = _Repetition(cluster, machine, node)
-            sentences = repetition.repeat()
+            sentences += repetition.repeat()
+            undo.pop_all()
     except Exception as error:
         error.add_note(UNCHANGED)
         raise
@@ -70,10 +78,41 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
     new = run_of(cluster)
     if in_script() and isinstance(unseen_error, AssertionError):  # A reload must not let a failed test pass.
         new.pump.errors.raise_in_waiters(unseen_error)
-    if outdated_class(new):
+
+    check_imports(new)
+    warning = "" if is_code_passed else _describe_missed_code(old, cluster)
+    if warning or is_outdated(new):
         stop_watching(new)
-        sentences.append(earlier_code_note(new))
+        sentences.append(warning or earlier_code_note(new))
     return sentences
+
+
+def _import_edits(run: Run, undo: ExitStack) -> list[str]:
+    """In a notebook, imports the edited files of ``run`` again, and returns a sentence about it if there were any."""
+    if run.files is None or not is_interactive():
+        return []
+    files, names = run.files.import_again(jupyter_shell(), undo)
+    variables = listed([f"`{name}`" for name in names]) if names else ""
+    if files and names:
+        return [f"Imported {listed(files)} again, and updated {variables} in this notebook."]
+    if files:
+        return [f"Imported {listed(files)} again."]
+    return [f"Updated {variables} in this notebook."] if names else []
+
+
+def _describe_missed_code(old: Run, cluster: Cluster) -> str:
+    """Returns a warning if the reloaded ``cluster`` has kept a class whose module was imported again, or else ""."""
+    kinds = classes_of_peers(run_of(cluster))
+    missed = replaced_class(kinds)
+    if not missed and old.files is not None:
+        missed = old.files.earlier_class(kinds)  # The file may no longer have a class of this name.
+    if not missed:
+        return ""
+    keyword = "machine" if isinstance(protocol_of(cluster), RaftCluster) else "node"
+    return (
+        f"The new code was not found, so the cluster still runs the earlier {missed}, and its values may be wrong. "
+        f"Define or import {kinds[0].__name__} again, and pass it to `reload` as `{keyword}=`."
+    )
 
 
 @contextmanager
@@ -143,6 +182,8 @@ class _Repetition:
             forget_known_errors(self._repeated)
             continue_recording(self._timeline, self._repeated, self._new.world.now)
             self._keep_outdated_classes()
+            if self._new.classes is not None and latest_age():
+                self._new.classes.sent.accept(self._repeated.recorder.inputs)
         return sentences
 
     def hand_over(self) -> list[str]:
@@ -238,6 +279,8 @@ class _Repetition:
         return sentences
 
     def _has_same_code(self) -> bool:
+        if self._old.files is not None and self._old.files.change:  # ``%autoreload`` also updates the old machines.
+            return False
         has_same_classes = classes_of_peers(self._new) == classes_of_peers(self._old)
         return has_same_classes and self._passed_code in (None, self._recording.machine)
 

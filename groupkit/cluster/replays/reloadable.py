@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from functools import partial
-from types import FunctionType
+from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
@@ -49,6 +49,9 @@ def latest_definition(factory: Any) -> Any:
 
     if isinstance(factory, Mapping):  # A class that cannot be found must not hide the new versions of the others.
         return {key: latest_definition(part) or part for key, part in factory.items()}
+
+    if isinstance(factory, MethodType) and isinstance(factory.__self__, type):  # a class method
+        return getattr(latest_definition(factory.__self__), factory.__name__, None)
 
     if isinstance(factory, type | FunctionType):
         name: str = vars(factory).get("_groupkit_name", factory.__qualname__)  # See ``raft/shown.py``.

@@ -351,11 +351,11 @@ def test_reload_says_so_if_the_machine_still_has_to_be_defined_again(notebook):
 def test_refusal_of_a_namesake_says_whether_to_reload_or_to_create_the_command_again(notebook, call):
     cell = definitions().replace("    shows =", "    commands = Pay\n    shows =")
     notes_of(notebook, cell, START, "old = pay(5)", cell)
-    with pytest.raises(TypeError, match=r"create the cluster again\. Instead of .* call its reload\(\)$"):
+    with pytest.raises(TypeError, match=r"same name\. To use the new code, call the cluster's reload\(\)$"):
         notebook.run(call.format("pay(5)"))
 
     notebook.run("cluster.reload()")
-    with pytest.raises(TypeError, match=r"create the cluster again\. This .* only need to create the command again$"):
+    with pytest.raises(TypeError, match=r"same name\. This .* only need to create the command again$"):
         notebook.run(call.format("old"))
     with pytest.raises(TypeError, match=r"it takes Pay$"):
         notebook.run(call.format("3"))

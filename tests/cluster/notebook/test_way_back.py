@@ -164,13 +164,13 @@ async def test_reload_is_not_offered_if_it_would_be_refused(notebook, obstacle):
 
 
 @virtual
-async def test_error_keeps_its_words_and_mentions_the_reload_even_without_a_variable(notebook):
+async def test_error_says_when_to_reload_even_without_a_variable(notebook):
     shop = await started(notebook)
     notebook.variables.clear()
     error = await write(shop, shop.leader(), -4)
     assert str(error).endswith(
-        "Mend the machine, and make a new cluster. A restart of the peer runs the same code again. "
-        "Instead of making a new cluster, you can call reload() on this one"
+        "-4. If only the command was wrong, call the cluster's reload(). Otherwise, fix the machine and make a new "
+        "cluster. A restart of the peer runs the same code again"
     )
     assert "run the cluster's `reload()`, which goes back" in way_back(error)
 

@@ -1,6 +1,6 @@
 """The dashboard's notice with the *Reload cluster* button, and what that button does.
 
-The notice first says how to continue after an exception, or after a class was defined again. After a click, it says
+The notice first says how to continue after an exception, or after the code has changed. After a click, it says
 what the reload has done, because a click has no cell for a note. ``reload_notice.js`` draws it.
 """
 
@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 from groupkit import Cluster, Network
 from groupkit.cluster.network import run_of
 from groupkit.cluster.notebook import way_back
-from groupkit.cluster.notebook.reruns import outdated_class
+from groupkit.cluster.notebook.reruns import is_outdated
 from groupkit.cluster.notebook.stranded_writes import stops_in
 from groupkit.cluster.replays.reload import reload
 from groupkit.cluster.run import Run
@@ -40,7 +40,7 @@ def advice_for(network: Network) -> Advice | None:
     if stops_in(run.world):
         text = way_back.advice_after_bug(run, HOW_TO_RELOAD)
         return Advice(text=text, has_button=way_back.reload_helps(run), is_about_bug=True)
-    if outdated_class(run):
+    if is_outdated(run):
         text = way_back.advice_after_rerun(run, HOW_TO_RELOAD)
         return Advice(text=text, has_button=way_back.reload_uses_new_code(run), is_about_bug=False)
 
