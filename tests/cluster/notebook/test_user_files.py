@@ -222,6 +222,12 @@ def test_client_that_has_met_the_bug_continues_with_the_fixed_file(workspace, ha
     assert workspace.run("await cluster.clock.advance(2)") == [] and workspace.value("client.running")
 
 
+def test_client_that_has_met_the_bug_is_stopped_if_the_file_is_unchanged(workspace):
+    start(workspace, files={"shop": SHOP.replace("* amount", "* amount + 0 // (amount - 7)")})
+    workspace.run("client = cluster.client(command=Add(7), peer='a'); await cluster.clock.advance(2)")
+    assert "client 1 was stopped" in workspace.run("cluster.reload()")[0]
+
+
 @pytest.mark.parametrize("edit", ["method", "field"])
 def test_new_cluster_gets_no_note_if_autoreload_has_loaded_the_edit(workspace, edit):
     workspace.enable_autoreload()
@@ -280,7 +286,7 @@ def test_code_that_is_passed_is_used_as_it_is_and_the_edit_is_reported(workspace
     ("broken", "error"),
     [
         (TENFOLD + "def broken(:", "SyntaxError"),
-        ("import shop_typo\n" + TENFOLD, "ModuleNotFoundError"),
+        ("def added(): pass\nimport shop_typo\n" + TENFOLD, "ModuleNotFoundError"),
         ("ADDED = 1\n" + TENFOLD + "1 / 0", "ZeroDivisionError"),
         (SHOP.replace("* amount", "/ 0"), "ZeroDivisionError"),
     ],

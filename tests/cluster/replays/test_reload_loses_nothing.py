@@ -10,7 +10,7 @@ import random
 import pytest
 
 import groupkit
-from groupkit import Cluster, CommandError, ConsensusConfig, fork, textbook
+from groupkit import Cluster, CommandError, ConsensusConfig, Node, fork, textbook
 from groupkit.cluster.network import run_of
 from groupkit.pictures.page.outage_data import outages_as_json
 from tests.cluster.replays.shares import FATAL, FixedShares, Shares, after_a_failover
@@ -119,6 +119,39 @@ async def test_reloaded_fork_shows_what_it_would_have_shown_without_the_reloads(
 
 
 @virtual
+async def test_fork_that_is_reloaded_just_after_a_call_skips_the_calls_that_have_become_impossible():
+    original = await after_a_failover()
+    original.add_peer("d")
+    other = fork(original.timeline, 5)
+    other.add_peer("d")
+    other.reload()
+    await other.clock.advance(10)
+    assert "has become impossible" in other.timeline.origin
+
+
+@virtual
+async def test_pause_keeps_its_time_if_the_new_code_records_fewer_rows():
+    class Talkative(Node):
+        def on_client_request(self, request, value):
+            print("one\ntwo\nthree")
+
+    class Quiet(Node):
+        def on_client_request(self, request, value):
+            pass
+
+    cluster = Cluster(1, node=Talkative)
+    for _ in range(2):
+        await cluster.clock.advance(1)
+        cluster["a"].request(1)
+        await cluster.clock.advance(0)
+        cluster.clock.pause()
+        cluster.clock.resume()
+    cluster.reload(node=Quiet)
+    times = [time for time, *_ in cluster.recorder.rows]
+    assert times == sorted(times) and list(cluster.timeline.events().query("kind == 'pace'")["time"]) == [1, 1, 2, 2]
+
+
+@virtual
 async def test_going_back_keeps_the_earlier_changes_of_the_pace_and_records_the_current_one():
     cluster = Cluster(1, machine=Shares)
     await cluster.clock.advance(3)
@@ -205,7 +238,7 @@ async def test_scheduled_recover_survives_a_second_bug_and_an_earlier_reload():
     assert set(cluster.timeline.faults().query("verb == 'heal'")["time"]) == {10}
 
 
-@pytest.mark.parametrize("count", [1, 2, 40])
+@pytest.mark.parametrize("count", [1, 2, 3, 40])
 @virtual
 async def test_only_the_functions_that_going_back_has_undone_are_reported(count, caplog):
     cluster = Cluster(3, machine=Shares, seed=7)
@@ -221,7 +254,7 @@ async def test_only_the_functions_that_going_back_has_undone_are_reported(count,
     cluster.reload(machine=FixedShares)
     report = caplog.messages[-1].splitlines()[-1]
     assert "`execute` at 6 s" in report and "`noop` at 7 s" in report and "add_peer" not in report
-    assert ("38 more" in report) == (count == 40)
+    assert ("more" in report) == (count > 2) == (f"and {count - 2} more" in report)
     caplog.clear()
     cluster.reload()
     assert caplog.messages == []
