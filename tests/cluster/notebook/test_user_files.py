@@ -281,6 +281,12 @@ def test_code_that_is_passed_is_used_as_it_is_and_the_edit_is_reported(workspace
     assert total_after_writing_7(workspace) == 12
 
 
+def test_earlier_class_that_is_passed_is_reported(workspace):
+    start(workspace)
+    workspace.run("importlib.reload(shop)")
+    assert "shop.py was imported again" in workspace.run("cluster.reload(machine=Shop)")[0]
+
+
 @pytest.mark.parametrize("tries_importlib", [False, True])
 @pytest.mark.parametrize(
     ("broken", "error"),
@@ -450,5 +456,22 @@ async def test_script_imports_nothing_again_and_is_told_if_the_new_code_is_not_f
             assert (await cluster["a"].group.execute(shop.Add(7))).result == 120
             local.reload()
             assert caplog.text.count("still runs the earlier Shop") == 1
+        finally:
+            del sys.modules["shop"]
+
+
+@virtual
+async def test_script_keeps_the_advice_for_a_refused_command(tmp_path):
+    Workspace(tmp_path).save(files_of(declares=True))
+    with patch.object(sys, "path", [str(tmp_path), *sys.path]):
+        shop = importlib.import_module("shop")
+        try:
+            earlier, cluster = shop.Add(1), Cluster(1, machine=shop.Shop)
+            importlib.reload(shop)
+            with pytest.raises(TypeError, match=r"and create the cluster again$"):
+                cluster["a"].group.execute(shop.Add(1))
+            cluster.reload()
+            with pytest.raises(TypeError, match=r"create the cluster again\. This .* create the command again$"):
+                cluster["a"].group.execute(earlier)
         finally:
             del sys.modules["shop"]

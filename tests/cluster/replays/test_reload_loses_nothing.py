@@ -100,6 +100,7 @@ async def test_reloads_with_unchanged_code_change_neither_the_run_nor_its_later_
 @virtual
 async def test_reloaded_fork_shows_what_it_would_have_shown_without_the_reloads(seed, change):
     original = await after_a_failover(seed=seed)
+    await original.clock.settle()  # This ends an experiment, and a fork inherits that boundary.
     await play(original, seed, 8, reloads=False)
     run = original.timeline.until(original.clock.now)
     start = random.Random(seed).uniform(0, 6)
