@@ -9,21 +9,38 @@ from itertools import combinations
 from typing import Any, Final
 
 import IPython.display
+from IPython.utils.capture import capture_output
 
 import groupkit_widgets
 from groupkit import Cluster, CommandError, Node, QueryError
 from groupkit_widgets import Dashboard
+from groupkit_widgets.exports import in_document_cell
 
 RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
+FOLDED_OUTPUT: Final = "The experiment's output (it gives away the answer)"
 NOTEBOOK_BACKENDS: Final = ("matplotlib_inline.backend_inline", "ipympl.backend_nbagg")
 
 
 class Predict(groupkit_widgets.Predict):
     """A question whose result appears below the cell's figures, like the verdict of a check."""
 
+    @property
+    def is_skipped(self) -> bool:
+        """Whether the student can still choose an answer, but has not done so, as with *Run All*."""
+        return self._guess.chosen is None and not in_document_cell()
+
+    def display(self, *outputs: object) -> None:
+        """Shows the cell's figures and these outputs. Like the result, they are folded if the question was skipped."""
+        with capture_output(stdout=False, stderr=False, display=self.is_skipped) as captured:
+            show_figures()
+            for output in outputs:
+                display(output)
+        for hidden in captured.outputs:
+            display(folded(hidden.data), raw=True)
+
     def reveal(self, result: object, *, measured: object = None) -> None:
         """Shows the cell's figures and then the result, and marks the student's choice."""
-        show_figures()
+        self.display()
         super().reveal(result, measured=measured)
 
 
@@ -88,6 +105,21 @@ def show_figures() -> None:
     for name in NOTEBOOK_BACKENDS:
         if backend := sys.modules.get(name):
             backend.flush_figures()
+
+
+def folded(output: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns an output, which is keyed by MIME type, with its HTML or its PNG image hidden until it is clicked.
+
+    Jupyter prefers HTML to an image. The other types stay in the output for exports that cannot use HTML.
+    """
+    if "text/html" in output:
+        content = output["text/html"]
+    elif "image/png" in output:
+        content = f'<img alt="A plot of the experiment" src="data:image/png;base64,{output["image/png"]}">'
+    else:
+        return output
+    summary = f'<summary style="cursor: pointer">{FOLDED_OUTPUT}</summary>'
+    return {**output, "text/html": f"<details>{summary}{content}</details>"}
 
 
 def report_stopped(cluster: Cluster, but: Collection[str] = ()) -> bool:

@@ -89,13 +89,7 @@ class Lesson(BaseLesson):
 
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""
-        outages = run.outages()
-        # After Shift+Enter, JupyterLab may scroll the top of a taller figure off a laptop's screen.
-        axes = run.committed(resets=False).plot(subplots=True, sharey=True, figsize=(7, 2.8))
-        axes[1].set_ylabel("commit index")
-        for ax in axes:
-            for outage in outages.itertuples():
-                ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
+        draw_commits(run)
         show_figures()  # Otherwise, the figure would come after any table that ends the cell.
 
     async def failover_time(self, crash_after: float, disk: float) -> float:
@@ -118,8 +112,10 @@ class Lesson(BaseLesson):
             result, measured=f"it took {listed(map(round, times))} s, or {average:.1f} s on average."
         )
 
-    def reveal_leader(self, run: Timeline) -> None:
-        """Marks the prediction of the lost writes."""
+    def reveal_leader(self, run: Timeline, plot: bool = False) -> None:
+        """Marks the prediction of the lost writes. With ``plot=True``, the result follows a plot of the commits."""
+        if plot:
+            draw_commits(run)
         outcomes = run.commands()["outcome"]
         lost, kept = sum(outcomes == "reverted"), sum(outcomes == "committed")
         result = "none" if lost == 0 else "only the last few" if lost < 100 else "hundreds"
@@ -165,6 +161,16 @@ class Lesson(BaseLesson):
         if case == "etcd" and value < 4.1:
             return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
         return f"Right. {measured}"
+
+
+def draw_commits(run: Timeline) -> None:
+    outages = run.outages()
+    # After Shift+Enter, JupyterLab may scroll the top of a taller figure off a laptop's screen.
+    axes = run.committed(resets=False).plot(subplots=True, sharey=True, figsize=(7, 2.8))
+    axes[1].set_ylabel("commit index")
+    for ax in axes:
+        for outage in outages.itertuples():
+            ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
 
 
 def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:

@@ -14,7 +14,6 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, show_dashboard
 from groupkit_lessons.checks import async_verdict_of, show_verdict
-from groupkit_widgets.exports import in_document_cell
 
 __all__ = ["Lesson"]
 
@@ -96,7 +95,7 @@ class Lesson(BaseLesson):
         The heading of a fork's timeline states its result. If that ``answers`` a question which the student has
         skipped, as with *Run All*, the dashboard opens on the logs instead.
         """
-        is_skipped = answers is not None and answers._guess.chosen is None and not in_document_cell()
+        is_skipped = answers is not None and answers.is_skipped
         cluster.clock.pace = 1
         show_dashboard(cluster, show=("ring", "logs" if is_skipped else "timeline"))
 
