@@ -12,8 +12,10 @@ from playwright.sync_api import TimeoutError as PageTimeout
 
 from tests.browser.notebook import PANEL, SCREENS
 from tests.browser.shown_errors import ERRORS_IN_WIDGETS
+from tests.notebooks.definitions import cells_of
 from tests.notebooks.hurry import PATCH
 from tests.notebooks.lesson_cells import LESSONS, REVEAL, is_a, is_check, solution_of, with_separate_checks
+from tests.notebooks.student import says
 
 LAPTOP = {"width": 1366, "height": 768}
 IN_CI = ("13", "15")  # One ends with a storm's dashboard, and the other has figures beside most of its verdicts.
@@ -119,6 +121,34 @@ def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_p
         nb.page.screenshot(path=SCREENS / "lessons" / name)
         make_predictions(nb, index)
     assert not problems, "\n".join(problems)
+
+
+@pytest.mark.browser
+@pytest.mark.slow
+def test_lesson_02_link_with_a_message_on_it_can_be_cut_as_the_text_says(notebook):
+    says(2, "a click on it opens a menu instead", "press Esc, and click on another part of the line")
+    start = 'cluster = await lesson.start_over("timeline")\ncluster.isolate("e")\nawait lesson.check_cuts(cluster)'
+    nb = notebook([cells_of(2)[1].source, start])
+    nb.lab.resize(LAPTOP)
+    nb.page.evaluate("() => localStorage.clear()")
+    nb.run_all()
+    nb.wait_output(1, "d leads a majority")
+    arrow = nb.page.locator(".gk-side .gk-message[aria-label*='from d to c']")
+    link = nb.page.locator(".gk-side .gk-bond[data-bond='c-d']")
+
+    nb.page.mouse.click(*centre_of(arrow))
+    nb.page.locator(".gk-menu-title", has_text="from d to c").wait_for()
+    nb.page.keyboard.press("Escape")
+    nb.page.locator(".gk-menu").wait_for(state="detached")
+    assert link.get_attribute("data-state") == "up"
+
+    nb.page.mouse.click(*centre_of(link))  # near the peer c
+    link.and_(nb.page.locator("[data-state=cut]")).wait_for()
+
+
+def centre_of(element):
+    box = element.bounding_box()
+    return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
 
 
 def problems_after_running(nb, index, cell):
