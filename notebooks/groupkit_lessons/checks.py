@@ -23,6 +23,7 @@ Answer = TypeVar("Answer")
 Report = TypeVar("Report", "Grade", "Exploration")
 
 MAX_VISIBLE_LINES: Final = 3  # The first line of a longer verdict may be off the screen.
+SEE_TABLE: Final = "Not yet: the table above shows what went wrong"
 
 
 def show_verdict(verdict: str, report: object = None) -> None:
@@ -39,18 +40,20 @@ def show_verdict(verdict: str, report: object = None) -> None:
         print("Right (see above)" if is_right(verdict) else "Not yet (see above)")
 
 
-def with_verdict(verdict: str, report: Report) -> Report:
-    """Returns the report, which from now on is followed by the verdict whenever Jupyter displays it.
+def with_verdict(verdict: str, report: Report, details: object = None) -> Report:
+    """Returns the report, which from now on is followed by any details and the verdict whenever Jupyter displays it.
 
     Jupyter displays a cell's value after everything that the cell has printed, so a check that returns its report
-    cannot print the verdict itself.
+    cannot print the verdict itself. ``details`` is a second report, in a form that ``show_verdict`` accepts.
     """
-    vars(report)["_ipython_display_"] = partial(_show_report, verdict, report)  # A Grade is a frozen dataclass.
+    vars(report)["_ipython_display_"] = partial(_show_report, verdict, report, details)  # A Grade is frozen.
     return report
 
 
-def _show_report(verdict: str, report: Grade | Exploration) -> None:
-    show_verdict(verdict, {"text/plain": repr(report), "text/html": report._repr_html_()})
+def _show_report(verdict: str, report: Grade | Exploration, details: object) -> None:
+    show_figures()
+    display({"text/plain": repr(report), "text/html": report._repr_html_()}, raw=True)
+    show_verdict(verdict, details)
 
 
 def not_yet(error: Exception) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import groupkit
@@ -11,7 +12,7 @@ from groupkit import (
     exercises,
 )
 from groupkit_lessons.base import BaseLesson, Predict
-from groupkit_lessons.checks import not_yet, own_or_solution, run_exercise, show_verdict, with_verdict
+from groupkit_lessons.checks import SEE_TABLE, not_yet, own_or_solution, run_exercise, show_verdict, with_verdict
 
 __all__ = ["Lesson", "Paxos", "Proposer", "Willing"]
 
@@ -125,9 +126,9 @@ class Lesson(BaseLesson):
                 "no value is ever chosen": "If three peers accept one of two values each, one value has a majority.",
             },
             explain={
-                "no value is ever chosen": "Three values get one vote each, and no peer may change its mind. Raft "
-                "would resolve this split vote in a new term. **We need further attempts that cannot overturn a "
-                "chosen value.**",
+                "no value is ever chosen": "No value has a majority, and no peer may change its mind. After a split "
+                "vote, Raft tries again in a new term. **We need further attempts that cannot overturn a chosen "
+                "value.**",
                 "nothing": "With fewer than three values and no faults, the vote cannot be split. The protocol is no "
                 "better than before: **a search only covers the requests and faults that you pass.**",
             },
@@ -165,12 +166,15 @@ class Lesson(BaseLesson):
         except Exception as error:
             show_verdict(not_yet(error))
             return None
-        if result.verdict == "broken":
-            verdict = "Not yet: the search found a run that fails" if answers.passed else f"Not yet. {answers.text}"
-            return with_verdict(verdict, result)
         if not answers.passed:
-            show_verdict(f"Not yet. {answers.text}")
+            partial_grade = replace(grade, parts=(answers,))  # The other part belongs to another section.
+            table = {"text/plain": str(partial_grade), "text/html": partial_grade._repr_html_()}
+            if result.verdict == "broken":
+                return with_verdict(SEE_TABLE, result, details=table)
+            show_verdict(SEE_TABLE, table)
             return None
+        if result.verdict == "broken":
+            return with_verdict("Not yet: the search found a run that fails", result)
         if groupkit.explore(node, invariants=[not_both], **limits):
             show_verdict("Not yet: a and b never both learn a chosen value")
             return None
@@ -199,6 +203,17 @@ def not_both(nodes: Any) -> bool:
 
 
 def worst_outcome(result: groupkit.Exploration) -> str:
+    """Describes what a search of ``FirstOnly`` has found. With faults, this may not be among the choices."""
     if result:
         return "nothing"
-    return "no value is ever chosen" if result.waiting else "two values are chosen"
+    if result.verdict == "gave up":
+        return "the search gave up"
+    nodes = [peer.node for peer in result.cluster]
+    if len({node.chosen for node in nodes} - {None}) > 1:
+        return "two values are chosen"
+    if not result.waiting:
+        return "another failure"
+    accepted = [node.accepted for node in nodes if node.accepted is not None]
+    if any(2 * accepted.count(value) > len(nodes) for value in accepted):
+        return "a value is chosen, but no peer learns this"
+    return "no value is ever chosen"

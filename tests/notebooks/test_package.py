@@ -114,8 +114,8 @@ async def test_lesson_15_check_of_a_cure_prints_its_verdict(capsys):
     [
         ("MyPaxos", {}, "Right: the search found no run that fails"),
         ("MyPaxos", {"crashes": -1}, "Not yet: ValueError"),
-        ("Willing", {}, "Not yet. "),
-        ("Silent", {}, "Not yet. "),
+        ("Willing", {}, "Not yet: the table above"),
+        ("Silent", {}, "Not yet: the table above"),
     ],
 )
 def test_lesson_17_check_ends_with_its_verdict(name, limits, verdict):

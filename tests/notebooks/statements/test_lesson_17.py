@@ -1,9 +1,13 @@
 """Tests what lesson 17 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+import re
+
 import pytest
 
 from groupkit import Cluster, explore
+from groupkit_lessons import checks
 from tests.helpers import virtual
+from tests.notebooks.reading import captured_output
 from tests.notebooks.statements.common import answer, variant
 from tests.notebooks.student import Student, lesson, says
 
@@ -92,3 +96,75 @@ def test_lesson_17_ballots_above_a_chosen_one_carry_its_value_only_if_promises_a
 
     result = explore(lesson(17)[name], invariants=[higher_ballots_agree], requests=lesson(17)["two_clients"])
     assert result.verdict == verdict
+
+
+def first_values(steps, clients):
+    """Returns the first value that each peer receives in a counterexample, which is the one that it accepts."""
+    first = {}
+    for step in steps:
+        if request := re.fullmatch(r"a client asks (.) for .*", step):
+            first.setdefault(request[1], clients[request[1]])
+        elif message := re.fullmatch(r". -> (.): accept\(value='(.)'\)", step):
+            first.setdefault(message[1], message[2])
+    return [*first.values()]
+
+
+def reveal_first(node, clients, **limits):
+    """Searches as section 1 does, and returns the search's result and the text that is revealed."""
+    names = lesson(17)
+    result = explore(node, invariants=[names["agreement"]], requests=clients, settled=names["one_is_chosen"], **limits)
+    with captured_output() as printed:
+        names["lesson"].reveal_first(result)
+    return result, printed.getvalue()
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("faults", [{}, {"losses": 1}, {"losses": 2}, {"down": 1}, {"duplicates": 1}], ids=str)
+@pytest.mark.parametrize("values", ["x", "xy", "xx", "xyz", "xxy"])
+def test_lesson_17_says_that_no_value_has_a_majority_only_if_that_is_true_of_the_run(values, faults):
+    clients = dict(zip("abc", values))
+    result, revealed = reveal_first(lesson(17)["FirstOnly"], clients, **faults)
+    accepted = first_values(result.steps, clients)
+    has_majority = len(set(accepted)) < len(accepted)  # Two of three peers have the same value.
+    assert ("“nothing”" in revealed) == bool(result)
+    assert ("No value has a majority" in revealed) == (not result and not has_majority)
+    assert ("“a value is chosen, but no peer learns this”" in revealed) == has_majority
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "name, limits, why, outcome",
+    [
+        ("Simple", {}, "agreement", "two values are chosen"),
+        ("FirstOnly", {"crashes": 1}, "raised AttributeError", "another failure"),
+        ("FirstOnly", {"most_states": 5}, "", "the search gave up"),
+    ],
+)
+def test_lesson_17_says_that_two_values_are_chosen_only_if_agreement_is_violated(name, limits, why, outcome):
+    result, revealed = reveal_first(lesson(17)[name], lesson(17)["two_clients"], **limits)
+    assert why in result.why and revealed.startswith(f"The result was “{outcome}”")
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "name, changes, limits, part, has_diagram",
+    [
+        ("MyPaxos", {"on_accept": lambda self, sender, ballot, value: self.id}, {}, "without crashes", False),
+        ("Willing", {}, {}, "without crashes", True),
+        ("MyPaxos", {"durable": ("accepted",)}, {"crashes": 1}, "with crashes", True),
+    ],
+)
+def test_lesson_17_check_lays_out_the_wrong_case_of_its_section_just_above_the_verdict(
+    name, changes, limits, part, has_diagram, monkeypatch, capsys
+):
+    names, shown = lesson(17), []
+    monkeypatch.setattr(checks, "display", lambda output, raw: shown.append(output["text/html"]))
+    report = names["lesson"].check(variant(names[name], **changes), names["agreement"], names["two_clients"], **limits)
+    assert (report is not None) == has_diagram
+    if has_diagram:
+        report._ipython_display_()
+    *diagrams, table = shown
+    assert diagrams == ([report._repr_html_()] if has_diagram else [])
+    assert re.findall(r"with\w* crashes", table) == [part]
+    assert re.search(r"(?s)<pre.*state .*\ncall .*\nreplied .*\nexpected .*</pre>", table)
+    assert capsys.readouterr().out == "Not yet: the table above shows what went wrong\n"
