@@ -98,7 +98,8 @@ class Lesson(BaseLesson):
             "The milk has just been confirmed. Which servers show it?",
             ["only the leader", "a majority", "all three"],
             why={
-                "a majority": "A majority has the milk in its logs, but a query reads the state machine.",
+                "a majority": "A majority has the milk in its logs, but a query reads the state machine. A server "
+                "shows the milk only if it has learned of the commit by the time it answers.",
                 "all three": "The leader responds as soon as it commits, without waiting for the followers to hear of "
                 "that.",
                 "only the leader": "That is true if each server answers immediately, from its own state machine.",

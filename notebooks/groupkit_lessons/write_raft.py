@@ -14,7 +14,7 @@ from groupkit import (
 from groupkit.exercises import Exercise, Grade
 from groupkit.textbook import Raft
 from groupkit_lessons.base import BaseLesson, Predict, listed
-from groupkit_lessons.checks import not_yet, run_exercise, show_verdict, with_verdict
+from groupkit_lessons.checks import SEE_TABLE, not_yet, run_exercise, show_verdict, with_verdict
 
 __all__ = ["Lesson", "LogRules"]
 
@@ -68,10 +68,12 @@ class Lesson(BaseLesson):
             },
         )
         self.guess_commit = Predict(
-            "Up to which index can `a` commit now?",
+            "Under Raft's rule, up to which index does `a` commit now?",
             ["none", 1, 3, 4],
             why={
-                **dict.fromkeys([1, 3], "Raft counts copies only for entries from the leader's own term."),
+                1: "In the table, every server has entry 1, so committing it would be safe (section 5.4.2 of the "
+                "paper). Raft keeps to one simpler rule: it counts copies only for entries from the leader's own term.",
+                3: "Raft counts copies only for entries from the leader's own term.",
                 4: "It is not on a majority.",
             },
             explain={
@@ -116,7 +118,7 @@ class Lesson(BaseLesson):
         if grade is None:
             return None
         if not grade:
-            verdict = "Not yet: the table above shows what went wrong"
+            verdict = SEE_TABLE
         elif exercise is exercises.disk and "committed" in node.durable:
             verdict = (
                 "Right: this is safe, but you can save one attribute fewer.\n"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from groupkit import plot
+from groupkit import KeyValue, plot
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -101,6 +101,18 @@ async def test_lesson_03_clock_waits_while_only_the_leader_knows_that_the_milk_i
     await reader.run("reveal_milk")
     assert [one.committed for one in statuses(reader)] == [0, 0, 1]
     assert sum(one.log_position.index for one in statuses(reader)) >= 2
+
+
+@pytest.mark.parametrize("consistency", ["weak", "strong"])
+@virtual
+async def test_lesson_03_server_shows_the_milk_only_if_it_has_learned_of_the_commit(consistency):
+    reader = await start_lesson()
+    reader.reads("A server shows the milk only if it has learned of the commit by the time it answers")
+    await reader.run("# c leads again")
+    index = await reader["cluster"]["c"].group.execute(KeyValue.Append("milk", 1))
+    for peer in reader["cluster"]:
+        answer = await peer.group.query(KeyValue.Get("milk"), consistency)
+        assert (answer.result == 1) == (peer.group.committed() >= index) == (consistency == "strong" or peer.id == "c")
 
 
 @virtual

@@ -4,7 +4,7 @@ import inspect
 
 import pytest
 
-from groupkit import Cluster, exercises
+from groupkit import Cluster, Situation, exercises
 from groupkit.textbook import Raft
 from tests.exercises.builtin.single_parts import only
 from tests.helpers import others, virtual
@@ -61,6 +61,23 @@ def test_lesson_11_predictions_about_appending_and_committing_match_the_solution
     assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
     leader.match["c"] = 4
     assert leader.can_commit(4)
+
+
+@pytest.mark.further
+def test_lesson_11_entry_on_every_server_is_safe_but_one_on_a_majority_is_not():
+    says(11, "every server has entry 1, so committing it would be safe", "does not always protect an entry")
+    # In the table, e has only entry 1 of the leader's log. It may also have led term 3, and have an entry from it.
+    entries = Situation(["1 2 2 4", "1 2 2 4", "1 2 2", "1 2 2", "1 3"], leader="a").entries()
+    assert entries.query("fate == 'safe'")["index"].tolist() == [1]
+
+
+@pytest.mark.slow
+def test_lesson_11_commit_check_accepts_a_rule_that_also_commits_what_every_server_has():
+    def can_commit(self, index):
+        copies = sum(self.match[server] >= index for server in self.peers)
+        return copies == len(self.peers) or (2 * copies > len(self.peers) and self.term_at(index) == self.term)
+
+    assert exercises.commit.check(variant(exercises.commit.Start, can_commit=can_commit))
 
 
 @pytest.mark.further
