@@ -236,8 +236,8 @@ def why_it_fails(case: str, setting: str, value: float) -> str:
             )
         case "etcd", "sync_delay":
             return (
-                "In our simulation, a still waits 4 s for each disk write, so the followers still time out.\n"
-                "A power cut could now also lose acknowledged writes."
+                "In our simulation, a disk write takes 4 s with any sync_delay, so the followers still time out.\n"
+                "On a real server, delaying fsync can hide a slow disk, but a power cut could lose acknowledged writes."
             )
         case "nats", "sync_delay":
             return f"The writes of the last {value:g} s before the power cut were acknowledged, but not yet synced."

@@ -77,8 +77,8 @@ async def test_cloudflare_with_check_quorum_b_deposes_a_after_the_repair(check):
     "cure, words",
     [
         *[({"election_timeout": value}, "timer still expires while a is silent") for value in (0.5, 2, 3, 3.8)],
-        ({"sync_delay": 0.1}, "a still waits 4 s for each disk write, so the followers still time out"),
-        ({"sync_delay": 10}, "a still waits 4 s for each disk write, so the followers still time out"),
+        ({"sync_delay": 0.1}, "a disk write takes 4 s with any sync_delay, so the followers still time out"),
+        ({"sync_delay": 10}, "a disk write takes 4 s with any sync_delay, so the followers still time out"),
     ],
 )
 @virtual

@@ -2,6 +2,7 @@
 
 import pytest
 
+from groupkit import Counter
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -63,3 +64,17 @@ async def test_lesson_15_leader_that_loses_power_alone_forgets_hundreds_of_write
         assert len(cluster["a"].node.log) < before - 200
         await cluster.clock.advance(20)
         assert cluster.leader() in ("b", "c") and cluster["a"].group.committed() >= before
+
+
+@pytest.mark.parametrize("disk", [None, 0.3])
+@virtual
+async def test_lesson_15_sync_delay_does_not_change_how_long_a_write_takes(disk):
+    SlowReader(15).reads("a write takes the same time with any `sync_delay`")
+    latencies = []
+    for sync_delay in (0, 0.1, 10, 120):
+        async with await definitions(15)["lesson"].start(sync_delay=sync_delay) as cluster:
+            for peer in cluster if disk else ():
+                cluster.slow_disk(peer, disk)
+            await cluster["a"].group.execute(Counter.Increment(1))
+        latencies.append(cluster.timeline.commands()["latency"].item())
+    assert latencies == pytest.approx([latencies[0]] * 4) and latencies[0] > (disk or 0)
