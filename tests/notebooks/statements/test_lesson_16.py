@@ -1,5 +1,7 @@
 """Tests what lesson 16 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+import re
+
 import pytest
 
 from groupkit import Cluster, OutcomeUnknown
@@ -76,11 +78,40 @@ async def test_lesson_16_search_for_a_goal_lists_its_assumptions():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("faults, down, lost", [("down=1", ["boss"], []), ("losses=1", [], ["decided"])])
 @virtual
-async def test_lesson_16_dashboard_shows_blocked_workers_with_and_without_retries():
-    says(16, "which the dashboard repeats", "They do not help if the coordinator stays down")
+async def test_lesson_16_dashboard_shows_the_run_that_the_search_has_printed(faults, down, lost):
+    says(16, "The dashboard shows the end of the run that the search has printed")
     student = Student(16)
-    for cell, retries in [("show_crash(servers)", False), ("show_crash(better)", True)]:
-        await student.run(cell)
-        assert [(peer.node.vote, peer.node.decision) for peer in student.shown if peer.alive] == [("yes", None)] * 2
-        assert ("ask" in set(student.shown.timeline.messages()["kind"])) == retries
+    search = "found = explore(peers=servers, **payment, "
+    printed = await student.run(f"{search}down=1", instead=search + faults)
+    assert re.findall(r"(\w+) +crashes and stays down", printed) == down
+    assert re.findall(r"(\w+)\(.*\), which is lost", printed) == lost
+
+    messages = student.shown.timeline.messages()
+    assert [peer.id for peer in student.shown if not peer.alive] == down
+    assert [*messages.query("fate not in ['delivered', 'on its way']")["kind"]] == lost
+    waiting = [peer.id for peer in student.shown if peer.id != "boss" and peer.node.decision is None]
+    assert waiting == re.findall(r"note: (\w+) waits", printed)
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_16_search_without_faults_shows_no_dashboard():
+    student = Student(16)
+    search = "found = explore(peers=servers, **payment, "
+    assert (await student.run(f"{search}down=1", instead=f"{search}down=0")).startswith("holds")
+    assert student.shown is None
+
+
+@pytest.mark.slow
+@virtual
+async def test_lesson_16_workers_with_retries_keep_asking_a_coordinator_that_stays_down():
+    says(16, "the workers keep asking, but nobody answers", "They do not help if the coordinator stays down")
+    student = Student(16)
+    await student.run("def nobody_waits")
+    await student.run("show_crash(better)")
+    await student.shown.clock.advance(10)
+    assert [(peer.node.vote, peer.node.decision) for peer in student.shown if peer.alive] == [("yes", None)] * 2
+    later = student.shown.timeline.messages().query("sent > 1")
+    assert set(later["kind"]) == {"ask"} and later["src"].value_counts()[["a", "b"]].min() >= 5
