@@ -4,7 +4,9 @@ import re
 
 import pytest
 
-from groupkit_lessons.base import FOLDED_OUTPUT, folded
+from groupkit_lessons import base
+from groupkit_lessons.base import FOLDED_OUTPUT, Predict, folded
+from groupkit_widgets import predict
 from groupkit_widgets.predict import FOLDED
 from tests.front_end import front_end
 from tests.notebooks.definitions import cells_of
@@ -62,6 +64,24 @@ def test_table_and_figure_are_folded_until_the_student_has_chosen(tmp_path):
     assert table["text/html"] in folded_table["text/html"]
     assert f'src="data:image/png;base64,{figure["image/png"].strip()}"' in folded_figure["text/html"]
     assert "image/png" in folded_figure, "an export to PDF needs the image"
+
+
+@pytest.mark.parametrize("button", [None, 0, -1], ids=["no click", "a choice", "none of the choices"])
+@pytest.mark.parametrize("is_batch_run", [False, True])
+def test_question_is_skipped_only_if_a_student_could_answer_it_and_has_not(button, is_batch_run, monkeypatch):
+    monkeypatch.setattr(predict, "_guesses", {})
+    monkeypatch.setattr(base, "in_document_cell", lambda: is_batch_run)
+    question = Predict("Who can win?", ["a", "b"], multiple=True)
+    if button is not None:
+        question.children[1].children[button].click()
+    assert question.is_skipped == (button is None and not is_batch_run)
+
+
+def test_question_displays_the_outputs_in_order(monkeypatch):
+    shown = []
+    monkeypatch.setattr(base, "display", shown.append)
+    Predict("Who can win?", ["a", "b"]).display("table", "report")
+    assert shown == ["table", "report"]
 
 
 def test_output_without_html_or_a_png_image_is_left_as_it_is():

@@ -109,10 +109,15 @@ def first_values(steps, clients):
     return [*first.values()]
 
 
+def nothing_is_chosen(nodes):
+    return all(node.chosen is None for node in nodes)
+
+
 def reveal_first(node, clients, **limits):
     """Searches as section 1 does, and returns the search's result and the text that is revealed."""
     names = lesson(17)
-    result = explore(node, invariants=[names["agreement"]], requests=clients, settled=names["one_is_chosen"], **limits)
+    options = {"invariants": [names["agreement"]], "settled": names["one_is_chosen"], **limits}
+    result = explore(node, requests=clients, **options)
     with captured_output() as printed:
         names["lesson"].reveal_first(result)
     return result, printed.getvalue()
@@ -137,12 +142,20 @@ def test_lesson_17_says_that_no_value_has_a_majority_only_if_that_is_true_of_the
     [
         ("Simple", {}, "agreement", "two values are chosen"),
         ("FirstOnly", {"crashes": 1}, "raised AttributeError", "another failure"),
+        ("FirstOnly", {"invariants": [nothing_is_chosen]}, "nothing_is_chosen", "another failure"),
+        ("FirstOnly", {"peers": 4}, "can no longer be reached", "no value is ever chosen"),  # two votes each
         ("FirstOnly", {"most_states": 5}, "", "the search gave up"),
     ],
 )
 def test_lesson_17_says_that_two_values_are_chosen_only_if_agreement_is_violated(name, limits, why, outcome):
     result, revealed = reveal_first(lesson(17)[name], lesson(17)["two_clients"], **limits)
     assert why in result.why and revealed.startswith(f"The result was “{outcome}”")
+
+
+@pytest.mark.further
+def test_lesson_17_counts_the_votes_for_the_value_zero():
+    _, revealed = reveal_first(lesson(17)["FirstOnly"], {"a": 0, "b": 0, "c": 1})
+    assert "a value is chosen, but no peer learns this" in revealed
 
 
 @pytest.mark.further
