@@ -66,7 +66,7 @@ def _parser() -> argparse.ArgumentParser:
         prog="groupkit check",
         description=(
             "Check whether a history is linearizable. FILE must be a Jepsen history (EDN, JSON or text), or a CSV file "
-            "with the columns client, call, start, end and result."
+            "with the columns client, call, start, end (or duration) and result."
         ),
         epilog=(
             "Exit status: 0 if the history is linearizable, 1 if it is not, 2 if the file or an option is invalid, "

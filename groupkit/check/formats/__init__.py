@@ -5,11 +5,13 @@ return) or as one row of a table.
 
 - Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
   returns. ``transactions.py`` recognises events that are transactions.
-- Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, ``brackets.py`` splits calls
-  such as ``put(x, 3)``, ``thousands.py`` rejects ambiguous numbers such as 1,200, and ``spellings.py`` finds keys
-  and values that differ only by punctuation or typographic quotes.
-- Shared: ``text.py`` reads the file, ``times.py`` and ``dates.py`` parse times, ``twelve_hours.py`` notices a missing
-  AM or PM, and ``reading.py`` defines ``ParsedHistory`` and lists the calls of the built-in models.
+- Tables: ``header.py`` finds the columns, ``table.py`` reads the rows, ``cells.py`` interprets their calls and results,
+  ``durations.py`` converts durations, ``brackets.py`` splits calls such as ``put(x, 3)``, ``thousands.py`` rejects
+  ambiguous numbers such as 1,200, and ``spellings.py`` finds keys and values that differ only by punctuation or
+  typographic quotes.
+- Shared: ``text.py`` reads the file, and ``times.py``, ``dates.py`` and ``zones.py`` parse times. ``twelve_hours.py``
+  notices a missing AM or PM, and ``repeated_hour.py`` the end of daylight saving time. ``reading.py`` defines
+  ``ParsedHistory`` and lists the calls of the built-in models.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ from typing import Any, Final
 
 from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats import edn, events, jepsen_log, json_events, table
+from groupkit.check.formats.header import COLUMNS, find_header, header_error
 from groupkit.check.formats.reading import ParsedHistory
 from groupkit.check.formats.text import MAX_BYTES, read_text, with_prefix
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
@@ -60,7 +63,8 @@ def read_history(
     path : str, path or DataFrame
         A Jepsen history (EDN, JSON or text), or a table (a CSV file or a DataFrame). A table must have the columns
         client, call, start, end and result. An example row is ``ann,put x 3,0.5,0.7,ok``. Times can be numbers, dates
-        or times of day. Leave ``end`` empty if the call never returned.
+        or times of day. Leave ``end`` empty if the call never returned. Instead of ``end``, the table may have a column
+        such as ``duration (ms)``.
     raw_results : bool, default False
         If True, every result in a table is passed to your own model as a value. Words such as ``fail`` and ``timeout``
         then have no special meaning.
@@ -126,28 +130,54 @@ def read_history(
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
     file, ``1.200`` means 1.2.
 
-    **Times in tables.** A time can be a number (``0.5`` or ``0,5``), a date (``2026-01-31 12:00:01.5``) or a time of
-    day (``12:00:01.5``). All times in a file must be of the same kind. Dates without a time zone are in UTC. If a call
-    starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
-    A date may also contain the English name of its month, as in ``4 Mar 2026 12:00:01`` or ``March 4, 2026``.
-    Numbers with a unit, as in ``5 ms``, are converted to seconds. The units are ns, us or µs, ms, s or sec, min and h.
+    **Times in tables.** All times in a file must be of one of the following kinds. Only the forms within one item can
+    be mixed. A time can have at most 60 characters.
 
-    A date may end with its year. With dots, as in ``24.03.2027``, the day comes first. With slashes or hyphens, any
-    date in the file that is valid in only one order, such as ``3/24/2027``, decides the order for all of them. If no
-    date decides it, the file is rejected unless all rows have the same date. That date is then displayed as it was
-    written, and converted to seconds with the month first. A year may have two digits if a time of day follows it,
-    and all such years are the same.
+    - Numbers, such as ``0.5`` or ``0,5``. They are not converted. The header may give both time columns the same unit,
+      as in ``start (ms)`` and ``end (ms)``.
+    - Numbers with a unit, such as ``5 ms``. They are converted to seconds. The units are ns, us or µs, ms, s or sec,
+      min and h.
+    - Times of day with seconds, such as ``12:00:01.5``.
+    - Times of day without seconds, such as ``9:58``. The seconds are read as 0.
+    - Times of day with AM or PM, such as ``9:58 AM`` or ``9:58:30 AM``.
+    - Dates that begin with the year or contain the English name of the month, such as ``2026-01-31 12:00:01.5``,
+      ``4 Mar 2026 12:00:01``, ``March 4, 2026``, ``24-Mar-27 10:00:01``, ``Wed Mar 24 10:00:01 2027`` or
+      ``24/Mar/2027:10:00:01``.
+    - Dates with dots that end with the year, such as ``24.03.2027 9:58``. The day comes first.
+    - Dates with slashes or hyphens that end with the year, such as ``3/24/2027 9:58``. Any date in the file that is
+      valid in only one order decides the order of day and month for all of them. If no date decides it, the file is
+      rejected unless all rows have the same date. That date is then displayed as it was written, and converted to
+      seconds with the month first.
 
-    A time of day may omit its seconds (``9:58``) or end with AM or PM (``9:58 AM``), and each of these forms is a
-    separate kind. Missing seconds are read as 0. The header may give both time columns the same unit, as in
-    ``start (ms)`` and ``end (ms)``. The times are not converted.
+    A date may begin with an English weekday, which is ignored. A year that follows the day and the month may have two
+    digits if a time of day follows it, and all such years in the file are the same. It then lies between 1969 and 2068.
 
     Dates become seconds since 1970, and times of day become seconds since midnight. Reports and plots of the returned
-    list (but not of a copy) show dates and a 24-hour clock, in the time zone of the first time in the file.
+    list (but not of a copy) show dates and a 24-hour clock, in the time zone of the first time in the file. If a call
+    starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
 
-    If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a gap of more than six
-    hours, this function logs that they may be from a 12-hour clock. If the times have neither seconds nor a date, as in
-    ``9:58``, such a gap raises ``ValueError`` instead.
+    **Time zones.** Either all times in a file have a zone, or none has. Dates may be in different zones if each has an
+    offset or is in UTC, as in ``+01:00``, ``Z``, ``GMT``, ``GMT+1`` or ``+0000 UTC``. A zone that has only a name, such
+    as ``CET`` or ``Europe/Berlin``, must be the same in all rows, and so must any zone of a time of day. Such a name is
+    not looked up: these dates, like those without a zone, are converted to seconds as if they were in UTC, and are
+    displayed with the hours that the file has.
+
+    **Durations.** A table without ``end`` may have a column ``duration``. If it has both, the durations are ignored.
+    Leave the duration empty if the call never returned. A unit is never assumed, so state it in the header, as in
+    ``duration (ms)`` or ``duration_ms``, or in each cell, as in ``5 ms`` or ``0:00:01.5``. A cell's own unit takes
+    precedence, and a DataFrame may contain timedeltas. The units are those of times, and can also be spelled out, as in
+    ``seconds``. If the starts are plain numbers, their header needs a unit too, as in ``start (s)``, and the durations
+    are converted to it. Any other unit, such as ``(ticks)``, must be the same for both columns. The end of a call is
+    its start plus its duration, so starts that were rounded can make overlapping calls seem to follow each other.
+
+    **Clocks that go back.** If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a
+    gap of more than six hours, this function logs that they may be from a 12-hour clock. If the times have neither
+    seconds nor a date, as in ``9:58``, such a gap raises ``ValueError`` instead.
+
+    When daylight saving time ends, local clocks repeat an hour. For dates without an offset, this function therefore
+    logs a notice if a call starts between 1:00 and 4:00 on the last Sunday of October, or on the first Sunday of
+    November or April. If the date is not known, it logs the notice if the times jump back by more than half an hour
+    within one of these three hours. The times are read as they were written.
 
     **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
     a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the
@@ -232,15 +262,15 @@ def _from_text(text: str, notation: table.Notation, monitor: WorkMonitor) -> Par
     if JSON_START.match(text):
         return events.pair_events("JSON", json_events.items(text), monitor)
     if not EDN_MAP_START.match(text):
-        if header := table.find_header(text):
+        if header := find_header(text):
             return table.from_csv(text, *header, notation, monitor)
         if jepsen_log.has_events(text):
             return events.pair_events("Jepsen's log", jepsen_log.items(text), monitor)
         if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
-            raise table.header_error(
+            raise header_error(
                 f"line 1 is {brief_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
-                f"with the columns {', '.join(table.COLUMNS)}",
+                f"with the columns {', '.join(COLUMNS)}",
                 header=text,
             )
     return events.pair_events("EDN", edn.items(text), monitor)

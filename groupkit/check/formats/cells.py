@@ -145,11 +145,13 @@ def other_spelling(key: str, first_spellings: dict[str, str]) -> str:
 class Cells:
     """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``.
 
-    ``split`` divides the text of a call into its name and its arguments.
+    ``split`` divides the text of a call into its name and its arguments. ``has_durations`` means that the table has
+    durations instead of ends.
     """
 
-    def __init__(self, split: Callable[[str], list[str]]) -> None:
+    def __init__(self, split: Callable[[str], list[str]], has_durations: bool) -> None:
         self._split = split
+        self._has_durations = has_durations
         self._keys = WrittenValues()
         self._key_words: dict[str, str] = {}  # a key without punctuation around it -> its first spelling
         self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
@@ -217,8 +219,9 @@ class Cells:
             # "ok", but that is a response.
             if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
+            column, content = ("duration", "duration") if self._has_durations else ("end", "end time")
             raise ValueError(
-                f"the result is {brief_repr(text)}, but end is empty: add the end time, or remove the result"
+                f"the result is {brief_repr(text)}, but {column} is empty: add the {content}, or remove the result"
             )
         if model is not None and call[0] not in READS:
             return _result_of_change(call, text)

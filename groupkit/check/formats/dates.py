@@ -14,16 +14,27 @@ MONTHS: Final = (
     "july", "august", "september", "october", "november", "december",
 )  # fmt: skip
 _DAY, _MONTH = r"(?P<day>\d\d?)(?:\.|st|nd|rd|th)?", r"(?P<month>[a-z]{3,9})\.?"
-_TIME = r"(?:,?\s+(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])\.?m\.?)?)?"
+_CLOCK = r"(?P<hour>\d\d?)(?P<rest>:.*?)(?:\s*(?P<half>[ap])\.?m\.?)?"
+_TIME = rf"(?:,?\s+{_CLOCK})?"
 WITH_MONTH_NAME: Final = [
-    re.compile(rf"{first}[\s/-]+{second},?[\s/-]+(?P<year>\d{{4}}){_TIME}", re.IGNORECASE)
-    for first, second in ((_DAY, _MONTH), (_MONTH, _DAY))
+    re.compile(pattern, re.IGNORECASE)
+    for pattern in (
+        rf"{_DAY}[\s/-]+{_MONTH},?[\s/-]+(?P<year>\d{{4}}|\d\d){_TIME}",
+        rf"{_MONTH}[\s/-]+{_DAY},?[\s/-]+(?P<year>\d{{4}}|\d\d){_TIME}",
+        rf"{_DAY}/{_MONTH}/(?P<year>\d{{4}}):{_CLOCK}",  # the logs of web servers
+    )
 ]
+WEEKDAY: Final = re.compile(r"\A(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,?\s+", re.IGNORECASE)
+# C's ``ctime`` and the ``date`` command write the year after the time and its zone: Wed Mar 24 10:00:01 CET 2027.
+YEAR_AFTER_TIME: Final = re.compile(
+    r"\A(?P<day>(?:[a-z]{3} +){1,2}\d\d?) (?P<time>\d\d?:.*) (?P<year>\d{4})\Z", re.IGNORECASE
+)
 YEAR_FIRST: Final = re.compile(rf"(?P<year>\d{{4}})[-/.](?P<month>\d\d?)[-/.](?P<day>\d\d?){_TIME}", re.IGNORECASE)
 YEAR_LAST: Final = re.compile(
     rf"(?P<date>(?P<first>\d\d?)(?P<mark>[-/.]) ?(?P<second>\d\d?)(?P=mark) ?(?P<year>\d{{4}}|\d\d)){_TIME}",
     re.IGNORECASE,
 )
+FIRST_SHORT_YEAR: Final = 1969  # Years with two digits are from 1969 to 2068, as for ``strptime``.
 
 
 class Readings(NamedTuple):
@@ -35,27 +46,47 @@ class Readings(NamedTuple):
     year: str  # as it was written
 
 
-def parse_date(text: str) -> datetime | None:
-    """Returns a date that begins with its year or names its month, or None if the text is not one."""
+def with_year_before_time(text: str) -> str:
+    """Rewrites a date such as "Mar 24 10:00:01 CET 2027" so that it ends with its time and zone, as others do."""
+    return YEAR_AFTER_TIME.sub(r"\g<day> \g<year> \g<time>", text)
+
+
+def parse_date(text: str) -> tuple[datetime | None, str]:
+    """Returns a date that begins with its year or names its month, or None if the text is not one.
+
+    The second value is the year as it was written. It may be "" unless the year has two digits.
+    """
     patterns = (YEAR_FIRST, *WITH_MONTH_NAME)
     date = next(filter(None, (pattern.fullmatch(text) for pattern in patterns)), None)
     if date is None:
-        return _from_iso_format(text)
+        return _from_iso_format(text), ""
+    if _lacks_century_and_time(date):
+        return None, ""
     named = (number for number, name in enumerate(MONTHS, 1) if name.startswith(date["month"].lower()))
     month = int(date["month"]) if date["month"].isdigit() else next(named, 0)
-    return _with_time(date, int(date["year"]), month, int(date["day"]))
+    return _with_time(date, _full_year(date["year"]), month, int(date["day"])), date["year"]
 
 
 def parse_year_last(text: str) -> Readings | None:
     """Returns the meanings of a date such as 3/24/2027 or 24.03.27 9:00, or None. With dots, the day comes first."""
     date = YEAR_LAST.fullmatch(text)
-    if date is None or (len(date["year"]) == 2 and not date["hour"]):  # 9.05.01 alone could be a time of day.
+    if date is None or _lacks_century_and_time(date):
         return None
-    year = int(date["year"]) + (2000 if len(date["year"]) == 2 else 0)
+    year = _full_year(date["year"])
     first, second = int(date["first"]), int(date["second"])
     month_first = None if date["mark"] == "." else _with_time(date, year, month=first, day=second)
     day_first = _with_time(date, year, month=second, day=first)
     return Readings(month_first, day_first, date["date"], date["year"]) if month_first or day_first else None
+
+
+def _lacks_century_and_time(date: re.Match[str]) -> bool:
+    """Whether the text may not be a whole date: 9.05.01 could be a time of day, and 4 Mar 10 could end with an hour."""
+    return len(date["year"]) == 2 and not date["hour"]
+
+
+def _full_year(digits: str) -> int:
+    year = int(digits)
+    return FIRST_SHORT_YEAR + (year - FIRST_SHORT_YEAR) % 100 if len(digits) == 2 else year
 
 
 def _with_time(match: re.Match[str], year: int, month: int, day: int) -> datetime | None:
@@ -94,8 +125,7 @@ class DateOrder:
     def add(self, readings: Readings, description: str) -> None:
         """Notes a date. ``description`` has its location and its text."""
         month_first, day_first, self._written, year = readings
-        if len(year) == 2:
-            self._short_years.setdefault(year, description)
+        self.add_year(year, description)
         if month_first is None:
             self._day_first = self._day_first or description
         elif day_first is None:
@@ -104,6 +134,11 @@ class DateOrder:
             self._dates.add((month_first.year, month_first.month, month_first.day))
             if month_first != day_first:
                 self._ambiguous = self._ambiguous or description
+
+    def add_year(self, year: str, description: str) -> None:
+        """Notes the year of a date. If it has two digits, it could be the day instead, as in 27-Mar-24."""
+        if len(year) == 2:
+            self._short_years.setdefault(year, description)
 
     def check(self) -> None:
         """Raises ``ValueError`` if the dates contradict each other, or if their order in time is not certain."""

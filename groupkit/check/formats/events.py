@@ -17,10 +17,11 @@ from typing import Any, Final
 
 from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats.reading import NAMES, ParsedHistory, call_name
+from groupkit.check.formats.repeated_hour import clock_notice
 from groupkit.check.formats.text import check_value
 from groupkit.check.formats.times import Time, Times
 from groupkit.check.formats.transactions import transaction_message
-from groupkit.check.formats.twelve_hours import TimedRow, twelve_hour_notice
+from groupkit.check.formats.twelve_hours import TimedRow
 from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
 from groupkit.history.short_text import brief_repr
@@ -56,9 +57,8 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
         )
     else:
         history.clock = times.clock
-    if times.may_lack_am_or_pm:
-        timed = [TimedRow(event.where, event.process, event.time) for event in events if event.time is not None]
-        history.clock_notice = twelve_hour_notice(timed)
+    timed = (TimedRow(event.where, event.process, event.time) for event in events if event.time is not None)
+    history.clock_notice = clock_notice(timed, times)
     open_calls: dict[Any, tuple[float, JepsenEvent]] = {}  # by process: the time and the event of its call
     for now, event in monitor.track(_in_order(events), "Pairing: {:,} events"):
         called_at, call = open_calls.pop(event.process, (now, None))

@@ -29,7 +29,7 @@ class ParsedHistory:
     notes: list[str] = field(default_factory=list)  # sentences that tell the user what the parser assumed
     ambiguity: Ambiguity = field(default_factory=Ambiguity)
     clock: Clock | None = None  # None if the times are numbers
-    clock_notice: str = ""  # a message, if the times may be from a 12-hour clock
+    clock_notice: str = ""  # a message, if the times may be from a 12-hour clock or from the repeated hour of autumn
     _locations: dict[int, str] = field(default_factory=dict)  # by the ``id`` of an operation
 
     def add(self, operation: Operation, where: str, *, has_failed: bool = False) -> None:

@@ -15,7 +15,15 @@ from itertools import pairwise
 from typing import Any, Final
 
 from groupkit.check.clock_text import Clock
-from groupkit.check.formats.dates import DateOrder, Readings, hour_of_day, parse_date, parse_year_last
+from groupkit.check.formats.dates import (
+    WEEKDAY,
+    DateOrder,
+    hour_of_day,
+    parse_date,
+    parse_year_last,
+    with_year_before_time,
+)
+from groupkit.check.formats.zones import Zone, split_zone
 from groupkit.history.short_text import brief_repr
 
 Time = int | Decimal
@@ -34,6 +42,7 @@ SECONDS_PER_UNIT: Final = {
 }  # fmt: skip
 WITH_UNIT: Final = re.compile(rf"(?P<number>{NUMBER.pattern})\s*(?P<unit>{'|'.join(SECONDS_PER_UNIT)})")
 HOUR: Final = 3600  # seconds
+MAX_TIME_LENGTH: Final = 60  # characters
 # A time has at most 60 characters, so 130 digits are enough for its seconds and its fraction. The default precision of
 # 28 digits could round them.
 EXACT_ARITHMETIC: Final = Context(prec=130)
@@ -70,6 +79,7 @@ class Times:
         self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where it first occurred
         self._of_day: list[Time] = []
         self._first_date: datetime | None = None
+        self._first_zone: tuple[Zone, str] | None = None  # that of the first date or time of day, and its text
         self._date_order = DateOrder()
         self.may_lack_am_or_pm = True  # whether all times so far could be from a 12-hour clock
 
@@ -77,7 +87,7 @@ class Times:
         """Returns the time in seconds, or in the file's own unit. ``name`` is its location, for error messages."""
         parsed = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parse(str(value), name)
         if parsed is None:
-            raise _not_a_time(value, name)
+            raise not_a_time(value, name, "a date such as 2026-01-31 12:00:00, or a time such as 12:00:01.5")
         kind, time = parsed
         self._kinds.setdefault(kind, value)
         if len(self._kinds) > 1:
@@ -91,31 +101,26 @@ class Times:
 
     def _parse(self, text: str, name: str) -> tuple[str, Time] | None:
         """Returns the kind of a time and its value, or None if the text is not a time."""
-        if len(text) > 60:
+        if len(text) > MAX_TIME_LENGTH:
             return None
         if NUMBER.fullmatch(text):
-            return "a number", self._number(text, text, name)
+            return "a number", self.number(text, text, name)
         if match := WITH_UNIT.fullmatch(text):
-            number = self._number(match["number"], text, name)
+            number = self.number(match["number"], text, name)
             seconds = EXACT_ARITHMETIC.multiply(number, Decimal(SECONDS_PER_UNIT[match["unit"]]))
             return "a number with a unit", _Doubtful(seconds) if isinstance(number, _Doubtful) else seconds
-        decimals = FRACTION.search(text)  # parsed separately, because datetime would truncate nanoseconds
-        whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
-        if clock := _clock_time(whole, has_fraction=bool(decimals)):
+        whole, fraction = split_fraction(text)
+        local, zone = split_zone(with_year_before_time(whole))
+        if clock := _clock_time(local, has_fraction=whole != text):
+            self._check_zone(Zone(zone.name), text, name)  # Without a date, an offset serves only as a name.
             kind, whole_seconds = clock
             time = EXACT_ARITHMETIC.add(whole_seconds, fraction)
-            if "day" not in whole:
+            if "day" not in local:
                 self._of_day.append(time)
             return kind, time
-        if date := parse_date(whole):
-            self._first_date = self._first_date or date
-            return f"a date {_zone_phrase(date)}", _timestamp(date, fraction)
-        if readings := parse_year_last(whole):
-            self._date_order.add(readings, f"{name} is {text!r}")
-            return self._date_with_year_last(readings, fraction)
-        return None
+        return self._date(WEEKDAY.sub("", local), fraction, zone, text, name)
 
-    def _number(self, digits: str, text: str, name: str) -> Decimal:
+    def number(self, digits: str, text: str, name: str) -> Decimal:
         """Parses the ``digits`` of the time ``text``, and notes how they use a mark."""
         mark = "," if "," in digits else "."
         if MAYBE_THOUSANDS.fullmatch(digits):
@@ -125,17 +130,44 @@ class Times:
             self._decimal_marks.add(mark)
         return Decimal(digits.replace(",", "."))
 
-    def _date_with_year_last(self, readings: Readings, fraction: Decimal) -> tuple[str, Time]:
-        date = readings.month_first or readings.day_first
-        assert date is not None
-        self._first_date = self._first_date or date
-        time = _timestamp(date, fraction)
-        if readings.month_first and readings.day_first:
+    def _date(self, local: str, fraction: Decimal, zone: Zone, text: str, name: str) -> tuple[str, Time] | None:
+        """Like ``_parse``, for a date. ``local`` is ``text`` without its weekday, its ``fraction`` and its ``zone``."""
+        description = f"{name} is {text!r}"
+        date, year = parse_date(local)
+        form, day_first = "a date", None
+        if date is not None:
+            self._date_order.add_year(year, description)
+        elif readings := parse_year_last(local):
+            self._date_order.add(readings, description)
+            date = readings.month_first or readings.day_first
+            day_first = readings.day_first if readings.month_first else None
+            # These are separate kinds, so that ``DateOrder`` sees all dates. Dots prove nothing about slashes.
+            marks = "dots" if "." in readings.written else "slashes or hyphens"
+            form = f"a date with {marks}, with the year last and"
+        if date is None:
+            return None
+
+        if date.tzinfo is not None:  # The offset is part of the date, as in 10:00:01+01:00.
+            if zone.offset not in (None, date.tzinfo):
+                return None
+            zone = Zone(str(date.tzinfo), date.tzinfo)
+        self._check_zone(zone, text, name)
+        self._first_date = self._first_date or date.replace(tzinfo=zone.offset)
+        time = _timestamp(date, fraction, zone)
+        if day_first is not None:
             time = _MonthFirst(time)
-            time.day_first = _timestamp(readings.day_first, fraction)
-        # This is a kind of its own, so that ``DateOrder`` sees all dates. Dots prove nothing about dates with slashes.
-        marks = "dots" if "." in readings.written else "slashes or hyphens"
-        return f"a date with {marks}, with the year last and {_zone_phrase(date)}", time
+            time.day_first = _timestamp(day_first, fraction, zone)
+        return f"{form} {'with' if zone.name else 'without'} a time zone", time
+
+    def _check_zone(self, zone: Zone, text: str, name: str) -> None:
+        """Rejects a time whose zone differs from that of the first time, if one of the two is known only by name."""
+        self._first_zone = self._first_zone or (zone, text)
+        first, example = self._first_zone
+        if zone != first and (zone.is_only_name or first.is_only_name):
+            raise ValueError(
+                f"{name} is {text!r}, {zone.phrase}, but {example!r} is {first.phrase}: write all times in one zone, "
+                "or as dates with offsets, such as 2026-01-31 12:00:00+01:00"
+            )
 
     def resolved(self, time: Time) -> Time:
         """Returns the final value of a time that ``read`` has returned."""
@@ -172,9 +204,19 @@ class Times:
         return Clock() if self._of_day else None
 
     @property
+    def are_seconds(self) -> bool:
+        """Whether the times are converted to seconds. Plain numbers stay in the file's own unit."""
+        return "a number" not in self._kinds
+
+    @property
     def decimal_marks(self) -> set[str]:
         """The marks ("." or ",") that at least one time uses unambiguously as a decimal mark."""
         return self._decimal_marks
+
+    def check_scale(self) -> None:
+        """Raises ``ValueError`` if a point may be a thousands separator. Use it if the times are added up."""
+        if "." in self._doubtful and not self._decimal_marks:
+            raise _may_be_thousands(".", self._doubtful["."])
 
     def check_order(self, spans: Iterable[tuple[Time, Time | None]]) -> None:
         """Raises ``ValueError`` if a mark may be a thousands separator, and that would change the order of the calls.
@@ -195,14 +237,28 @@ class Times:
                 raise _may_be_thousands(*min(self._doubtful.items()))
 
 
+def split_fraction(text: str) -> tuple[str, Decimal]:
+    """Returns a time without the decimals of its seconds, and their value. ``datetime`` would truncate nanoseconds."""
+    decimals = FRACTION.search(text)
+    return FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
+
+
+def seconds_of_clock(text: str) -> int | None:
+    """Returns the seconds of a text such as "9:58:30" or "2 days 0:00:01", or None if it has another form."""
+    clock = TIME_OF_DAY.fullmatch(text)
+    if clock is None:
+        return None
+    days, hours, minutes, seconds = map(int, clock.groups("0"))
+    return (days * 24 + hours) * HOUR + minutes * 60 + seconds
+
+
 def _clock_time(text: str, has_fraction: bool) -> tuple[str, int] | None:
     """Returns the kind of a time of day and its whole seconds since midnight, or None if the text is not one.
 
     ``has_fraction`` says whether decimals were removed from the text. They are allowed only after seconds.
     """
-    if clock := TIME_OF_DAY.fullmatch(text):
-        days, hours, minutes, seconds = map(int, clock.groups("0"))
-        return "a time of day", (days * 24 + hours) * HOUR + minutes * 60 + seconds
+    if (total := seconds_of_clock(text)) is not None:
+        return "a time of day", total
     if has_fraction and text.count(":") == 1:
         return None
     if clock := WITHOUT_SECONDS.fullmatch(text):
@@ -215,20 +271,14 @@ def _clock_time(text: str, has_fraction: bool) -> tuple[str, int] | None:
     return None
 
 
-def _timestamp(date: datetime, fraction: Decimal) -> Decimal:
-    """Returns the seconds since 1970. A date without a time zone is in UTC."""
-    return EXACT_ARITHMETIC.add(Decimal(date.replace(tzinfo=date.tzinfo or UTC).timestamp()), fraction)
+def _timestamp(date: datetime, fraction: Decimal, zone: Zone) -> Decimal:
+    """Returns the seconds since 1970. A date without a known offset is in UTC."""
+    return EXACT_ARITHMETIC.add(Decimal(date.replace(tzinfo=zone.offset or UTC).timestamp()), fraction)
 
 
-def _zone_phrase(date: datetime) -> str:
-    return f"{'with' if date.tzinfo else 'without'} a time zone"
-
-
-def _not_a_time(value: Any, name: str) -> ValueError:
-    error = ValueError(
-        f"{name} is {brief_repr(value)}: write a number such as 1.5, a date such as 2026-01-31 12:00:00, or a time "
-        "such as 12:00:01.5"
-    )
+def not_a_time(value: Any, name: str, other_forms: str) -> ValueError:
+    """Returns the error for an unreadable time or duration. ``other_forms`` are allowed as well as numbers."""
+    error = ValueError(f"{name} is {brief_repr(value)}: write a number such as 1.5, {other_forms}")
     if isinstance(value, str) and WITH_THOUSANDS.fullmatch(value):
         error.add_note("Write numbers without thousands separators.")
     return error

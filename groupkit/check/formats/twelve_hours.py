@@ -25,7 +25,7 @@ class TimedRow(NamedTuple):
 
 def twelve_hour_notice(rows: Sequence[TimedRow]) -> str:
     """Describes the first suspicious jump within one day, or returns "". ``rows`` are in the order of the file."""
-    for before, after in chain(_jumps_back(rows), _long_gaps(rows)):
+    for before, after in chain(jumps_back(rows, HOUR), _long_gaps(rows)):
         if before.time // DAY == after.time // DAY:
             first, second = clock_texts(float(row.time) % DAY for row in (before, after))
             return (
@@ -35,8 +35,8 @@ def twelve_hour_notice(rows: Sequence[TimedRow]) -> str:
     return ""
 
 
-def _jumps_back(rows: Sequence[TimedRow]) -> Iterator[tuple[TimedRow, TimedRow]]:
-    """Yields the pairs of rows between which the time goes back by more than an hour.
+def jumps_back(rows: Sequence[TimedRow], seconds: int) -> Iterator[tuple[TimedRow, TimedRow]]:
+    """Yields the pairs of rows between which the time goes back by more than ``seconds``.
 
     If the rows are grouped by client, the time starts again with each client. A client's first row is therefore
     compared with the first row of the file, instead of the previous row.
@@ -45,7 +45,7 @@ def _jumps_back(rows: Sequence[TimedRow]) -> Iterator[tuple[TimedRow, TimedRow]]
     for previous, row in pairwise(rows):
         clients.add(previous.client)
         before = previous if row.client in clients else rows[0]
-        if before.time - row.time > HOUR:
+        if before.time - row.time > seconds:
             yield before, row
 
 

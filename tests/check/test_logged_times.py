@@ -1,0 +1,190 @@
+"""Tests dates and time zones as logs write them, and the notice about the repeated hour of autumn.
+
+The true times are generated, and ``str.format`` writes them down. ``zoneinfo`` says which local times are repeated.
+"""
+
+import json
+from datetime import UTC, datetime, timedelta, timezone
+from random import Random
+from zoneinfo import ZoneInfo
+
+import pandas as pd
+import pytest
+
+from groupkit.check import KeyValueModel, linearizable, read_history
+from groupkit.check.__main__ import main
+from tests.seeds import seeds
+
+COLUMNS = ["client", "call", "start", "end", "result"]
+LOCAL_FORMS = [
+    "{0:%d-%b-%y %H:%M:%S}",
+    "{0:%b %d, %y %I:%M:%S %p}",
+    "{0:%a, %d %b %Y %H:%M:%S}",
+    "{0:%A, %b %d %Y %I:%M:%S %p}",
+    "{0:%a %Y-%m-%d %H:%M:%S.%f}",
+    "{0:%Y-%m-%dT%H:%M:%S}",
+    "{0:%a. %d.%m.%Y %H:%M:%S}",
+    "{0:%d/%m/%Y %H:%M:%S}",
+    "{0:%d/%b/%Y:%H:%M:%S}",
+]
+OFFSET_FORMS = [" {0:%z}", " {0:%z} XYZ", " {0:%z} (XYZ)", " GMT{0:%z}", " {0.tzinfo}", " {0:%z} {0:%z} m=+0.25"]
+NOTICE = "may be in the hour that is repeated"
+
+
+def writes(times, clients=None):
+    rows = [(client, "put x 1", time, "", "") for client, time in zip(clients or "a" * len(times), times)]
+    return pd.DataFrame(rows, columns=COLUMNS)
+
+
+def starts(times):
+    return [operation.call for operation in read_history(writes(times))]
+
+
+def draw_dates(random, zones):
+    """Returns a date in each zone, all in one year. Only the last one shows the order of day and month."""
+    year, days = random.randint(1969, 2068), [*(random.randint(1, 12) for _ in zones[1:]), 24]
+    midnights = [datetime(year, random.randint(1, 12), day, tzinfo=zone) for day, zone in zip(days, zones)]
+    return [midnight + timedelta(seconds=random.randrange(86400)) for midnight in midnights]
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("form", LOCAL_FORMS)
+def test_dates_in_one_named_zone_are_read_as_they_were_written(form, seed):
+    dates = draw_dates(Random(f"{form} {seed}"), [UTC] * 4)
+    for zone in ("", " GMT", " utc", " CET", " (MESZ)", " America/New_York", " Pacific Standard Time"):
+        assert starts([form.format(date) + zone for date in dates]) == [date.timestamp() for date in dates], zone
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("form", LOCAL_FORMS)
+def test_dates_with_offsets_may_be_in_different_zones(form, seed):
+    random = Random(f"{form} {seed}")
+    dates = draw_dates(random, [timezone(timedelta(minutes=15 * random.randint(-48, 56))) for _ in range(12)])
+    texts = [(form + random.choice(OFFSET_FORMS)).format(date) for date in dates]
+    assert starts(texts) == [date.timestamp() for date in dates]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("2027-03-24 10:00:01.25 +0000 UTC", "2027-03-24 10:00:01.25Z"),
+        ("Wed Mar  3 10:00:01 2027", "2027-03-03 10:00:01Z"),
+        ("Wed Mar 24 10:00:01 CET 2027", "2027-03-24 10:00:01Z"),
+        ("Wed Mar 24 10:00:01 -0700 2027", "2027-03-24 17:00:01Z"),
+        ("2027-03-24 10:00 GMT+1", "2027-03-24 09:00Z"),
+        ("2027-03-24 10:00:01+0100 CET", "2027-03-24 09:00:01Z"),
+        ("20270324:10:00 UTC", "2027-03-24 10:00Z"),
+        ("12/31/99 9:00", "1999-12-31 09:00Z"),
+        ("12/31/69 9:00", "1969-12-31 09:00Z"),
+        ("12/31/68 9:00", "2068-12-31 09:00Z"),
+        ("9:58:30 PM EST", "1970-01-01 21:58:30Z"),
+        ("9:58 +0100", "1970-01-01 09:58Z"),
+    ],
+)
+def test_single_time(text, expected):
+    assert starts([text]) == [datetime.fromisoformat(expected).timestamp()]
+
+
+@pytest.mark.parametrize(
+    ("texts", "message"),
+    [
+        (["2027-10-31 2:59 CEST", "2027-10-31 2:01 CET"], "row 1: .* zone CET, but .* zone CEST: write all times"),
+        (["2027-03-24 9:00Z", "2027-03-24 9:01 CET"], "in the time zone CET, but .* in the time zone UTC:"),
+        (["2027-03-24 9:00 CET", "2027-03-24 9:01"], "without a time zone, but .* is in the time zone CET"),
+        (["9:00 +0100", "9:01 +0200"], r"time zone UTC\+02:00, but '9:00 \+0100' is in the time zone UTC\+01:00"),
+        (["2027-03-24 9:00 CET", "24.3.2027 9:00 CET"], "last and with a time zone, but .* date with a time zone"),
+        (["27-Mar-31 9:00", "27-Apr-01 9:00"], "may be the year or the day: write years with four digits"),
+        (["12:58 EST", "1:02 EST"], "12-hour clock"),
+        (["Wed 23:00:00"], "write a number"),
+        (["Mar 24 10:00:01"], "write a number"),
+        (["2027-03-24 9:00 +2500"], "write a number"),
+        (["2027-03-24 9:00 +030"], "write a number"),
+        (["2027-03-24 9:00 later"], "write a number"),
+        (["2027-03-24 9:00+01:00 UTC"], "write a number"),
+    ],
+)  # fmt: skip
+def test_times_that_cannot_be_compared_are_refused_with_the_cause(texts, message):
+    with pytest.raises(ValueError, match=message):
+        starts(texts)
+
+
+@pytest.mark.parametrize(("zone", "title"), [("CET", "on 2027-03-24:"), ("+0100 CET", "on 2027-03-24 (UTC+01:00):")])
+def test_report_shows_the_hours_of_the_file_and_only_a_known_offset(zone, title):
+    times = [f"2027-03-24 10:00:0{second} {zone}" for second in range(1, 5)]
+    table = pd.DataFrame([("a", "put x 1", *times[:2], "ok"), ("b", "get x", *times[2:], "nil")], columns=COLUMNS)
+    report = str(linearizable(read_history(table), KeyValueModel))
+    assert title in report and "10:00:01" in report
+
+
+# -- The repeated hour
+
+
+def end_of_summer(zone, year):
+    """Returns the instant at which the clocks of a zone go back."""
+    hours = (datetime(year, 3, 31, tzinfo=UTC) + timedelta(hours=count) for count in range(366 * 24))
+    return next(hour for hour in hours if hour.astimezone(zone).fold)
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize(
+    "zone", ["Europe/Berlin", "Europe/London", "Europe/Athens", "America/Denver", "Australia/Sydney"]
+)
+def test_repeated_hour_is_logged_in_any_order_of_rows_but_not_on_other_days_or_with_offsets(zone, seed, caplog):
+    random, local = Random(f"{zone} {seed}"), ZoneInfo(zone)
+    change = end_of_summer(local, random.randint(2008, 2024))
+    instants = [change + timedelta(seconds=random.randint(-3600, 3599)) for _ in range(4)]
+
+    def is_logged(form, shift=timedelta()):
+        caplog.clear()
+        starts([form.format(instant.astimezone(local) + shift) for instant in instants])
+        return NOTICE in caplog.text
+
+    assert is_logged("{:%d.%m.%Y %H:%M:%S}") and is_logged(f"{{:%Y-%m-%d %H:%M}} {zone}")
+    assert not is_logged("{:%Y-%m-%d %H:%M:%S %z %Z}")
+    for shift in (timedelta(days=1), timedelta(days=-14), timedelta(days=14), timedelta(hours=3), timedelta(hours=-3)):
+        assert not is_logged("{:%d.%m.%Y %H:%M:%S}", shift), shift
+
+
+@pytest.mark.parametrize(
+    ("clients", "times", "is_logged"),
+    [
+        ("aa", ["2:59:50", "2:00:05"], True),
+        ("ab", ["1:59 AM", "1:20 AM"], True),
+        ("aa", ["7/4/2024 2:59", "7/4/2024 2:00"], True),  # in Sydney, on 7 April
+        ("aa", ["2:00:05", "2:59:50"], False),
+        ("aa", ["2:40", "2:20"], False),
+        ("aa", ["3:10", "2:20"], False),
+        ("aa", ["14:59", "14:00"], False),
+        ("aab", ["2:00", "2:59", "2:01"], False),
+    ],
+)
+def test_without_a_known_date_only_a_jump_back_at_night_is_logged(clients, times, is_logged, caplog):
+    read_history(writes(times, clients))
+    assert (NOTICE in caplog.text) == is_logged
+
+
+def test_command_prints_the_notice_for_events_with_its_line(tmp_path, capsys):
+    times = {"invoke": "2027-10-31 00:59:59", "ok": "2027-10-31 02:00:05"}
+    events = [{"process": 0, "type": kind, "f": "write", "value": 1, "time": time} for kind, time in times.items()]
+    (tmp_path / "events.json").write_text("\n".join(map(json.dumps, events)), encoding="utf-8")
+    assert main([str(tmp_path / "events.json")]) == 0
+    output = " ".join(capsys.readouterr().out.split())
+    assert f"In events.json, line 2, event 2: 2027-10-31 2:00:05 {NOTICE}" in output and "in UTC" in output
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "has_note"),
+    [
+        ("31.10.2027 2:59:59", "31.10.2027 2:00:01", True),
+        ("30.10.2027 2:59:59", "30.10.2027 2:00:01", False),
+        ("31.10.2027 3:59:59", "31.10.2027 2:00:01", False),
+        ("31.10.2027 2:59:59 UTC", "31.10.2027 2:00:01 UTC", False),
+    ],
+)
+def test_call_that_ends_before_it_starts_gets_a_note_in_the_repeated_hour(start, end, has_note):
+    with pytest.raises(ValueError, match="nothing returns before its call") as raised:
+        read_history(pd.DataFrame([("a", "put x 1", start, end, "ok")], columns=COLUMNS))
+    assert (NOTICE in raised.value.__notes__[-1]) == has_note
