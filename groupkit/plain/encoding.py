@@ -27,7 +27,6 @@ from groupkit.plain.names import Names, Stamp
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import is_named_tuple, plain_type, stable_repr
 
-DEEPEST = 100  # The maximum nesting depth in a file. ``encode`` and ``decode`` are recursive.
 LONG = 2000  # Integers with at least this many bits are stored in hex. Python's digit limit can be as low as 640.
 
 
@@ -108,25 +107,24 @@ def _home(kind: type) -> str:
     return "groupkit" if kind.__module__.startswith("groupkit.") else kind.__module__
 
 
-def decode(data: Any, levels: int = DEEPEST) -> Any:
+def decode(data: Any) -> Any:
     """Converts JSON data produced by ``encode`` back to a value.
 
-    Raises ``ValueError`` if an object has unknown keys, or if the data is nested more than ``levels`` deep. Malformed
-    contents under a known key can also raise other errors, such as ``TypeError`` for ``{"dict": 5}``.
+    Raises ``ValueError`` if an object has unknown keys. Malformed contents under a known key can also raise other
+    errors, such as ``TypeError`` for ``{"dict": 5}``. As in ``encode``, only Python's recursion limit restricts the
+    nesting.
     """
     kind = type(data)
     if kind is not list and kind is not dict:
         return data
-    if not levels:
-        raise ValueError(f"a value is nested more than {DEEPEST} levels deep")
     if kind is list:
-        return tuple([decode(part, levels - 1) for part in data])
+        return tuple([decode(part) for part in data])
     if "shown" in data:
-        return _decode_shown(data, levels - 1)
+        return _decode_shown(data)
     if len(data) == 1:
         (name, inside), *_ = data.items()
         if name == "dict":
-            return {decode(key, levels - 1): decode(part, levels - 1) for key, part in inside}
+            return {decode(key): decode(part) for key, part in inside}
         if name == "bytes":
             return bytes.fromhex(inside)
         if name == "float":
@@ -138,21 +136,21 @@ def decode(data: Any, levels: int = DEEPEST) -> Any:
         if name == "term":
             return Stamp(int(inside[0]), str(inside[1]))
         if name in ("list", "set", "frozenset"):
-            return {"list": list, "set": set, "frozenset": frozenset}[name](decode(part, levels - 1) for part in inside)
+            return {"list": list, "set": set, "frozenset": frozenset}[name]([decode(part) for part in inside])
     raise ValueError(f"no value is written as {{{', '.join(map(repr, data))}}}")
 
 
 _PARTS_OF_SHOWN = frozenset({"shown", "type", "fields"})
 
 
-def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
+def _decode_shown(data: dict[str, Any]) -> Shown:
     """Returns the ``Shown`` for this JSON data. Its fields are validated, but are kept as JSON data."""
     text, parts = data["shown"], data.get("fields", {})
     has_known_keys = data.keys() <= _PARTS_OF_SHOWN
     if not has_known_keys or type(text) is not str or type(data.get("type", "")) is not str or type(parts) is not dict:
         raise ValueError("a value that is known by its text has a text, a type and fields")
     for part in parts.values():
-        decode(part, levels)
+        decode(part)
     return Shown(text, data)
 
 

@@ -74,7 +74,8 @@ def _content(message: Any, texts: _Texts) -> str:
     """Returns the "says" line that holds a message's content."""
     payload = message.payload
     values = texts.of([tuple(value) if type(value) is list else value for value in payload.values()])
-    fields = ",".join(map(":".join, zip(texts.of(payload), values)))
+    names = texts.of(map(str.__str__, payload))  # A name can be a ``StrEnum`` member, but a JSON key must be a string.
+    fields = ",".join(map(":".join, zip(names, values)))
     return f'["says",{texts.join([message.kind, int(message.term)])},{{{fields}}},{_to_json(message.brief())}]\n'
 
 

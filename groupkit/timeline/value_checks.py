@@ -17,7 +17,9 @@ from groupkit.plain import Stamp, cut, decode, packed
 
 Check = Callable[[Any], Any]
 LARGEST_NUMBER = 2**53  # JavaScript, which plays exported runs, represents integers exactly up to this limit
+LARGEST_USER_NUMBER = 2**63 - 1  # the limit of a DataFrame's integers; a user's term may be a time in nanoseconds
 LONGEST_TIME = 1e12  # virtual seconds
+LONGEST_DELAY = 1e300  # A page computes with latencies, which must not overflow.
 
 
 def wrong(value: Any, expected: str) -> ValueError:
@@ -35,6 +37,13 @@ def whole(value: Any) -> int:
     if type(value) is int and 0 <= value <= LARGEST_NUMBER:
         return value
     raise wrong(value, "a whole number from 0 to 2**53")
+
+
+def large_whole(value: Any) -> int:
+    """Like ``whole``, for a number that the user has chosen, such as the term of a node."""
+    if type(value) is int and 0 <= value <= LARGEST_USER_NUMBER:
+        return value
+    raise wrong(value, "a whole number from 0 to 2**63 - 1")
 
 
 def flag(value: Any) -> bool:
@@ -92,6 +101,13 @@ def seconds(value: Any) -> float:
     raise wrong(value, "a number of seconds from 0 to 1e12")
 
 
+def delay(value: Any) -> float:
+    """Like ``seconds``, but with a far higher limit, because a user may set a latency or a timeout that never ends."""
+    if (type(value) is float or type(value) is int) and LONGEST_TIME < value <= LONGEST_DELAY:
+        return value
+    return seconds(value)
+
+
 def rate(value: Any) -> float:
     """Accepts a positive factor, such as the rate of a clock."""
     if seconds(value) > 0:
@@ -101,9 +117,9 @@ def rate(value: Any) -> float:
 
 def number(value: Any) -> int:
     """Accepts a term or an index in a user's protocol, which may be negative (some protocols start at -1)."""
-    if type(value) is int and abs(value) <= LARGEST_NUMBER:
+    if type(value) is int and abs(value) <= LARGEST_USER_NUMBER:
         return value
-    raise wrong(value, "a whole number from -2**53 to 2**53")
+    raise wrong(value, "a whole number from -(2**63 - 1) to 2**63 - 1")
 
 
 def integer(value: Any) -> int:
@@ -115,7 +131,7 @@ def integer(value: Any) -> int:
 
 def pace(value: Any) -> float:
     """Accepts a pace (the speed of the simulation), which unlike the other numbers in a row may be infinite."""
-    return math.inf if value == {"float": "inf"} else seconds(value)
+    return math.inf if value == {"float": "inf"} else delay(value)
 
 
 def term(value: Any) -> int:
@@ -197,15 +213,25 @@ def names_as_list(value: Any) -> list[str]:
 identity = optional(fields(text, whole))  # identifies a command by its origin and serial number
 
 
-def entries(value: Any) -> tuple[Any, ...]:
+def command(value: Any) -> Any:
+    """Accepts a command, and packs it if it is mutable."""
+    return packed(decode(value))
+
+
+def entries(value: Any, check_term: Check = term, check_command: Check = command) -> tuple[Any, ...]:
     """Accepts log entries, each a list of term, command and identity."""
     checked = []
     for entry in listed(value):
         if type(entry) is not list or len(entry) != 3:
             raise wrong(entry, "a log entry: term, command, identity")
-        entry_term, command, entry_identity = entry
-        checked.append((term(entry_term), packed(decode(command)), identity(entry_identity)))
+        entry_term, entry_command, entry_identity = entry
+        checked.append((check_term(entry_term), check_command(entry_command), identity(entry_identity)))
     return tuple(checked)
+
+
+def node_entries(value: Any) -> tuple[Any, ...]:
+    """Accepts the log entries of a user's node. Unlike Raft, a node records its commands without packing them."""
+    return entries(value, large_whole, decode)
 
 
 def carried(value: Any) -> Any:
@@ -217,9 +243,10 @@ def carried(value: Any) -> Any:
 
 def commands(value: Any) -> tuple[Any, ...]:
     """Accepts the commands that a client submitted."""
-    return tuple([packed(decode(command)) for command in listed(value)])
+    return tuple(map(command, listed(value)))
 
 
 _bounds = fields(whole, whole)
 names = several(name)
 range_of_seconds = fields(seconds, seconds)
+latency = fields(delay, delay)
