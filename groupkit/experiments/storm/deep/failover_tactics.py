@@ -29,13 +29,29 @@ def failover_rounds(random: Random) -> list[Round]:
     """Returns the rounds of a ``FailoverRun``."""
     rounds: list[Round] = []
     for _ in range(MAX_SERIES):
-        rounds.append(Round(random.getrandbits(32), "none", reads=0, more_answers=2, end="recovered"))
+        rounds.append(_recover_and_write(random))
         is_uneven = random.random() < UNEVEN_SHARE
         if is_uneven:
-            rounds.append(Round(random.getrandbits(32), "bridge", burst=3, reads=0, end="time"))
-        rounds.append(Round(random.getrandbits(32), same_victim=is_uneven, company=True, end="successor"))
-        rounds.append(Round(random.getrandbits(32), company=True, burst=random.randint(0, 2), more_answers=1))
+            rounds.append(_make_logs_differ(random))
+        rounds.append(_cut_off_until_successor(random, same_victim=is_uneven))
+        rounds.append(_cut_off_successor(random))
     return rounds
+
+
+def _recover_and_write(random: Random) -> Round:
+    return Round(random.getrandbits(32), fault="none", reads=0, more_answers=2, end="recovered")
+
+
+def _make_logs_differ(random: Random) -> Round:
+    return Round(random.getrandbits(32), fault="bridge", burst=3, reads=0, end="time")
+
+
+def _cut_off_until_successor(random: Random, *, same_victim: bool) -> Round:
+    return Round(random.getrandbits(32), same_victim=same_victim, company=True, end="successor")
+
+
+def _cut_off_successor(random: Random) -> Round:
+    return Round(random.getrandbits(32), company=True, burst=random.randint(0, 2), more_answers=1)
 
 
 class FailoverRun(DirectedRun):
