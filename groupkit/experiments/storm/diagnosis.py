@@ -46,6 +46,20 @@ def diagnose(played: RaftRun | NodeRun, failure: Failure, secrets: Secrets) -> D
     return _with_lost_writes(details, cluster)
 
 
+def failed_history(played: RaftRun | NodeRun, failure: Failure) -> LinearizabilityResult | None:
+    """Returns the linearizability check that ``diagnose`` describes, or None if it describes another failure."""
+    if not played.cluster.violations:
+        return failure.history
+    is_invariant = reason_code(played.cluster.violations[0].reason) == "invariant"
+    return result_behind(_failed_assert(played)) if is_invariant else None
+
+
+def _failed_assert(played: RaftRun | NodeRun) -> BaseException | None:
+    changes = run_of(played.cluster).changes
+    broken = None if changes is None else changes.monitor.first_broken
+    return None if broken is None else broken.failed_assert
+
+
 def _with_lost_writes(details: Details, cluster: Cluster) -> Details:
     peers = ", ".join(sorted(run_of(cluster).world.lost_writes))
     remark = f"Before that, {peers} lost acknowledged writes that were not synced."
@@ -70,9 +84,7 @@ def _of_violation(played: RaftRun | NodeRun, violation: Violation, secrets: Secr
 
 
 def _of_invariant(played: RaftRun | NodeRun, headline: str, violation: Violation, secrets: Secrets) -> Details:
-    changes = run_of(played.cluster).changes
-    broken = None if changes is None else changes.monitor.first_broken
-    error = None if broken is None else broken.failed_assert
+    error = _failed_assert(played)
     if (history := result_behind(error)) is not None:
         return _of_history(played, headline, history, secrets)
     if error is None:

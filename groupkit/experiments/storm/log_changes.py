@@ -29,23 +29,26 @@ class LogChanges:
         self._logs[peer].clear()
 
     def take(self, row: Row) -> tuple[Callable[[], str], bool]:
-        """Applies a row. Returns a function that describes it, and whether it begins at an existing entry."""
+        """Applies a row. Returns a function that describes it, and whether it removed or replaced entries."""
         _, _, peer, first, entries, _, _ = row
         log, removed = self._logs[peer], []
         while log and next(reversed(log)) >= first:
             removed.append(log.popitem())
         added = {index: (term, command) for index, (term, command, _) in enumerate(entries, first)}
         log.update(added)
-        if removed:
-            return partial(_change_text, dict(reversed(removed)), added), True
-        return partial(row_text, row), False
+        if not removed:
+            return partial(row_text, row), False
+
+        # The built-in Raft records its whole log when it restarts, so the first entries may be unchanged.
+        old = dict(reversed(removed))
+        first = min(old)
+        while first in old and full_repr(old[first]) == full_repr(added.get(first)):
+            first += 1
+        return partial(_change_text, old, added, first), first in old
 
 
-def _change_text(old: _Entries, new: _Entries) -> str:
-    # The built-in Raft records its whole log when it restarts, so the first entries may be unchanged.
-    first = min(old)
-    while first in old and full_repr(old[first]) == full_repr(new.get(first)):
-        first += 1
+def _change_text(old: _Entries, new: _Entries, first: int) -> str:
+    """Describes a change of a log that begins at the index ``first``."""
     old, new = ({index: entry for index, entry in entries.items() if index >= first} for entries in (old, new))
 
     if old and new:

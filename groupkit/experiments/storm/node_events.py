@@ -9,7 +9,7 @@ and attaches each change of state to its trigger.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Any, Final
@@ -24,7 +24,7 @@ from groupkit.experiments.storm.event_texts import (
     timer_text,
     to_itself_text,
 )
-from groupkit.experiments.storm.events import Event, Weight, event_of
+from groupkit.experiments.storm.events import Event, Subject, Weight, event_of
 from groupkit.experiments.storm.log_changes import LogChanges
 from groupkit.experiments.storm.repeats import without_repeats
 from groupkit.experiments.storm.run_secrets import secret_numbers_in_run
@@ -95,7 +95,7 @@ class NodeEvents:
                 if submission is not None and (submission.time < time or submission is not self._events[-1]):
                     # The peer was frozen or was writing to its disk when the request arrived.
                     describe = partial(late_request_text, request, submission.time)
-                    self._events.append(Event(time, ["client"], describe, receivers=[peer]))
+                    self._events.append(Event(time, ["client"], describe, receivers=[peer], subject=submission.subject))
             case LostState(values=values):
                 self._add_lost_state(time, peer, values)
             case message:
@@ -126,25 +126,29 @@ class NodeEvents:
     def _add_row(self, row: Row) -> None:
         match row:
             case (time, "call", peer, number, "submitted", (_, (request,))):
-                self._events.append(Event(time, ["client"], partial(row_text, row), self._client_weight, [peer]))
+                self._add_client_event(time, "client", peer, partial(row_text, row), number)
                 self._requests[number] = request, self._events[-1]
             case (time, "call", peer, number, "answered", response):
                 request, _ = self._requests.get(number, (None, None))
-                describe = partial(response_text, request, response)
-                self._events.append(Event(time, [peer], describe, self._client_weight, ["client"]))
+                self._add_client_event(time, peer, "client", partial(response_text, request, response), number)
             case (time, "values", peer, values):
                 self._add_shown_values(time, peer, values)
             case (_, "caller", *_) | (_, "state", _, "down", _, _) | (_, "state", _, "peer", None, None):
                 pass  # The row of a request, a crash or a restart already says this.
             case (time, "log", peer, *_):
                 text, has_removed = self._logs.take(row)
-                self._add_change(Event(time, [peer], text, Weight.MILESTONE if has_removed else Weight.DETAIL))
+                weight = Weight.MILESTONE if has_removed else Weight.DETAIL
+                self._add_change(Event(time, [peer], text, weight, removes_entries=has_removed))
             case (_, "state" | "committed", *_):
                 self._add_change(event_of(row))
             case (time, "fault", _, "drop_message", (_, _, number)):
                 self._add_message(time, number, Weight.FAULT)
             case _:
                 self._events.append(event_of(row))
+
+    def _add_client_event(self, time: float, sender: str, to: str, describe: Callable[[], str], number: int) -> None:
+        subject = Subject("request", number)
+        self._events.append(Event(time, [sender], describe, self._client_weight, [to], subject=subject))
 
     def _add_shown_values(self, time: float, peer: str, values: Sequence[tuple[str, Any]]) -> None:
         before = self._shown_values.get(peer, ())
@@ -163,6 +167,7 @@ class NodeEvents:
             return
         trigger.changes = (*trigger.changes, change.describe)
         trigger.changes_role |= change.changes_role
+        trigger.removes_entries |= change.removes_entries
         trigger.changed_attributes += change.changed_attributes
         if trigger.weight is Weight.DETAIL:
             trigger.weight = change.weight
@@ -175,7 +180,8 @@ class NodeEvents:
         _, sent, _, src, dst, message = self._unlisted.pop(number)
         fate, _ = self._recorder.fates.get(number, ("", None))
         is_late = not fate and time - sent > self._max_latency + TIME_TOLERANCE
-        return Event(time, [src], partial(message_text, message, fate, sent if is_late else None), weight, [dst])
+        describe = partial(message_text, message, fate, sent if is_late else None)
+        return Event(time, [src], describe, weight, [dst], subject=Subject("message", number))
 
     def _lost_on_the_way(self, end: float) -> Iterator[Event]:
         for number, (fate, time) in self._recorder.fates.items():
