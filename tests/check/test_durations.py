@@ -116,6 +116,11 @@ def test_duration_that_could_be_misread_is_refused_with_the_cause(columns, cells
         read(f"client|call|{columns}|result\nann|put x 1|{cells}|ok\n")
 
 
+def test_dataframe_without_columns_is_refused():
+    with pytest.raises(ValueError, match="0 columns are called client"):
+        read_history(pd.DataFrame())
+
+
 def test_call_above_the_header_is_refused(read):
     with pytest.raises(ValueError, match="line 1 is a call above the header"):
         read("a,put x 1,1,2,ok\nclient,call,start (s),duration (s),result\na,get x,4,1,1\n")

@@ -167,4 +167,6 @@ async def test_settings_that_stand_for_never_are_loaded(tmp_path):
         cluster.fail_disk("c", sys.maxsize)
         cluster.clock.pace = 1e18
         await cluster.clock.advance(3)
-    assert saved_and_loaded(cluster.timeline, tmp_path / "run").digest() == cluster.timeline.digest()
+    loaded = saved_and_loaded(cluster.timeline, tmp_path / "run")
+    assert loaded.digest() == cluster.timeline.digest()
+    assert (0.0, "pace", None, 1e18) in loaded.recorder.rows

@@ -11,6 +11,7 @@ import pytest
 from groupkit import Node, Register, Rules, check, storm
 from groupkit.experiments.storm.actions import in_time_order
 from groupkit.experiments.storm.events import Event, Subject, Weight, event_table, machine_events, raft_events
+from groupkit.experiments.storm.named_requests import named_subjects
 from groupkit.experiments.storm.plan import NodePlan
 from groupkit.experiments.storm.play import play
 from groupkit.sim.recorder import Recorder
@@ -135,3 +136,30 @@ def test_many_named_requests_and_removals_leave_space_for_the_failed_request_and
     text = table_of(events, subjects)
     assert "request 0." in text and "request 50." in text and "request 99." not in text
     assert text.count("fault 9") == text.count("removal 9") == 8
+
+
+def test_older_removals_compete_with_the_changes_of_role_by_their_time():
+    events = [Event(n, ["a"], lambda n=n: f"removal {n}.", removes_entries=True) for n in range(20)]
+    events += [Event(20 + n, ["a"], lambda: "heartbeat") for n in range(300)]
+    lines = event_table(events, "events", space=10, at_end=False, is_complete=True)
+    assert "\n".join(lines).count("removal") == 20
+
+
+def named_numbers(rows, read):
+    """Returns the numbers of the requests in ``rows`` that belong to ``read``, which returns an unwritten value."""
+    recorder = Recorder(float)
+    recorder.rows += rows
+    result = check.linearizable([read], check.RegisterModel)
+    return [subject.number for subject in named_subjects(result, recorder)]
+
+
+def test_first_and_answered_try_of_a_retried_request_are_named():
+    rows = [(float(number), "call", "a", number, "submitted", (1, (("read",),))) for number in (1, 2, 3)]
+    rows += [(4.0, "call", "a", 3, "answered", "7")]
+    assert named_numbers(rows, check.Operation("client", 1.0, 4.0, ("read",), 7)) == [1, 3]
+
+
+def test_of_two_queries_that_are_answered_together_only_the_one_with_the_right_start_is_named():
+    rows = [(float(number), "query", "a", number, "strong", Register.Read()) for number in (1, 2)]
+    rows += [(4.0, "answer", "a", number, 7) for number in (1, 2)]
+    assert named_numbers(rows, check.Operation("a", 2.0, 4.0 + 1e-9, ("read",), 7)) == [2]
