@@ -16,6 +16,7 @@
   the result of a run.
 - ``report_layout.py``: wraps the paragraphs and aligns the tables of printed reports.
 - ``wording.py``: joins names into a list, and pluralises nouns.
+- ``secrets.py``: masks passwords in reports and notes.
 - ``formulas.py``: stops MathJax from rendering user text as a formula.
 - ``garbage.py``: pauses the garbage collector, or runs it less often.
 - ``whole_files.py``: writes files atomically.

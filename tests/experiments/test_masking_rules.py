@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from groupkit import Node, check, explore, storm
-from groupkit.experiments.storm.secrets import hide, masked, secret_strings
+from groupkit.internal.secrets import hide, masked, secret_strings
 
 pytestmark = pytest.mark.further
 

@@ -8,14 +8,13 @@ from typing import Any
 from groupkit.experiments.explore.sequence.differences import Value
 from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Words
 from groupkit.experiments.explore.sequence.values import Values
+from groupkit.internal import secrets
 
 
 class Mask:
     """Masks values that have a secret name, and the strings that had such a name in ``diagram`` or in ``steps``."""
 
     def __init__(self, diagram: Diagram, steps: Iterable[str], invariant_names: Iterable[str]) -> None:
-        from groupkit.experiments.storm import secrets  # local, because storms import this package
-
         self._masked = secrets.masked
         found = secrets.secret_strings([*steps, *_texts_in(diagram)])
         self._secrets = secrets.except_in_names(found, [*diagram.peers, *invariant_names])
@@ -47,8 +46,6 @@ class Mask:
 
 def masked_result(request: Any, result: str) -> str:
     """The ``ShowResult`` that masks the result of a request with a secret key."""
-    from groupkit.experiments.storm import secrets  # local, because storms import this package
-
     return secrets.result_text(request, result)
 
 

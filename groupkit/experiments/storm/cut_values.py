@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from groupkit.experiments.storm.secrets import Secrets, is_secret, masked
+from groupkit.internal.secrets import Secrets, is_secret, masked
 from groupkit.plain.text import cut
 
 CHARS_AROUND: Final = 45  # the maximum number of characters that are shown on each side of a difference

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, hide, masked
+from groupkit.internal.secrets import HIDDEN, Secrets, has_secret_key, hide, masked
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -22,10 +22,10 @@ from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.event_texts import latency_text
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.run_secrets import secrets_of
-from groupkit.experiments.storm.secrets import HIDDEN, Secrets, hide, masked, without_secrets
 from groupkit.experiments.storm.trace import location_of
 from groupkit.experiments.storm.twins.trials import Step
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
+from groupkit.internal.secrets import HIDDEN, Secrets, hide, masked, without_secrets
 from groupkit.internal.wording import counted
 from groupkit.invariants import DECLARED_STATELESS
 from groupkit.plain import short_repr

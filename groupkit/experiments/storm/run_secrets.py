@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
-from groupkit.experiments.storm.secrets import MIN_SECRET_CHARS, Secrets, secret_numbers, secret_strings
+from groupkit.internal.secrets import MIN_SECRET_CHARS, Secrets, secret_numbers, secret_strings
 from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import short_repr

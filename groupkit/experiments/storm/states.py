@@ -9,9 +9,9 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.cluster import Cluster
 from groupkit.cluster.network import run_of
 from groupkit.experiments.storm.cut_values import LongValue, first_differences
-from groupkit.experiments.storm.secrets import Secrets, masked
 from groupkit.experiments.storm.trace import long_value, named_value
 from groupkit.internal.report_layout import REPORT_WIDTH, labelled, paragraph
+from groupkit.internal.secrets import Secrets, masked
 from groupkit.nodes.adapter import declared_state
 from groupkit.nodes.host import NodeHost
 from groupkit.plain import attributes

@@ -13,8 +13,8 @@ from functools import partial
 from inspect import Parameter, signature
 from typing import Any, Final
 
-from groupkit.experiments.storm.secrets import HIDDEN, Secrets, has_secret_key, is_secret, numbers_in
 from groupkit.internal.arguments import is_number
+from groupkit.internal.secrets import HIDDEN, Secrets, has_secret_key, is_secret, numbers_in
 from groupkit.nodes.adapter import Callback
 from groupkit.nodes.timers import Arguments, Keywords, NodeTimer
 from groupkit.plain import plain_copy, short_repr

@@ -25,7 +25,7 @@ from groupkit.cluster.apps import first_error
 from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.cut_values import LongValue, first_differences
-from groupkit.experiments.storm.secrets import HIDDEN, is_secret
+from groupkit.internal.secrets import HIDDEN, is_secret
 from groupkit.nodes.node import Node, Nodes
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.text import cut, valid_xml, without_address

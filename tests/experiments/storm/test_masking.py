@@ -10,8 +10,8 @@ from random import Random
 import pytest
 
 from groupkit import Node, StateMachine, check, explore, storm
-from groupkit.experiments.storm.secrets import hide, masked, secret_strings
 from groupkit.history.short_text import brief_repr as shortened_in_the_middle
+from groupkit.internal.secrets import hide, masked, secret_strings
 from groupkit.plain import short_repr
 from tests.seeds import seeds
 

@@ -14,7 +14,7 @@ import pytest
 from groupkit import KeyValue, Node, StateMachine, check, storm
 from groupkit.experiments.storm.events import Event, Weight, event_table, machine_events
 from groupkit.experiments.storm.hash_seeds import HashSeed
-from groupkit.experiments.storm.secrets import masked
+from groupkit.internal.secrets import masked
 from tests.data.write_storms import STORMS, Forgets, Sum, one
 from tests.helpers import unwrapped
 from tests.seeds import seeds

@@ -2,7 +2,7 @@
 
 import pytest
 
-from groupkit.experiments.storm.secrets import masked, secret_strings
+from groupkit.internal.secrets import masked, secret_strings
 
 
 @pytest.mark.parametrize(("password", "shown"), [("xyz", "xyz"), ("wxyz", "***"), ("vwxyz", "***")])

@@ -23,8 +23,8 @@ import pytest
 from groupkit import Node, Rules, StateMachine, storm, textbook
 from groupkit.experiments.storm import hash_seeds, shrink
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.secrets import without_secrets
 from groupkit.experiments.storm.user_files import load_file
+from groupkit.internal.secrets import without_secrets
 from tests.helpers import unwrapped
 
 PROGRAM = """

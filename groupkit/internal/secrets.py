@@ -1,4 +1,4 @@
-"""Masks passwords in the text of a storm's result, because that text can end up in public logs.
+"""Masks passwords in the reports of storms, searches and reloads, because their text can end up in public logs.
 
 Masking is applied to text, so it covers variables, states, messages, exceptions and printed lines alike. It works in
 two ways:
