@@ -79,6 +79,12 @@ def shorten_unlike(text: str, others: Sequence[str], most: int) -> str:
     return cut(f"…{text[start:]}", most)
 
 
+def instead_of_text(new: str, old: str, most: int) -> str:
+    """Returns "5 instead of 3" for the texts of two values. Each is put on one line, and keeps what differs."""
+    new, old = (" ".join(valid_xml(text).splitlines()) for text in (new, old))
+    return f"{shorten_unlike(new, [old], most)} instead of {shorten_unlike(old, [new], most)}"
+
+
 def shared_length(one: Iterable[Any], other: Iterable[Any]) -> int:
     """Returns the first position at which two different sequences differ."""
     return next(position for position, (a, b) in enumerate(zip_longest(one, other)) if a != b)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from copy import copy
 
@@ -56,6 +57,11 @@ class Present:
                 kept.put(row[TIME], index)
         if kind in INDEX_KINDS:
             self._take_index(row)
+
+    @property
+    def first_elected(self) -> float:
+        """The time at which the rows first show a leader, or inf if they show none."""
+        return next((time for time, _, _ in self._elected), math.inf)
 
     def writes_between(self, start: float, end: float) -> int:
         """Returns how many writes the built-in Raft committed after ``start`` and up to ``end``."""

@@ -14,7 +14,8 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
 - ``changes.py``: the events that a live chart follows. ``incidents.py`` groups them, and ``user_calls.py`` supplies
   those that came from cells and clicks. ``incident_views.py`` gives each incident a period and a headline.
   ``rests.py`` remembers when each play-out ended, because that also ends an incident.
-- ``comparison.py``: what a live chart needs in order to compare a fork with its original.
+- ``comparison.py``: what a live chart needs in order to compare a fork with its original. ``compared_requests.py``
+  finds the user's requests that have ended differently. ``caveats.py`` decides whether a fork's caveat is a warning.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.
 - ``value_lines.py``: the numbers in ``shows`` as lines, and the other values as labels of the peers' rows.

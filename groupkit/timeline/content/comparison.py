@@ -21,8 +21,11 @@ from groupkit.timeline.analysis.outages import client_outages_since, needs_leade
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.content.bars.bar import ROUNDS_TO_ZERO
+from groupkit.timeline.content.caveats import copy_few_requests
 from groupkit.timeline.content.chart import arrow_time
+from groupkit.timeline.content.compared_requests import Response, responses_in
 from groupkit.timeline.content.findings import SafetyFinding, Window, findings_of
+from groupkit.timeline.content.findings.attribution import SIMULTANEOUS
 from groupkit.timeline.content.findings.safety import LostWrites
 from groupkit.timeline.content.ranking import worst_of
 from groupkit.timeline.content.rests import copy_rests, note_rest
@@ -38,10 +41,17 @@ class Service(NamedTuple):
     committed: Steps  # The group's commit index.
     has_requests: bool  # Whether the run has had a client or a request at any time.
     has_writes: bool  # Whether a write was committed during the period.
+    # When the run's first leader was elected, or inf if there has been none. None if this is unknown or does not apply.
+    first_elected: float | None = None
+    responses: Sequence[Response] = ()  # To the user's own requests.
+
+    def outage_start(self, time: float) -> float:
+        """Returns the start of the outage that is under way at ``time``, or ``time`` if there is none."""
+        return min([time, *(began for began, ended in self.outages if ended >= time - SIMULTANEOUS)])
 
     def downtime(self, start: float, end: float) -> float:
-        """Returns how many seconds from ``start`` to ``end`` lie within an outage."""
-        seconds, counted_until = 0.0, start
+        """Returns the seconds of outage from ``start`` to ``end``. An outage under way at ``start`` counts whole."""
+        seconds, counted_until = 0.0, self.outage_start(start)
         for began, ended in self.outages:
             seconds += max(0.0, min(ended, end) - max(began, counted_until))
             counted_until = max(counted_until, ended)
@@ -111,12 +121,13 @@ def note_own_call(fork: Recorder, started_at: float) -> None:
 
 
 def copy_experiments(source: Recorder, copy: Recorder) -> None:
-    """Passes the rests and the comparison of a run on to ``copy``, which is a replay or an excerpt of it.
+    """Passes on what only the displays know about a run to ``copy``, which is a replay or an excerpt of it.
 
     A replay omits the later calls, so it is compared only up to its present, and only until the next call.
     """
     now = copy.now()
     copy_rests(source, copy, until=now)
+    copy_few_requests(source, copy)
     comparison = _COMPARISONS.get(source)
     if comparison is not None and comparison.start < now:
         max_inputs = min(comparison.max_inputs, len(copy.inputs))
@@ -126,13 +137,16 @@ def copy_experiments(source: Recorder, copy: Recorder) -> None:
 def service_in(window: Window, *, of_clients: bool) -> Service:
     """Summarises the service in a window. As in a chart, a transfer that fails no write is not an outage."""
     run, start, end = window
-    outages = client_outages_since(run, start, end) if of_clients else outages_since(run, start, end)
+    find_outages = client_outages_since if of_clients else outages_since
+    outages = find_outages(run, start - SIMULTANEOUS, end)  # A repair at the start may have just ended one.
     calls, present = user_calls_of(run), present_of(run.recorder)
     return Service(
         outages=sorted((outage.start, outage.end) for outage in outages if not outage.is_harmless),
         committed=present.group.between(start, end),
         has_requests=bool(calls.client_events_since(0.0) or calls.request_series_since(0.0)),
         has_writes=present.writes_between(start, end) > 0,
+        first_elected=None if of_clients or run.recorder.dropped_rows else present.first_elected,
+        responses=responses_in(window),
     )
 
 

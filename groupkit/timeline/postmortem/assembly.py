@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from groupkit.timeline.analysis.downtime import impact
 from groupkit.timeline.analysis.downtime.evidence import Evidence
 from groupkit.timeline.analysis.outages import Outage, attempts_of, needs_leader, outages_of, outages_since
+from groupkit.timeline.content.caveats import has_warning
 from groupkit.timeline.content.findings.window import duration_of
 from groupkit.timeline.content.times import duration_text
 from groupkit.timeline.postmortem import cause_text, client_text, operation_text, phase_text, summary_text
@@ -184,6 +185,6 @@ def _notes(evidence: Evidence, clauses: Mapping[str, Iterable[str]], start: floa
     notes += [Note(heading, sentences(own)) for heading, own in clauses.items()]
     if note_on_rows(run):
         notes.append(Note("Note", sentences([f"the recorder has dropped the events before {time_text(run.start)}"])))
-    if run.caveat:
+    if has_warning(run):
         notes.append(Note("Fork", sentences(["requests keep their original times, so waits and counts can be wrong"])))
     return tuple(note for note in notes if any(note.text))

@@ -4,6 +4,7 @@ The forks are generated. The expected numbers come from the DataFrames of both r
 """
 
 import gc
+import math
 import random
 import re
 import weakref
@@ -29,7 +30,7 @@ FAULTS = [
 ]
 KINDS = ["without", "all", "seed", "rules", "config", "own", "twice", "file", "idle", "node", "old times"]
 ANSWER = re.compile(
-    r"(?:no outage|(?P<new>[\d.]+ m?s) of outage)"
+    r"(?:[Nn]o outage|(?P<new>[\d.]+ m?s) of outage)"
     r"(?:(?P<same>, as in the original)| instead of (?P<old>none|[\d.]+ m?s))"
     r"(?:; (?P<commits>as many|[\d,]+ more|[\d,]+ fewer) commits?)?(?:$|\.)"
 )
@@ -62,8 +63,12 @@ def is_compared(cluster):
 
 
 def downtime(timeline, start, end):
-    rows = timeline.outages()
-    return (rows["end"].clip(start, end) - rows["start"].clip(start, end)).sum()
+    rows = timeline.outages().query("end >= @start")  # An outage that is under way at the start counts whole.
+    return (rows["end"].clip(upper=end) - rows["start"].clip(upper=end)).sum()
+
+
+def first_election(timeline):
+    return min(timeline.roles().query("role == 'leader'")["start"], default=math.inf)
 
 
 def commits(timeline, start, end):
@@ -134,13 +139,89 @@ async def test_heading_of_a_fork_agrees_with_the_dataframes_of_both_runs(seed, k
 
         is_out = other.timeline.outages()["open"].any()
         assert ("so far" in first) == is_out
-        answer = ANSWER.search(second if is_out else first)
+        if max(first_election(other.timeline), first_election(run)) > end:
+            assert re.search("no leader yet|first leader after", first) and "no outage" not in first
+            continue
+        answer = ANSWER.search(second if is_out or "” was " in first else first)
         stated = [seconds_in(answer["new"]), seconds_in(answer["new" if answer["same"] else "old"])]
         assert stated == pytest.approx([downtime(one, start, end) for one in (other.timeline, run)], abs=0.051)
 
         surplus = commits(other.timeline, start, end) - commits(run, start, end)
         expected = f"{abs(surplus):,} {'more' if surplus > 0 else 'fewer'}" if surplus else "as many"
-        assert answer["commits"] == (None if kind == "idle" or other.timeline.caveat else expected)
+        assert answer["commits"] == (None if kind == "idle" else expected)
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("seed", seeds(8))
+@virtual
+async def test_outage_that_is_under_way_at_the_start_counts_whole(seed):
+    rng, cluster = random.Random(seed), Cluster(5, machine=Counter, seed=seed)
+    await cluster.clock.advance(6)
+    rng.choice([cluster.kill, cluster.isolate])(cluster.leader())
+    await cluster.clock.advance(8)
+    run, is_inside = cluster.timeline, seed % 4 != 3
+    outage = run.outages().iloc[0]
+    at = rng.uniform(outage.start + 0.2, outage.end - 0.2) if is_inside else outage.end + 0.5
+    other = fork(run, at)
+    other.recover()
+    await other.clock.advance(run.end - at)
+
+    first, second = lines(other)
+    answer = ANSWER.search(first)
+    stated = [seconds_in(answer["new"]), seconds_in(answer["new" if answer["same"] else "old"])]
+    whole = [one.outages()["duration"].sum() * is_inside for one in (other.timeline, run)]
+    assert stated == pytest.approx(whole, abs=0.051)
+    assert ("to 14 s, including the outage since 6 s." in second) == is_inside
+
+
+async def run_with_timeout(timeout, seed=1, seconds=20):
+    cluster = Cluster(5, machine=Counter, seed=seed, config=ConsensusConfig(election_timeout=timeout))
+    await cluster.clock.advance(seconds)
+    return cluster.timeline
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize(("old", "new"), [(2, 0.75), (2, 3), (2, 8), (8, 2), (2, 30), (30, 2), (2, 2.1)])
+@pytest.mark.parametrize("seed", seeds(2))
+@virtual
+async def test_time_without_a_first_leader_is_not_called_no_outage(seed, old, new):
+    run = await run_with_timeout(old, seed)
+    other = fork(run, config=ConsensusConfig(election_timeout=new))
+    for time in (0.5, 2.9, 7, 20):
+        await other.clock.advance(time - other.clock.now)
+        elected, recorded = first_election(other.timeline), first_election(run)
+        texts = incidents(other)[-1]["headline"]["texts"]
+        assert ("no outage" in texts[0]) == (max(elected, recorded) <= time)
+
+        for text in texts:  # Even the shortest wording says it.
+            if elected > time:
+                said = re.search(
+                    r"o leader yet, (?:as in the original|although the original had one after (.*))$", text
+                )
+                assert seconds_in(said[1]) == pytest.approx(recorded if recorded <= time else 0, abs=0.051)
+            elif max(elected, recorded) < 1.25 * min(elected, recorded):
+                assert "leader" not in text
+            else:
+                said = re.search(r"irst leader after ([\d.]+ m?s) instead of (none|[\d.]+ m?s)", text)
+                stated = [seconds_in(said[1]), seconds_in(said[2]) or math.inf]
+                assert stated == pytest.approx([elected, recorded], abs=0.051)
+
+
+@virtual
+async def test_first_elections_before_the_compared_period_are_not_mentioned():
+    other = fork(await run_with_timeout(2), 10, config=ConsensusConfig(election_timeout=5))
+    await other.clock.advance(5)
+    assert lines(other)[0] == "With election_timeout=5.0: no outage, as in the original"
+
+
+@virtual
+async def test_outage_that_prevented_the_first_election_is_compared_too():
+    cluster = Cluster(3, seed=1)
+    cluster.kill("a", "b")
+    await cluster.clock.advance(10)
+    other = fork(cluster.timeline, without="all")
+    await other.clock.advance(10)
+    assert re.search(r": first leader after 2.\d s instead of none; no outage instead of 10.0 s$", lines(other)[0])
 
 
 async def two_failovers():
@@ -342,7 +423,7 @@ async def test_protocol_without_leaders_is_compared_by_the_outages_of_its_client
 def test_overlapping_outages_count_each_second_once(seed):
     rng = random.Random(seed)
     outages = sorted(tuple(sorted(rng.sample(range(30), 2))) for _ in range(4))
-    seconds = {second for began, ended in outages for second in range(began, ended) if 5 <= second < 25}
+    seconds = {second for began, ended in outages for second in range(began, ended) if ended >= 5 and second < 25}
     assert Service(outages, None, True, True).downtime(5, 25) == len(seconds)
 
 

@@ -12,6 +12,7 @@ from groupkit.pictures import static
 from groupkit.pictures.page.outline import MAX_CHANGES, MAX_OUTAGES, start_of_newest
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content.bands import newest_bands
+from groupkit.timeline.content.caveats import displayed_origin
 from groupkit.timeline.content.comparison import comparison_of
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.incident_views import latest_focus
@@ -91,7 +92,7 @@ def text(network: Network, past: Timeline | None = None) -> str:
     if len(peers) > MAX_PEERS:
         lines.append(f"  … {len(peers) - MAX_PEERS} more")
     lines += [f"  {sign.text}" for sign in static.client_signs(timeline)]
-    lines += [f"  {note}" for note in (rules_note(timeline.meta), timeline.origin) if note]
+    lines += [f"  {note}" for note in (rules_note(timeline.meta), displayed_origin(timeline)) if note]
     lines.append("(the last state)" if ended else "(a static image: the widget is live only in a running notebook)")
     return "\n".join(lines)
 

@@ -23,6 +23,7 @@ from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.content.user_calls import REQUEST_VERBS
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import CALLED_AT, KIND, TIME, is_builtin_raft
+from groupkit.timeline.short_texts import is_write, voter_sets_of
 from groupkit.timeline.verbs import DESCRIPTIONS
 
 # Only this many of the newest items are kept or examined, so that a busy task cannot slow down a live chart.
@@ -57,6 +58,12 @@ class Request:
     def as_of(self, time: float) -> Request:
         """Returns the request as it was at ``time``."""
         return self if self.end <= time else replace(self, end=math.inf, outcome="pending", why="", missed=())
+
+    def has_same_values(self, other: Request) -> bool:
+        """Whether both requests have the same commands, or the same query."""
+        if len(self.values) != len(other.values):
+            return False
+        return all(_text_of(own) == _text_of(theirs) for own, theirs in zip(self.values, other.values))
 
 
 class OwnRequests:
@@ -136,6 +143,13 @@ own_requests_of = ReaderCache(OwnRequests).of
 
 
 def requests_in(window: Window) -> list[Request]:
+    """Like ``all_requests_in``, but omits the weak reads that belong to the user's previous experiment."""
+    inside = all_requests_in(window)
+    superseded = [request for request in inside if request.start >= window.start][: _superseded_reads(window)]
+    return [request for request in inside if request not in superseded]
+
+
+def all_requests_in(window: Window) -> list[Request]:
     """Returns the user's requests that were in progress during a window, as they were at its end, oldest first."""
     recorder = window.run.recorder
     found = list(own_requests_of(recorder).newest)
@@ -144,9 +158,7 @@ def requests_in(window: Window) -> list[Request]:
             case (_, time, "offline", "query", peer, query, *_):
                 found.append(Request("read", 0, peer, [query], time, time, "offline", ("is_down", peer)))
     inside = [request.as_of(window.end) for request in found if request.start <= window.end]
-    inside = sorted((request for request in inside if request.end >= window.start), key=attrgetter("start"))
-    superseded = [request for request in inside if request.start >= window.start][: _superseded_reads(window)]
-    return [request for request in inside if request not in superseded]
+    return sorted((request for request in inside if request.end >= window.start), key=attrgetter("start"))
 
 
 def _superseded_reads(window: Window) -> int:
@@ -196,7 +208,7 @@ def committed_first_attempt(run: Recording, retry: Request) -> Request | None:
 
 def is_retry_of(retry: Request, first: Request) -> bool:
     """Whether a request repeats the commands of an earlier one that had an unknown outcome."""
-    return first.outcome == "unknown" and [*map(_text_of, first.values)] == [*map(_text_of, retry.values)]
+    return first.outcome == "unknown" and first.has_same_values(retry)
 
 
 def committed_instead(run: Recording, index: int, time: float) -> Request | None:
@@ -204,9 +216,19 @@ def committed_instead(run: Recording, index: int, time: float) -> Request | None
 
     The new leader's blank entry may come first. A later write has merely followed other writes, such as a client's.
     """
-    newest = own_requests_of(run.recorder).newest
-    writes = [one for one in newest if one.index in (index, index + 1) and len(one.values) == 1]
-    return min((write for write in writes if write.end <= time), key=attrgetter("index"), default=None)
+    for write in own_requests_of(run.recorder).newest:
+        took_place = write.index == index or (write.index == index + 1 and _is_blank(run, write.peer, index))
+        if took_place and len(write.values) == 1 and write.end <= time:
+            return write
+    return None
+
+
+def _is_blank(run: Recording, peer: str, index: int) -> bool:
+    """Whether the log of ``peer`` is known to have a leader's blank entry at ``index``."""
+    match present_of(run.recorder).state.peers[peer].log.entry(index):
+        case (_, command, _):
+            return not is_write(command) and voter_sets_of(command) is None
+    return False
 
 
 def _text_of(command: Any) -> str:

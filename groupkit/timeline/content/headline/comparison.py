@@ -3,22 +3,30 @@
     Without the kill of e: no outage instead of 8.3 s; 31 more commits
     Compared with the original from 34 s to 44.5 s. One fork does not prove a cause.
 
-The numbers cover only the period that both runs have. They are the total length of the outages, and the difference in
-the growth of the commit index. A safety problem or an ongoing outage of the fork is more urgent than the comparison,
-which then moves to the second line.
+The numbers cover the period that both runs have. They are the total length of the outages, and the difference in the
+growth of the commit index. They move to the second line if one of the user's own requests has another fate::
+
+    Without the partition: “Acquire tape carol” was committed instead of discarded
+    No outage instead of 2.0 s; 13 more commits. One fork does not prove a cause. Compared with the original from ...
+
+A safety problem or an ongoing outage of the fork is more urgent than the whole comparison, and takes the first line.
 """
 
 from __future__ import annotations
 
+import math
 from typing import Final
 
 from groupkit.internal.wording import counted
 from groupkit.timeline.analysis.outages import outages_since
 from groupkit.timeline.content.bars.bar import ROUNDS_TO_ZERO
-from groupkit.timeline.content.comparison import Comparison, has_safety_problem, service_in
+from groupkit.timeline.content.caveats import has_warning, mild_caveat
+from groupkit.timeline.content.compared_requests import paired
+from groupkit.timeline.content.comparison import Comparison, Service, has_safety_problem, service_in
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.findings.attribution import SIMULTANEOUS
-from groupkit.timeline.content.headline.experiment import ever_shorter
+from groupkit.timeline.content.headline.compared_requests import other_fate_texts, other_result_text
+from groupkit.timeline.content.headline.experiment import capitalised, ever_shorter
 from groupkit.timeline.content.headline.latest import latest_headline
 from groupkit.timeline.content.headline.text import Headline, sentences
 from groupkit.timeline.content.times import duration_text
@@ -26,6 +34,7 @@ from groupkit.timeline.recording import Recording
 
 NO_PROOF: Final = "One fork does not prove a cause"
 ANY_FORK: Final = "this fork"
+START_UP_RATIO: Final = 1.25  # The times of two first elections can differ by this factor through random timers alone.
 
 
 def comparison_headline(run: Recording, comparison: Comparison) -> Headline:
@@ -38,16 +47,28 @@ def comparison_headline(run: Recording, comparison: Comparison) -> Headline:
     if shared.end <= shared.start + ROUNDS_TO_ZERO:
         return urgent or Headline("none", _first_lines(run, comparison, ["nothing to compare yet"]))
 
-    period = f"Compared with the original from {_time_text(shared.start)} to {_time_text(shared.end)}"
+    fork, original = service_in(shared, of_clients=comparison.of_clients), comparison.original
     problem = next((one.text for one in comparison.safety_problems if one.time <= shared.end), "")
+    results = _results(shared, fork, comparison, is_safe=not (is_unsafe or problem))
+    pairs = paired(fork.responses, original.responses)
+    fates = other_fate_texts(pairs)
+
     of_original = problem and f"In the original, {problem}"
-    results = _results(shared, comparison, is_safe=not (is_unsafe or problem))
+    period, caveat = _period_text(shared, fork, original), mild_caveat(run)
+    if fates and not urgent:
+        numbers = capitalised("; ".join(results), run)
+        cause = sentences(numbers, of_original, caveat, NO_PROOF, period)
+        return Headline("none", _first_lines_of_fate(run, comparison, fates), cause)
+
+    of_request = fates[0] if fates else other_result_text(pairs)
+    of_request = of_request and capitalised(of_request, run)
     if urgent:
         answer = f"{period}: {'; '.join(results)}"
-        return urgent._replace(cause=sentences(of_original, answer, NO_PROOF, urgent.cause))
+        return urgent._replace(cause=sentences(of_original, of_request, answer, caveat, NO_PROOF, urgent.cause))
     if problem:
         results.insert(0, "the original was unsafe")
-    return Headline("none", _first_lines(run, comparison, results), sentences(of_original, period, NO_PROOF))
+    cause = sentences(of_original, of_request, period, caveat, NO_PROOF)
+    return Headline("none", _first_lines(run, comparison, results), cause)
 
 
 def _headline_of_ongoing_outage(run: Recording) -> Headline | None:
@@ -59,28 +80,67 @@ def _headline_of_ongoing_outage(run: Recording) -> Headline | None:
 
 def _first_lines(run: Recording, comparison: Comparison, results: list[str]) -> list[str]:
     """Returns the alternative wordings. The results matter more than the change, which a widget also shows above."""
-    change = comparison.change or ANY_FORK
-    if comparison.has_own_calls:
-        change = f"{comparison.change}, with your changes".removeprefix(", ")
     answer = "; ".join(results)
-    return ever_shorter(run, [f"{change}: {answer}", f"{ANY_FORK}: {answer}", answer, results[0]])
+    return ever_shorter(run, [f"{_change_text(comparison)}: {answer}", f"{ANY_FORK}: {answer}", answer, results[0]])
 
 
-def _results(shared: Window, comparison: Comparison, *, is_safe: bool) -> list[str]:
+def _first_lines_of_fate(run: Recording, comparison: Comparison, fates: list[str]) -> list[str]:
+    """Returns the alternative wordings. The change is dropped before the label of the request is shortened."""
+    return ever_shorter(run, [f"{_change_text(comparison)}: {fates[0]}", *fates])
+
+
+def _change_text(comparison: Comparison) -> str:
+    if comparison.has_own_calls:
+        return f"{comparison.change}, with your changes".removeprefix(", ")
+    return comparison.change or ANY_FORK
+
+
+def _period_text(shared: Window, fork: Service, original: Service) -> str:
+    text = f"Compared with the original from {_time_text(shared.start)} to {_time_text(shared.end)}"
+    began = _time_text(min(fork.outage_start(shared.start), original.outage_start(shared.start)))
+    return text if began == _time_text(shared.start) else f"{text}, including the outage since {began}"
+
+
+def _results(shared: Window, fork: Service, comparison: Comparison, *, is_safe: bool) -> list[str]:
     run, start, end = shared
-    fork, original = service_in(shared, of_clients=comparison.of_clients), comparison.original
+    original = comparison.original
     has_requests = fork.has_requests or original.has_requests
     if comparison.of_clients and not has_requests:
         return ["no leader or client to compare"]
 
-    noun = "client outage" if comparison.of_clients else "outage"
-    results = [_outages_text(noun, fork.downtime(start, end), original.downtime(start, end))]
-    # Without writes, only new leaders commit entries. With a caveat, the writes keep times that suit the original.
+    results = _start_up_texts(shared, fork.first_elected, original.first_elected)
+    if not (results and any(_is_starting_up(service, shared) for service in (fork, original))):
+        noun = "client outage" if comparison.of_clients else "outage"
+        results.append(_outages_text(noun, fork.downtime(start, end), original.downtime(start, end)))
+
+    # Without writes, only new leaders commit entries. With a warning, the writes keep times that suit the original.
     # After a safety problem, the commit index can fall, or belong to either of two histories.
     has_writes = has_requests and (fork.has_writes or original.has_writes)
-    if has_writes and is_safe and not run.caveat:
+    if has_writes and is_safe and not has_warning(run):
         results.append(_commits_text(fork.commits(start, end) - original.commits(start, end)))
     return results
+
+
+def _start_up_texts(shared: Window, in_fork: float | None, in_original: float | None) -> list[str]:
+    """Compares the times of the first elections, because an ordinary first election is not counted as an outage."""
+    if in_fork is None or in_original is None or max(in_fork, in_original) <= shared.start:
+        return []
+    if in_fork == math.inf:
+        if in_original > shared.end:
+            return ["no leader yet, as in the original"]
+        return [f"no leader yet, although the original had one after {duration_text(in_original)}"]
+
+    earlier, later = sorted([in_fork, in_original])
+    if later <= shared.end and later < START_UP_RATIO * earlier:
+        return []
+    old = "none" if in_original == math.inf else duration_text(in_original)
+    return [f"first leader after {duration_text(in_fork)} instead of {old}"]
+
+
+def _is_starting_up(service: Service, shared: Window) -> bool:
+    """Whether a run has had neither a leader nor an outage by the end of the period, so "no outage" would mislead."""
+    has_leader = service.first_elected is None or service.first_elected <= shared.end
+    return not has_leader and not service.downtime(shared.start, shared.end)
 
 
 def _outages_text(noun: str, in_fork: float, in_original: float) -> str:

@@ -1,0 +1,45 @@
+"""Decides how a fork's caveat is displayed: as a warning, or as a calm remark.
+
+A fork repeats the user's requests at their recorded times, and ``Recording.caveat`` says that this can distort its
+counts. A client does react to the fork, however. Beside a client, a few requests hardly affect the counts, so their
+caveat is *mild*. This affects only what is displayed and logged. Like the rests, it is not saved with the recording, so
+a fork that is loaded from a file shows the warning.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+from weakref import WeakSet
+
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.recording import Recording
+
+MILD_CAVEAT: Final = "Your requests keep their recorded times."
+
+_WITH_FEW_REQUESTS: Final[WeakSet[Recorder]] = WeakSet()
+
+
+def note_few_requests(fork: Recorder) -> None:
+    """Notes that ``fork`` repeats only a few requests beside a client. If it ever gets a caveat, that one is mild."""
+    _WITH_FEW_REQUESTS.add(fork)
+
+
+def copy_few_requests(source: Recorder, copy: Recorder) -> None:
+    """Passes the mark of ``note_few_requests`` on to ``copy``, which is a replay or an excerpt of ``source``."""
+    if source in _WITH_FEW_REQUESTS:
+        _WITH_FEW_REQUESTS.add(copy)
+
+
+def has_warning(run: Recording) -> bool:
+    """Whether the user should be warned that the counts of this fork can be wrong."""
+    return bool(run.caveat) and run.recorder not in _WITH_FEW_REQUESTS
+
+
+def mild_caveat(run: Recording) -> str:
+    """Returns the sentence that is displayed instead of a warning, or "" if the run has no mild caveat."""
+    return MILD_CAVEAT if run.caveat and not has_warning(run) else ""
+
+
+def displayed_origin(run: Recording) -> str:
+    """Returns ``run.origin``, in which a mild caveat is worded calmly."""
+    return run.origin.replace(run.caveat, MILD_CAVEAT) if mild_caveat(run) else run.origin
