@@ -155,6 +155,27 @@ def test_without_this_and_play_answer_the_question_and_a_cell_on_the_original_is
     wait_attribute(nb, "[data-view=whole]", "aria-pressed", "true")
 
 
+SLOW_ELECTIONS = """
+from groupkit import Cluster, ConsensusConfig, Counter, fork
+from groupkit_widgets import Dashboard
+cluster = Cluster(3, machine=Counter, seed=7, autopause=True)
+await cluster.clock.advance(4)
+for _ in range(12):
+    await cluster["a"].group.execute(Counter.Increment(1))
+config = ConsensusConfig(election_timeout=5, heartbeat_interval=0.2, election_timeout_jitter=1)
+Dashboard(fork(cluster.timeline, config=config))
+"""
+
+
+def test_banner_of_a_fork_names_a_changed_setting_and_keeps_its_warning_in_view(notebook):
+    nb = notebook([SLOW_ELECTIONS], shared=True)
+    nb.run_cell(0)
+    nb.wait_text("[data-do=origin]", "^A fork with heartbeat_interval=0.2 and .*: counts can be wrong$")
+    line = nb.locator("[data-do=origin]").bounding_box()
+    warning = nb.locator("[data-do=origin] > span").last.bounding_box()
+    assert warning["width"] > 100 and warning["x"] + warning["width"] <= line["x"] + line["width"] + 1
+
+
 @pytest.mark.slow
 def test_try_another_future_creates_a_fork_that_survives_a_reload_and_leaves_the_original_unchanged(notebook):
     cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]

@@ -5,7 +5,7 @@ The expected values come from the run's DataFrames, or from the times in a scrip
 
 import pytest
 
-from groupkit import Cluster, Counter, Node, Rules, run
+from groupkit import Cluster, Counter, Node, Rules, fork, run
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.content.times import duration_text
 from tests.page import Page
@@ -129,6 +129,32 @@ def test_low_chart_omits_its_least_important_lanes_to_keep_80_pixels_for_the_cur
 
     page = chart_of(run(main, seed=1), height=height)
     assert list(lanes_of(page)) == names and page.curve_height >= 80
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize(
+    ("height", "names"),
+    [
+        (140, ["Leader", "Faults", "Client stuck"]),
+        (166, ["Leader", "Faults", "Client stuck"]),
+        (180, ["Leader", "Original", "Faults", "Client stuck"]),
+    ],
+)
+def test_low_chart_of_a_fork_keeps_the_lane_that_explains_a_flat_curve(height, names):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            cluster.client(peer="a")
+            cluster.at(5, "kill", "d")
+            cluster.at(10, "partition", {"a", "e"})
+            cluster.at(16, "heal")
+            await cluster.clock.advance(20)
+        async with fork(cluster.timeline, without=cluster.timeline.faults().iloc[0]) as other:
+            await other.clock.advance(15)
+            return other.timeline
+
+    timeline = run(main)
+    assert timeline.outages().empty and timeline.outages(clients=True)["duration"].max() > 5
+    assert list(lanes_of(chart_of(timeline, height=height, window=(4, 20)))) == names
 
 
 def test_chart_of_a_protocol_without_commits_has_only_its_lanes():

@@ -2,10 +2,11 @@
 // layout.js for the parts of a chart. Lengths are in pixels.
 //
 // To leave the curve its height, the faults first share a lane, then all lanes get thinner, and finally the least
-// important lanes are omitted.
+// important lanes are omitted. A fork's banner and heading leave less space, so its chart makes one exception: the
+// curve gives way to the lane of a stuck client, because a flat curve would otherwise seem to contradict "no outage".
 
 import { curveAlone } from "./bodies.js";
-import { OLD_LEADER } from "./lanes.js";
+import { OLD_LEADER, ORIGINAL } from "./lanes.js";
 import { AXIS, SPACE } from "./geometry.js";
 import { clamp } from "../base/drawing.js";
 import { SPACING, Chart, arrangeLanes, frameShapes } from "./layout.js";
@@ -31,7 +32,7 @@ export function dashboardChart(setting, height, shownTime) {
 
   const body = curveAlone(view, shownTime, Math.floor(room / THIN_LANE));
   const { shown } = arrangeLanes(view, body.lanes, setting.seen);
-  const lanes = mostImportant(shown, Math.max(FEWEST_LANES, Math.floor(room / THINNEST_LANE)));
+  const lanes = keptLanes(view, shown, Math.max(FEWEST_LANES, Math.floor(room / THINNEST_LANE)));
   const row = Math.floor(clamp(room / (lanes.length || 1), THINNEST_LANE, SPACING.lane));
   const places = { ceiling: 0, top: LABELS, bottom: axis - SPACE - row * lanes.length, lanes, row, axis };
 
@@ -40,15 +41,20 @@ export function dashboardChart(setting, height, shownTime) {
   return new Chart({ view, places, shapes, height, seen: setting.seen });
 }
 
-/** @type {(lanes: Lane[], count: number) => Lane[]} Keeps `count` lanes, in their order. */
-function mostImportant(lanes, count) {
+/**
+ * Keeps the `count` most important lanes, in their order. A fork also keeps the lane of a stuck client.
+ * @type {(view: View, lanes: Lane[], count: number) => Lane[]}
+ */
+function keptLanes(view, lanes, count) {
   const kept = lanes.toSorted((one, other) => rankOf(one) - rankOf(other)).slice(0, count);
-  return lanes.filter((lane) => kept.includes(lane));
+  const isFork = view.content.original.length > 0;
+  return lanes.filter((lane) => kept.includes(lane) || (isFork && lane.look === "stuck"));
 }
 
 /** @type {(lane: Lane) => number} A lane with a higher rank is omitted first. */
 function rankOf({ look, key, isAlarm }) {
   if (key === "leaders 0" || key === "faults 0") return 0;
-  if (isAlarm || (look === "leaders" && key !== OLD_LEADER)) return 1;
-  return look === "stuck" ? 2 : 3;
+  if (isAlarm || (look === "leaders" && key !== OLD_LEADER && key !== ORIGINAL)) return 1;
+  if (look === "stuck") return 2;
+  return key === ORIGINAL ? 3 : 4;
 }

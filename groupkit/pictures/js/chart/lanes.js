@@ -67,6 +67,7 @@ const BY_MEMBERS = new Set(["down", ...PAUSED_SUBJECTS, "isolated", "cut"]);
 const BY_VALUE = new Set(["split", "loss", "latency", "duplicate", "reorder"]);
 const LANE_ORDER = [...Object.values(FAULT_LANES), "Events"];
 export const OLD_LEADER = "Old leader"; // the name, and also the key, of the lane for leaders without a majority
+export const ORIGINAL = "Original"; // likewise for the lane for the leaders of a fork's original
 
 /**
  * Returns the lane for one row of `View.leaderRows`. Peers that lead at the same time are in different rows.
@@ -74,7 +75,7 @@ export const OLD_LEADER = "Old leader"; // the name, and also the key, of the la
  */
 export function leaderLane(bars, row) {
   const isOriginal = bars[0].look === "original";
-  const name = isOriginal ? "Original" : bars[0].look === "minority" ? OLD_LEADER : row ? "Also leads" : "Leader";
+  const name = isOriginal ? ORIGINAL : bars[0].look === "minority" ? OLD_LEADER : row ? "Also leads" : "Leader";
   const pieces = bars.map((bar) => {
     const colour = isOriginal ? "quiet" : colourOfTerm(bar.colour ?? bar.term);
     /** @type {Tone} */
