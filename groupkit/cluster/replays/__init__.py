@@ -8,7 +8,8 @@
 - ``fork_description.py``: writes the description (``timeline.origin``) and the metadata of a new fork.
 - ``playback.py``: repeats the recorded calls at the right points between events, for replays, forks and reloads.
 - ``old_calls.py``: repeats calls that earlier versions recorded, with the behaviour that they had in those versions.
-- ``outcomes.py``: reports values, states and results that differ from the recorded ones.
+- ``outcomes.py``: reports values, states and results that differ from the recorded ones. ``changed_values.py`` words
+  the first such value for a reload.
 - ``omissions.py``: finds the calls that ``fork(without=...)`` omits.
 - ``origin.py``: the sentences that say how a fork differs from its recording, and where it may be misleading.
 """

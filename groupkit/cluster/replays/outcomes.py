@@ -2,14 +2,15 @@
 
 A run can send exactly the recorded messages while its state machines compute something else. So this module compares
 the *outcome*: the values in ``shows``, the fingerprints of the machines, and the results of commands. A difference is
-not an error, because people change machines on purpose. The texts name no value, which may be a secret.
+not an error, because people change machines on purpose. A value may be a secret, so the texts of replays and forks
+name none. A reload does name values, and ``changed_values.py`` masks the secrets among them.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain, groupby, islice
 from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from groupkit.cluster.network import run_of
 from groupkit.cluster.notebook.reruns import outdated_class, stop_watching
 from groupkit.cluster.notebook.user_bugs import is_interactive
+from groupkit.cluster.replays.changed_values import ChangedResult, ChangedValue, describe_first_change
 from groupkit.cluster.replays.origin import add_origin
 from groupkit.plain.class_versions import current_classes
 from groupkit.raft.fingerprints import same
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
 
 CAUSE: Final = "The machine has changed, or something that it uses was defined again."
 ADVICE: Final = "Unless you meant to change the past, the values may be wrong: undo the change, or make a new cluster."
+STATE: Final = "The machine's state"  # The subject of a difference that only the fingerprints reveal.
 
 
 class OtherOutcome(NamedTuple):
@@ -58,27 +61,33 @@ class OutcomeCheck:
 
     def compare(self, repeated: Recorder) -> None:
         """Finds the first difference in ``repeated``, which has repeated the recording up to its current time."""
-        if self._code_may_have_changed():
-            searches = [self._other_values(repeated), self._other_results(repeated), self._other_states(repeated)]
-            found = [first for search in searches for first in islice(search, 1)]
-            self._difference = min(found, key=attrgetter("time"), default=None)
+        end = repeated.now() - TIME_TOLERANCE  # The recording may have further events at the current time.
+        self._difference = _earliest(self._differences(repeated, end))
 
-    def changed_past(self, repeated: Recorder, until: float) -> OtherOutcome | None:
-        """Returns the first difference of a reload, or None. It also covers messages and reads, up to ``until``.
+    def changed_past(self, repeated: Recorder, until: float) -> str:
+        """Says how a reload has changed the past up to ``until``, or returns "" if it has not.
 
-        Unlike a replay, a reload may differ in those too. A difference is ignored if it corrects the recording.
+        Unlike a replay, a reload may differ in its messages and reads too. A difference is ignored if it corrects the
+        recording.
         """
-        self.compare(repeated)
-        found = [self._difference] if self._difference else []
+        end = until + TIME_TOLERANCE
         # Raft's messages do not depend on what a machine computes, but some of them contain the name of its class.
         has_nodes = "protocol" in repeated.meta
-        first = difference(
+        in_rows = difference(
             self._recording, repeated, until=until, ids=False, with_messages=has_nodes, text_of=self._text_of
         )
-        if first:
-            found.append(OtherOutcome(first.time, "A message or a response"))
-        earliest = min(found, key=attrgetter("time"), default=None)
-        return None if earliest is None or self._corrects_recording(earliest) else earliest
+        found = self._differences(repeated, end)
+        if in_rows:
+            found.append(OtherOutcome(in_rows.time, "A message or a response"))
+        earliest = _earliest(found)
+        if earliest is None or self._corrects_recording(earliest):
+            return ""
+
+        if change := self._describe_first_change(repeated, end):
+            return f"The past has changed. {change}"
+        if visible := _earliest([one for one in found if one.subject != STATE]):
+            return f"The past has changed. {visible.subject} first differs at {visible.time:.4g} s."
+        return f"No result has changed, but the machine's state first differs at {earliest.time:.4g} s."
 
     def describe(self, cluster: Cluster) -> None:
         """Adds any difference to the origin of the new ``cluster``, and records whether it runs earlier code."""
@@ -114,11 +123,29 @@ class OutcomeCheck:
         classes = self._recording._classes
         return classes is not None and found.time > classes.outdated_at
 
-    def _other_values(self, repeated: Recorder) -> Iterator[OtherOutcome]:
-        """Yields the differences between the values that both runs show, in time order."""
+    def _differences(self, repeated: Recorder, end: float) -> list[OtherOutcome]:
+        """Returns the first difference of each kind. Shown values are compared only before the time ``end``."""
+        if not self._code_may_have_changed():
+            return []
+        values = (OtherOutcome(one.time, f"The value of {one.name}") for one in self._other_values(repeated, end))
+        results = (OtherOutcome(one.time, "The result of a command") for one in self._other_results(repeated))
+        return [first for search in (values, results, self._other_states(repeated)) for first in islice(search, 1)]
+
+    def _describe_first_change(self, repeated: Recorder, end: float) -> str:
+        """Names the first command whose result or shown value has changed, or returns "" if there is none."""
+        # A client without commands of its own sends the examples of a built-in machine, which depend on the machine.
+        pairs = zip(_submitted_commands(self._recording).values(), _submitted_commands(repeated).values())
+        if any(self._differ(recorded, commands) for recorded, commands in pairs):
+            return ""
+        # A follower responds later than the leader, so the order of the responses can differ from that of the log.
+        result = min(self._other_results(repeated), key=attrgetter("log_index"), default=None)
+        value = next(self._other_values(repeated, end), None)
+        return describe_first_change(self._recording, repeated, result, value)
+
+    def _other_values(self, repeated: Recorder, end: float) -> Iterator[ChangedValue]:
+        """Yields the differences between the values that both runs show before ``end``, in time order."""
         runs = (self._recording, repeated)
         start, _ = complete_after(*runs)
-        end = repeated.now() - TIME_TOLERANCE  # The recording may have further events at the current time.
         changes = []
         for run in runs:
             past = run.rows[: bisect_left(run.rows, end, key=itemgetter(TIME))]
@@ -133,23 +160,42 @@ class OutcomeCheck:
                 recorded = shown[self._recording, peer]
                 for name, value in shown[repeated, peer].items():
                     if name in recorded and self._differ(recorded[name], value):
-                        yield OtherOutcome(time, f"The value of {name}")
+                        yield ChangedValue(time, peer, name, new=value, old=recorded[name])
 
-    def _other_results(self, repeated: Recorder) -> Iterator[OtherOutcome]:
+    def _other_results(self, repeated: Recorder) -> Iterator[ChangedResult]:
+        """Yields the results that differ from the recorded ones, in time order."""
         recorded, results = self._recording.results, repeated.results
-        for time, _, _, number, event, _ in rows_of_kind(repeated.rows, "command"):
-            has_both_results = event == "committed" and number in recorded and number in results
-            if has_both_results and self._differ(recorded[number], results[number]):
-                yield OtherOutcome(time, "The result of a command")
+        commands = _submitted_commands(repeated)
+        for row in rows_of_kind(repeated.rows, "command"):
+            match row:
+                case (time, _, _, number, "committed", (_, first_index, _)) if number in recorded and number in results:
+                    of_request = zip(commands[number], results[number], recorded[number])
+                    for log_index, (command, new, old) in enumerate(of_request, first_index):
+                        if self._differ(old, new):
+                            yield ChangedResult(time, log_index, command, new, old)
 
     def _other_states(self, repeated: Recorder) -> Iterator[OtherOutcome]:
         recorded = self._recording._fingerprints
         for index, (time, fingerprint) in repeated._fingerprints.items():
             if index in recorded and recorded[index][1] != fingerprint:
-                yield OtherOutcome(time, "The machine's state")
+                yield OtherOutcome(time, STATE)
 
     def _differ(self, recorded: Any, value: Any) -> bool:
         try:
             return not same(recorded, value) and self._text_of(recorded) != self._text_of(value)
         except Exception:  # The values are not known to be equal, and one of them has no text.
             return True
+
+
+def _submitted_commands(run: Recorder) -> dict[int, Sequence[Any]]:
+    """Returns the commands of each write, by the number of its request."""
+    found = {}
+    for row in rows_of_kind(run.rows, "command"):
+        match row:
+            case (_, _, _, number, "submitted" | "pending", (_, commands, *_)):
+                found[number] = commands
+    return found
+
+
+def _earliest(found: Sequence[OtherOutcome]) -> OtherOutcome | None:
+    return min(found, key=attrgetter("time"), default=None)

@@ -161,8 +161,8 @@ class _Repetition:
         # After going back, the recording has further rows in the last moment.
         until = self._new.world.now - (0 if self._fatal is None else 2 * TIME_TOLERANCE)
         outcome = OutcomeCheck(self._recording, self._code, self._renewer.text_of)
-        if first := outcome.changed_past(self._repeated.recorder, until):
-            sentences.append(f"The past has changed. {first.subject} first differs at {first.time:.4g} s.")
+        if change := outcome.changed_past(self._repeated.recorder, until):
+            sentences.append(change)
         return sentences
 
     def _describe_violations(self) -> list[str]:

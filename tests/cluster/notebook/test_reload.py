@@ -97,5 +97,5 @@ def test_stop_button_ends_a_reload_and_the_cluster_continues(tmp_path, awaits):
         assert notebook.run(STATE).endswith(before)
 
         notebook.run(SLOW_BANK.format("2 * command"))
-        assert "The past has changed" in notebook.run("cluster.reload()")
+        assert "the machine's state first differs" in notebook.run("cluster.reload()")
         assert notebook.run("client.running, cluster['a'].node.machine.total % 2") == "(True, 0)"

@@ -148,18 +148,17 @@ class Rounded(Shares):
 
 
 @pytest.mark.parametrize(
-    ("machine", "subject"), [(Doubled, "The machine's state"), (Rounded, "A message or a response")]
+    ("machine", "change"),
+    [(Doubled, "At 5 s, “50” now returns 4 instead of 2."), (Rounded, "A message or a response first differs at 5 s.")],
 )
 @virtual
-async def test_changed_past_is_reported_with_its_first_time(machine, subject, caplog):
+async def test_changed_past_is_reported_with_its_first_time(machine, change, caplog):
     cluster = Cluster(1, machine=Shares)
     await cluster.clock.advance(5)
     await cluster["a"].group.execute(50)
     await cluster["a"].group.query(None)
     cluster.reload(machine=machine)
-    (message,) = caplog.messages
-    assert message.startswith("The past has changed.") and message.endswith("first differs at 5 s.")
-    assert subject in message or machine is Doubled
+    assert caplog.messages == [f"The past has changed. {change}"]
     assert totals(cluster) == {4 if machine is Doubled else 2}
 
 
