@@ -5,7 +5,7 @@ The expected command comes from applying the committed entries to both machines 
 
 import random
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import pytest
 
@@ -108,6 +108,21 @@ async def test_last_command_of_a_request_that_has_just_returned_is_named(machine
     assert caplog.messages == [f"The past has changed. At {now:.4g} s, {change}"]
 
 
+@virtual
+async def test_command_is_named_if_it_is_committed_together_with_the_blank_entry_of_a_new_leader(caplog):
+    cluster, leader, _ = await lock_service(1, has_client=False)
+    await cluster[leader].group.execute(Acquire("db", "al"))
+    unawaited(cluster[leader].group.execute(Acquire("db", "bo")))
+    await cluster.clock.advance(0.018)
+    cluster.kill(leader)
+    await cluster.clock.advance(5)
+    *_, command, blank = cluster.timeline.entries().itertuples()
+    assert blank.command == "BLANK" and blank.committed == command.committed
+
+    cluster.reload(machine=CountsRefusals)
+    assert "after “Acquire db bo”, the value of token is now 101 instead of 1." in caplog.text
+
+
 class StartsHigher(Locks):
     def __init__(self):
         super().__init__()
@@ -195,6 +210,14 @@ class Login:
     password: str
 
 
+@dataclass(frozen=True)
+class Unlock:
+    password: str = field(repr=False)
+
+    def __str__(self):
+        return f"unlock with password={self.password!r}"
+
+
 LOGIN = Login("ann", "hunter2")
 SECRET, MASKED = {"password": "hunter2"}, "{'password': ***}"
 LONG = {"x" * 500: 1}
@@ -207,6 +230,7 @@ MASKED_LOGIN = "“Login(user='ann', password=***)”"
     [
         ([LOGIN], 1, 2, None, f"{MASKED_LOGIN} now returns 2 instead of 1."),
         ([LOGIN], 1, 2, "shown", f"after {MASKED_LOGIN}, the value of shown is now 2 instead of 1."),
+        ([Unlock("hunter2")], 1, 2, None, "“Unlock()” now returns 2 instead of 1."),
         ([LOGIN, "echo"], None, "hunter2", None, "“echo” now returns '***' instead of None."),
         ([LOGIN, "echo"], "hunter2", 1, "shown", "after “echo”, the value of shown is now 1 instead of '***'."),
         ([LOGIN, ("echo", "hunter2")], 1, 2, None, "“('echo', '***')” now returns 2 instead of 1."),

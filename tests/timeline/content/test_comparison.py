@@ -208,6 +208,16 @@ async def test_time_without_a_first_leader_is_not_called_no_outage(seed, old, ne
 
 
 @virtual
+async def test_slightly_earlier_first_leader_is_stated_only_until_the_original_has_had_one_too():
+    run = await run_with_timeout(2)
+    other = fork(run, config=ConsensusConfig(election_timeout=1.8))
+    await other.clock.advance(first_election(run) - 0.05)
+    assert re.search(r": first leader after [\d.]+ s instead of [\d.]+ s$", lines(other)[0])
+    await other.clock.advance(0.1)
+    assert lines(other)[0].endswith(": no outage, as in the original")
+
+
+@virtual
 async def test_first_elections_before_the_compared_period_are_not_mentioned():
     other = fork(await run_with_timeout(2), 10, config=ConsensusConfig(election_timeout=5))
     await other.clock.advance(5)
