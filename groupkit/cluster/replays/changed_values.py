@@ -48,8 +48,9 @@ def describe_first_change(
     if value is not None:
         log_index, committed_at = _commit_index(repeated, value.peer, value.time)
         if result is None or log_index < result.log_index:
-            # Without a commit, the value has changed when the peer started or received a snapshot.
-            commands = _last_write(repeated, log_index) if committed_at == value.time else []
+            # A value can also change without a command, when its peer starts or restores a snapshot.
+            follows_command = committed_at == value.time and not _has_restored(repeated, value.peer, value.time)
+            commands = _last_write(repeated, log_index) if follows_command else []
             return _as_plain_text(_value_sentence(value, commands, _secrets_in(recording, repeated)))
     return "" if result is None else _as_plain_text(_result_sentence(result, _secrets_in(recording, repeated)))
 
@@ -61,6 +62,11 @@ def _commit_index(run: Recorder, peer: str, time: float) -> tuple[int, float | N
         if committer == peer and committed_at <= time:
             found = index, committed_at
     return found
+
+
+def _has_restored(run: Recorder, peer: str, time: float) -> bool:
+    """Whether a snapshot has replaced the state of ``peer`` at ``time``."""
+    return any((at, restorer) == (time, peer) for at, _, restorer, _ in rows_of_kind(run.rows, "applied"))
 
 
 def _last_write(run: Recorder, log_index: int) -> list[Any]:

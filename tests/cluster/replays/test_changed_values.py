@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from groupkit import Cluster, Counter, KeyValue, StateMachine, fork
+from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, StateMachine, fork
 from tests.helpers import virtual
 from tests.locks import LOAD, Acquire, Locks, label_of, lock_service, unawaited
 from tests.seeds import seeds
@@ -143,6 +143,24 @@ async def test_change_that_no_command_has_caused_names_no_command(machine, messa
     cluster.reload(machine=machine)
     (said,) = caplog.messages
     assert re.fullmatch(message, said)
+
+
+class RestoresWrongly(Locks):
+    def restore(self, data):
+        super().restore(data)
+        self.token += 50
+
+
+@virtual
+async def test_value_that_a_snapshot_has_changed_is_not_blamed_on_an_earlier_command(caplog):
+    cluster, _, (behind, *_) = await lock_service(1, config=ConsensusConfig(snapshot_every=5))
+    cluster.isolate(behind)
+    await cluster.clock.advance(8)
+    cluster.heal()
+    await cluster.clock.advance(2)
+    cluster.reload(machine=RestoresWrongly)
+    said = re.search(r"At ([\d.]+) s, the value of token is now (\d+) instead of (\d+)\.", caplog.text)
+    assert float(said[1]) > 14 and int(said[2]) == int(said[3]) + 50
 
 
 class HidesOwners(WithAttribute):

@@ -218,6 +218,25 @@ async def test_slightly_earlier_first_leader_is_stated_only_until_the_original_h
 
 
 @virtual
+async def test_outage_under_way_is_mentioned_even_if_other_settings_have_ended_it_in_the_fork():
+    other = fork((await two_failovers()).timeline, 7.5, config=ConsensusConfig(election_timeout=0.75))
+    await other.clock.advance(2)
+    first, second = lines(other)
+    assert "no outage instead of 2" in first and "including the outage since 6 s" in second
+
+
+@virtual
+async def test_first_election_is_not_compared_once_only_the_fork_has_dropped_its_oldest_rows():
+    cluster = await two_failovers()
+    other = fork(cluster.timeline, config=ConsensusConfig(election_timeout=5))
+    await other.clock.advance(26)
+    assert "first leader after" in lines(other)[0]
+    other.recorder.keep_rows = len(other.recorder.rows) // 2
+    other.recorder.trim()
+    assert other.timeline.start > 0 and "leader" not in lines(other)[0] and "outage" in lines(other)[0]
+
+
+@virtual
 async def test_first_elections_before_the_compared_period_are_not_mentioned():
     other = fork(await run_with_timeout(2), 10, config=ConsensusConfig(election_timeout=5))
     await other.clock.advance(5)
