@@ -45,6 +45,7 @@ from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.stop_button import indivisibly
 from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.content.comparison import note_other_code
 from groupkit.timeline.schema import client_name
 
 if TYPE_CHECKING:
@@ -191,6 +192,8 @@ class _Repetition:
         self._playback.move_to(self._cluster)
         if self._fatal is None:
             continue_fork(self._old, self._new, self._playback)
+        if not self._has_same_code():
+            note_other_code(self._repeated.recorder)
         sentences = switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
         kept_until = Position(self._new.world.now, self._calls_kept)
         return [*sentences, *restore_functions(self._cluster, self._old.called_functions, kept_until)]

@@ -80,6 +80,7 @@ class Comparison:
     original: Service
     safety_problems: Sequence[SafetyProblem]  # Those of the original, the most serious first.
     has_own_calls: bool = False  # Whether the user has acted on the fork at its start.
+    has_other_code: bool = False  # Whether the fork has been reloaded with a new machine or new nodes.
     max_inputs: float = math.inf  # The comparison is over once the fork has recorded more inputs than this.
 
 
@@ -118,6 +119,12 @@ def note_own_call(fork: Recorder, started_at: float) -> None:
     else:
         _COMPARISONS[fork] = replace(comparison, max_inputs=len(fork.inputs))
         note_rest([fork])  # The new experiment gets its own heading, even if the fork was in the middle of another.
+
+
+def note_other_code(fork: Recorder) -> None:
+    """Notes that a reload has given ``fork`` other code, which may also be a cause of its differences."""
+    if fork in _COMPARISONS:
+        _COMPARISONS[fork] = replace(_COMPARISONS[fork], has_other_code=True)
 
 
 def copy_experiments(source: Recorder, copy: Recorder) -> None:

@@ -119,6 +119,17 @@ async def test_reloaded_fork_shows_what_it_would_have_shown_without_the_reloads(
     assert differences(*outcomes) == {}
 
 
+@pytest.mark.parametrize("machine", [Shares, FixedShares])
+@virtual
+async def test_heading_of_a_fork_does_not_blame_only_the_fault_if_the_code_has_changed_too(machine):
+    run = (await after_a_failover()).timeline
+    other = fork(run, without=run.faults().iloc[0])
+    other.reload(machine=machine)
+    await other.clock.advance(5)
+    heading = facts_of(other)["headings"][-1]["texts"][0]
+    assert heading.startswith("Without the kill") and (", with your changes:" in heading) == (machine is FixedShares)
+
+
 @virtual
 async def test_fork_that_is_reloaded_just_after_a_call_skips_the_calls_that_have_become_impossible():
     original = await after_a_failover()

@@ -90,7 +90,7 @@ def _first_lines_of_fate(run: Recording, comparison: Comparison, fates: list[str
 
 
 def _change_text(comparison: Comparison) -> str:
-    if comparison.has_own_calls:
+    if comparison.has_own_calls or comparison.has_other_code:
         return f"{comparison.change}, with your changes".removeprefix(", ")
     return comparison.change or ANY_FORK
 
