@@ -40,12 +40,15 @@ class ClassVersions:
         # For each name that the cluster uses, the class that it used first. A command's class counts only from the
         # first such command, because *Run All* may define it again below the cell that creates the cluster.
         self._used = {name: self._first.get(name) for kind in kinds for name in names_in_main(kind)}
+        self.is_in_main = bool(self._used)  # Code in a file cannot look up the names of ``__main__``.
         self._calls_at_last_check = 0
         self._calls_read = 0  # The calls are read only once a class has been defined again.
         self.sent = SentClasses()
 
     def redefined(self, current: dict[str, type]) -> set[str]:
         """Returns the names of all classes that have been defined again, whether or not the cluster uses them."""
+        if not self.is_in_main:
+            return set()
         return {name for name, kind in current.items() if self._first.get(name, kind) is not kind}
 
     def check(self, current: dict[str, type], calls: Sequence[Any], now: float) -> None:

@@ -141,7 +141,8 @@ def note_imports() -> None:
         if type(module) is not ModuleType or name in MAIN_MODULES or _is_library(name):
             continue
         spec, earlier = vars(module).get("__spec__"), _imports.get(name)
-        if spec is None or not isinstance(spec.loader, SourceFileLoader) or (earlier and earlier.spec is spec):
+        is_known = earlier is not None and earlier.spec is spec
+        if is_known or not isinstance(spec, ModuleSpec) or not isinstance(spec.loader, SourceFileLoader):
             continue
         functions = _functions_of(module)
         if earlier and earlier.functions and earlier.functions.keys() <= functions.keys():

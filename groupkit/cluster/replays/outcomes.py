@@ -115,8 +115,12 @@ class OutcomeCheck:
         if self._is_code_passed:
             return True
         classes = self._recording._classes
+        if classes is None:
+            return False
+        if not classes.is_in_main:
+            return bool(classes.outdated)
         # In a notebook, any cell can have replaced a function or a constant that the machine uses.
-        return classes is not None and (is_interactive() or bool(classes.redefined(current_classes())))
+        return is_interactive() or bool(classes.redefined(current_classes()))
 
     def _corrects_recording(self, found: OtherOutcome) -> bool:
         """Whether the difference begins only after the recorded cluster's own values have become unreliable."""

@@ -165,6 +165,22 @@ def test_edit_of_an_unrelated_file_gets_no_note_and_is_not_imported(workspace):
     assert workspace.run("cluster.leader()") == workspace.run("cluster.reload()") == []
 
 
+def test_class_in_a_cell_does_not_concern_a_machine_in_a_file(workspace):
+    definition = "@dataclass(frozen=True)\nclass Memo: text: str"
+    start(workspace)
+    workspace.run(f"{definition}\nawait cluster['a'].group.execute(Memo('hello'))")
+    assert workspace.run(definition) == workspace.run("cluster.leader()") == []
+
+
+def test_replay_reports_other_results_only_once_the_file_has_been_imported_again(workspace):
+    counting = "import itertools; CALLS = itertools.count()\n" + SHOP.replace("return self.total", "return next(CALLS)")
+    start(workspace, files={"shop": counting})
+    assert workspace.run("again = replay(cluster.timeline)") == [] and workspace.value("again.timeline.origin") == ""
+    workspace.run("importlib.reload(shop); next(shop.CALLS); next(shop.CALLS); next(shop.CALLS)")
+    workspace.run("again = replay(cluster.timeline)")
+    assert "differs from the recording" in workspace.value("again.timeline.origin")
+
+
 def test_deleted_file_counts_as_unchanged(workspace):
     start(workspace)
     (workspace.folder / "shop.py").unlink()
