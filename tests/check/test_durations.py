@@ -132,3 +132,9 @@ def test_command_lists_the_durations_as_unused_only_beside_ends(ends, unused, tm
     (tmp_path / "calls.csv").write_text(text, encoding="utf-8")
     assert main([str(tmp_path / "calls.csv")]) == 0
     assert f"These columns were not used: {unused}." in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("times", ["start_ms,end_ms,duration_ms", "start (s),end,duration (ms)"])
+def test_durations_never_replace_a_column_of_ends(times, read):
+    with pytest.raises(ValueError, match="columns client, call, start, end"):
+        read(f"client,call,{times},result\nann,put x 1,1,9,5,ok\n")

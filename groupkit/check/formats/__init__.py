@@ -124,7 +124,8 @@ def read_history(
     and two keys, or two values of one key, that differ only by typographic quotes, as in ``“v”`` and ``v``. With a
     built-in model, ``linearizable`` then rejects the returned list (but not a copy of it). It accepts two such values
     if the history is linearizable and no ``cas`` returned False, because the verdict then holds either way. If the
-    characters are intentional, put the word in straight quotes, or pass ``brackets=False``.
+    characters are intentional, put the word in straight quotes, or pass ``brackets=False``. Keys that differ only in
+    case are separate keys, but the report of a failed check points them out.
 
     Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
     or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated

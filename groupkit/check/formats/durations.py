@@ -35,10 +35,11 @@ UNITS: Final = {  # the name of a unit -> its seconds
     for name in (unit, *OTHER_SPELLINGS.get(unit, "").split())
 }
 _UNIT = "|".join(UNITS)
-# The name of either time column, such as duration, duration (ms), duration_ms or duration in ms.
+# The name of a time column, such as duration, duration (ms), duration_ms or duration in ms.
 # In brackets, any text is a unit, such as ticks.
 DURATION_COLUMN: Final = re.compile(
-    rf"(?P<name>start|duration)(?: ?[(\[] *(?P<bracketed>[^()\[\]]{{1,30}}?) *[)\]]|[ _](?:in[ _])?(?P<unit>{_UNIT}))?"
+    r"(?P<name>start|end|duration)"
+    rf"(?: ?[(\[] *(?P<bracketed>[^()\[\]]{{1,30}}?) *[)\]]|[ _](?:in[ _])?(?P<unit>{_UNIT}))?"
 )
 AMOUNT: Final = re.compile(rf"(?P<number>{NUMBER.pattern})\s*(?P<unit>{_UNIT})?")
 

@@ -56,11 +56,11 @@ def _without_units(names: list[str]) -> list[str]:
 
 
 def _with_durations(names: list[str]) -> Header | None:
-    """Returns the header if it has exactly one each of the ``DURATION_COLUMNS``, and otherwise None."""
+    """Returns the header if it has exactly one each of the ``DURATION_COLUMNS`` and no ends, or else None."""
     matches = [match for name in names if (match := DURATION_COLUMN.fullmatch(name))]
     renamed = {match.string: match["name"] for match in matches}
     plain_names = [renamed.get(name, name) for name in names]
-    if any(plain_names.count(name) != 1 for name in DURATION_COLUMNS):
+    if "end" in plain_names or any(plain_names.count(name) != 1 for name in DURATION_COLUMNS):
         return None
     units = {match["name"]: match["bracketed"] or match["unit"] or "" for match in matches}
     return Header(plain_names, Units(**units))

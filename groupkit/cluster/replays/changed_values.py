@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 
 class ChangedResult(NamedTuple):
-    """The ``command`` at a ``log_index`` has returned ``new`` at ``time``, whereas the recording has ``old``."""
+    """The ``command`` at a ``log_index`` has returned ``new`` at ``time``, whereas the recording has ``old``.
+
+    For a request to a user's node, the index is 0.
+    """
 
     time: float
     log_index: int

@@ -20,6 +20,7 @@ from groupkit.cluster.notebook.reruns import outdated_class, stop_watching
 from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.cluster.replays.changed_values import ChangedResult, ChangedValue, describe_first_change
 from groupkit.cluster.replays.origin import add_origin
+from groupkit.plain import Shown
 from groupkit.plain.class_versions import current_classes
 from groupkit.raft.fingerprints import same
 from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
@@ -79,6 +80,8 @@ class OutcomeCheck:
         found = self._differences(repeated, end)
         if in_rows:
             found.append(OtherOutcome(in_rows.time, "A message or a response"))
+        if response := next(_other_responses(self._recording, repeated), None):
+            found.append(OtherOutcome(response.time, "A response"))
         earliest = _earliest(found)
         if earliest is None or self._corrects_recording(earliest):
             return ""
@@ -143,6 +146,7 @@ class OutcomeCheck:
             return ""
         # A follower responds later than the leader, so the order of the responses can differ from that of the log.
         result = min(self._other_results(repeated), key=attrgetter("log_index"), default=None)
+        result = result or next(_other_responses(self._recording, repeated), None)
         value = next(self._other_values(repeated, end), None)
         return describe_first_change(self._recording, repeated, result, value)
 
@@ -189,6 +193,28 @@ class OutcomeCheck:
             return not same(recorded, value) and self._text_of(recorded) != self._text_of(value)
         except Exception:  # The values are not known to be equal, and one of them has no text.
             return True
+
+
+def _other_responses(recording: Recorder, repeated: Recorder) -> Iterator[ChangedResult]:
+    """Yields the requests that the user's nodes have answered in both runs, but differently."""
+    recorded = _responses(recording)
+    for key, (time, request, text) in _responses(repeated).items():
+        _, _, recorded_text = recorded.get(key, (time, request, text))
+        if text != recorded_text:
+            yield ChangedResult(time, log_index=0, command=request, new=Shown(text), old=Shown(recorded_text))
+
+
+def _responses(run: Recorder) -> dict[tuple[int, float], tuple[float, Any, str]]:
+    """Returns the time, the request and the text of each node's answer, by the number and the start of the request."""
+    requests, responses = {}, {}
+    for row in rows_of_kind(run.rows, "call"):
+        match row:
+            case (time, _, _, number, "submitted", (_, (request,))):
+                requests[number] = time, request
+            case (time, _, _, number, "answered", text) if number in requests:
+                start, request = requests[number]
+                responses[number, start] = time, request, text
+    return responses
 
 
 def _submitted_commands(run: Recorder) -> dict[int, Sequence[Any]]:

@@ -7,7 +7,7 @@ touched. Only then does ``run_switch.py`` end the earlier run, and connect the u
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -38,7 +38,7 @@ from groupkit.internal import printing, progress
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.wording import listed
-from groupkit.plain.class_versions import replaced_class
+from groupkit.plain.class_versions import newer_version, replaced_class
 from groupkit.plain.redefined_classes import Renewer
 from groupkit.runtime.event_loop.defaults import in_script, rerun_networks
 from groupkit.runtime.notebook.cells import outside_cells
@@ -153,10 +153,17 @@ class _Repetition:
         timeline, pace = self._timeline, self._cluster.clock.pace
         if self._passed_code is not None:
             return rebuild_cluster(timeline, machine=machine, node=node, invariants=None, pace=pace)
+        invariants = self._latest_invariants()
         # A subclass that only adds ``shows`` may be running under the recorded name, which is part of the digest.
         if isinstance(protocol_of(self._cluster), RaftCluster):
-            return rebuild_same_group(timeline, machine=self._code, node=None, invariants=None, pace=pace)
-        return rebuild_same_group(timeline, machine=None, node=self._code, invariants=None, pace=pace)
+            return rebuild_same_group(timeline, machine=self._code, node=None, invariants=invariants, pace=pace)
+        return rebuild_same_group(timeline, machine=None, node=self._code, invariants=invariants, pace=pace)
+
+    def _latest_invariants(self) -> Sequence[Any]:
+        """A notebook's reload may have imported the file of an invariant again, along with that of the machine."""
+        if self._old.files is None:
+            return self._recording.invariants
+        return [newer_version(invariant) or invariant for invariant in self._recording.invariants]
 
     def repeat(self) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""

@@ -181,6 +181,13 @@ def test_replay_reports_other_results_only_once_the_file_has_been_imported_again
     assert "differs from the recording" in workspace.value("again.timeline.origin")
 
 
+def test_invariant_in_the_edited_file_is_replaced_too(workspace):
+    invariant = "def is_small(nodes): return all(node.machine.total < {} for node in nodes)"
+    start(workspace, "Shop, invariants=[shop.is_small]", files={"shop": SHOP + invariant.format(100)})
+    workspace.save({"shop": SHOP + invariant.format(3)})
+    assert "is_small is now violated" in workspace.run("cluster.reload()")[0]
+
+
 def test_deleted_file_counts_as_unchanged(workspace):
     start(workspace)
     (workspace.folder / "shop.py").unlink()

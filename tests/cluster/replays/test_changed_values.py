@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, StateMachine, fork
+from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, Node, StateMachine, fork
 from tests.helpers import virtual
 from tests.locks import LOAD, Acquire, Locks, label_of, lock_service, unawaited
 from tests.seeds import seeds
@@ -273,3 +273,32 @@ async def test_long_values_are_shortened_to_where_they_differ(caplog):
 @virtual
 async def test_backticks_in_values_cannot_become_code_in_the_note(caplog):
     assert await message_of_reload(caplog, ["go"], "`a", "b`") == r"“go” now returns 'b\x60' instead of '\x60a'."
+
+
+class Till(Node):
+    limit = 1000
+
+    def on_client_request(self, request, amount):
+        self.answer(request, {"paid": min(amount, self.limit), "password": f"hunter{amount}"})
+
+
+class CappedTill(Till):
+    limit = 50
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+@virtual
+async def test_reload_names_the_first_request_that_a_node_answers_differently(seed, caplog):
+    amounts = random.Random(seed).sample(range(1, 100), 12)
+    cluster = Cluster(1, node=Till)
+    for amount in amounts:
+        await cluster["a"].request(amount)
+        await cluster.clock.advance(1)
+    cluster.reload()
+    assert caplog.messages == []
+
+    cluster.reload(node=CappedTill)
+    time, amount = next((time, amount) for time, amount in enumerate(amounts) if amount > 50)
+    (message,) = caplog.messages
+    assert message.startswith(f"The past has changed. At {time} s, “{amount}” now returns {{'paid': 50")
+    assert f"instead of {{'paid': {amount}" in message and "hunter" not in message
