@@ -16,7 +16,7 @@ from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.cluster.network import run_of
-from groupkit.cluster.notebook.reruns import outdated_class, stop_watching
+from groupkit.cluster.notebook.reruns import check_imports, outdated_class, stop_watching
 from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.cluster.replays.changed_values import ChangedResult, ChangedValue, describe_first_change
 from groupkit.cluster.replays.origin import add_origin
@@ -103,6 +103,9 @@ class OutcomeCheck:
     def show_note(self, cluster: Cluster, call: str) -> None:
         """Shows a note, or logs a line, if the values of ``cluster`` may be wrong. ``call`` is "replay" or "fork"."""
         run, found = run_of(cluster), self._difference
+        check_imports(run)
+        if run.files is not None and run.files.change:
+            return  # Passing the code may not help. ``reruns.py`` says to reload when the cell ends.
         if outdated := outdated_class(run):
             stop_watching(run)
             keyword = "node" if "protocol" in cluster.recorder.meta else "machine"

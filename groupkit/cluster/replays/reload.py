@@ -34,9 +34,10 @@ from groupkit.cluster.replays.replay import (
 from groupkit.cluster.replays.undone_functions import restore_functions
 from groupkit.cluster.run import Position, Run
 from groupkit.cluster.run_switch import switch_run
-from groupkit.internal import printing, progress
+from groupkit.internal import progress
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.printing import silence
 from groupkit.internal.wording import listed
 from groupkit.plain.class_versions import newer_version, replaced_class
 from groupkit.plain.redefined_classes import Renewer
@@ -167,7 +168,7 @@ class _Repetition:
 
     def repeat(self) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""
-        with closed_after_error(self._repeated), less_garbage_collection(), printing.silence():
+        with self._noting_conversions(), closed_after_error(self._repeated), less_garbage_collection(), silence():
             protocol = protocol_of(self._repeated)
             if isinstance(protocol, RaftCluster) and protocol.reuses_machines:
                 raise ValueError("machine returns machines that are in use: it must create a new one in each call")
@@ -193,6 +194,16 @@ class _Repetition:
             if self._new.classes is not None and latest_age():
                 self._new.classes.sent.accept(self._repeated.recorder.inputs)
         return sentences
+
+    @contextmanager
+    def _noting_conversions(self) -> Iterator[None]:
+        """Adds what went wrong in converting the commands to an error, because that is its likely cause."""
+        try:
+            yield
+        except Exception as error:
+            for note in self._renewer.notes:
+                error.add_note(note)
+            raise
 
     def hand_over(self) -> list[str]:
         """Makes the new run that of the user's cluster, and returns sentences about what this has ended."""

@@ -22,6 +22,8 @@ def why_no_reload(run: Run) -> str:
     """Returns the reason why ``run`` cannot be repeated, or "" if it can."""
     if run.changes is None:
         return "it is not a running Cluster"
+    if run.pump.closed:
+        return "an error has ended its simulation"
     if not run.recorders:
         return "it was created with record=False"
     protocol = run.changes.protocol

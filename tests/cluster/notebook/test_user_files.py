@@ -13,6 +13,7 @@ from unittest.mock import patch
 import pytest
 
 from groupkit import Cluster
+from groupkit.cluster.network import run_of
 from groupkit.cluster.notebook import user_files
 from groupkit_widgets.dashboard.reload_notice import advice_for, reload_on_click
 from tests.cluster.notebook.edited_files import (
@@ -413,6 +414,52 @@ def test_refused_command_gets_one_piece_of_advice(workspace, loader, command, ad
 def test_member_of_an_enum_that_autoreload_has_moved_is_replaced_by_following_the_advice(workspace):
     workspace.enable_autoreload()
     check_case(workspace, "autoreload", "member", "carry on", "as", "two files", "enum", declares=True, idle_cells=1)
+
+
+@pytest.mark.parametrize("layout", ["one file", "two files"])
+@pytest.mark.parametrize("declares", [False, True])
+@pytest.mark.parametrize("has_autoreload", [False, True])
+def test_new_field_without_a_default_costs_neither_the_run_nor_its_client(workspace, has_autoreload, declares, layout):
+    if has_autoreload:
+        workspace.enable_autoreload()
+    home = "shop_commands" if layout == "two files" else "shop"
+    imports = f"from shop import Shop; from {home} import Add"
+    start(workspace, imports=imports, files=files_of(layout=layout, declares=declares))
+    workspace.run("client = cluster.client(every=0.5, command=Add(1)); await cluster.clock.advance(2)")
+
+    with_default = files_of("field", layout, declares=declares)
+    workspace.save({name: text.replace("int = 100", "int") for name, text in with_default.items()})
+    assert "reload()" in workspace.run("await cluster.clock.advance(2)")[-1]
+    if has_autoreload or declares:
+        with pytest.raises((TypeError, AttributeError)) as raised:
+            workspace.notebook.run("cluster.reload()")
+        assert "again" not in str(raised.value)
+        said = raised.value.__notes__[-2]
+    else:  # The machine ignores the commands that have kept their class.
+        (said,) = workspace.run("cluster.reload()")
+    assert "has no default for the field `times`. To convert it, add a default" in said
+
+    workspace.save(with_default)
+    assert "ERROR" not in workspace.run("cluster.reload(); await cluster.clock.advance(2)")[0]
+    assert workspace.value("client.running and cluster['a'].node.machine.total % 100 == 0")
+
+
+def test_fork_that_is_given_an_outdated_class_is_told_to_reload(workspace):
+    start(workspace)
+    workspace.save({"shop": TENFOLD})
+    workspace.run("importlib.reload(shop)")
+    (note,) = workspace.run("other = fork(cluster.timeline, machine=Shop)")
+    assert note.endswith("run `other.reload()`, which repeats the run.")
+    workspace.run("other.reload()")
+    assert workspace.value("other['a'].node.machine.total") == 50
+
+
+def test_reload_is_not_offered_once_an_error_has_ended_the_simulation(workspace):
+    start(workspace)
+    run_of(workspace.value("cluster")).pump.fail(ValueError("a bug in an event"))
+    workspace.save({"shop": TENFOLD})
+    workspace.run("pass")
+    assert not advice_for(workspace.value("cluster"))["has_button"]
 
 
 def test_cluster_that_cannot_be_reloaded_needs_a_new_kernel(workspace):
