@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from groupkit import ApplyFailed
 from groupkit_lessons.base import display, show_figures
 
 if TYPE_CHECKING:
@@ -56,8 +57,11 @@ def _show_report(verdict: str, report: Grade | Exploration, details: object) -> 
     show_verdict(verdict, details)
 
 
-def not_yet(error: Exception) -> str:
+def not_yet(error: BaseException) -> str:
     """Returns the verdict for an answer that has raised an exception."""
+    if isinstance(error, ApplyFailed) and error.commands and error.__cause__ is not None:
+        # Its own text says how to repair the cluster, but the student has no access to that of a check.
+        return f"{not_yet(error.__cause__)}\nYour state machine raised this when it applied {error.commands[0]!r}."
     return f"Not yet: {type(error).__name__}: {error}"
 
 
