@@ -4,7 +4,7 @@ Python does not keep the source that it has imported. So ``note_imports`` reads 
 importing cell ends or first uses the file for a cluster. Edits are detected by comparing a file with that source, only
 when a cell ends or a reload begins. None of this happens in a script, whose imported names could not be updated.
 
-A module has to run again if its file was edited, and also if a module that it imports has run again, because it may
+A module has to run again if its file was edited, or if a module that it imports has run again, because it may then
 hold classes or constants of the earlier version. The *age* of an import orders the two.
 
 Unlike ``%autoreload``, this module never changes an existing class or object. A reload creates new objects instead.

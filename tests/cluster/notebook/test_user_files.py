@@ -184,9 +184,17 @@ def test_replay_reports_other_results_only_once_the_file_has_been_imported_again
 
 def test_invariant_in_the_edited_file_is_replaced_too(workspace):
     invariant = "def is_small(nodes): return all(node.machine.total < {} for node in nodes)"
-    start(workspace, "Shop, invariants=[shop.is_small]", files={"shop": SHOP + invariant.format(100)})
+    start(workspace, "Shop, invariants=[shop.is_small, lambda _: True]", files={"shop": SHOP + invariant.format(100)})
     workspace.save({"shop": SHOP + invariant.format(3)})
     assert "is_small is now violated" in workspace.run("cluster.reload()")[0]
+    assert workspace.value("len(cluster.recorder.invariants)") == 2
+
+
+def test_replay_with_other_arguments_for_the_machine_reports_the_difference(workspace):
+    text = SHOP.replace("__init__(self)", "__init__(self, total=0)").replace("self.total = 0", "self.total = total")
+    start(workspace, files={"shop": text})
+    (note,) = workspace.run("again = replay(cluster.timeline, machine=functools.partial(Shop, 1))")
+    assert "differs from the recording" in note
 
 
 def test_deleted_file_counts_as_unchanged(workspace):
