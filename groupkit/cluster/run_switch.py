@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
 REPLACED: Final = "reload() has replaced the run that this belongs to. The cluster continues with the new run"
-CANCELLED: Final = 'Functions that `at` had yet to call, including "recover", are cancelled. Schedule them again.'
 
 
 class Follower(Protocol):
@@ -86,7 +85,8 @@ def switch_run(
     if _has_waiting_tasks(old.pump):
         sentences.append("Tasks that were waiting for the cluster get `GroupTerminated`, so start them again.")
     if old.has_scheduled_functions():
-        sentences.append(CANCELLED)
+        including = ', including "recover",' if old.scheduled_recovers else ""
+        sentences.append(f"Functions that `at` had yet to call{including} are cancelled. Schedule them again.")
 
     _connect_clients(old, new, clients)
     _copy_settings(old, new)

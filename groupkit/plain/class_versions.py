@@ -22,7 +22,7 @@ from typing import Any
 
 from groupkit.plain.copies import FIXED
 from groupkit.plain.pickles import Packed
-from groupkit.plain.user_code import MAIN_MODULES
+from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
 
 
 class ClassVersions:
@@ -83,7 +83,7 @@ class ClassVersions:
 
         A packed command always opens as the current class, so its own class does not show that it is outdated.
         """
-        for kind in dict.fromkeys(map(type, _values_in(calls))):
+        for kind in classes_in(calls):
             own_classes = {base.__qualname__: base for base in kind.__mro__}
             for name in names_in_main(kind):
                 is_outdated = name in own_classes and own_classes[name] is not current.get(name)
@@ -121,18 +121,30 @@ class SentClasses:
 
 
 def newer_version(value: Any) -> Any:
-    """Returns the class or function that has replaced ``value`` in its module, or None. ``__main__`` is excluded."""
-    if not is_definition(value) or value.__module__ in MAIN_MODULES:
+    """Returns the class or function that has replaced ``value`` in its module, or None. ``__main__`` is excluded.
+
+    A class may have moved to another of the user's files, if its earlier module has a variable for it.
+    """
+    if not is_definition(value) or module_of(value) in MAIN_MODULES:
         return None
-    found: Any = sys.modules.get(value.__module__)
+    found: Any = sys.modules.get(module_of(value))
     for name in value.__qualname__.split("."):
         found = getattr(found, "__dict__", {}).get(name)  # ``getattr`` could trigger a lazy import.
     if found is value or not is_definition(found):
         return None
-    has_same_name = (found.__module__, found.__qualname__) == (value.__module__, value.__qualname__)
+    has_same_name = found.__qualname__ == value.__qualname__ and can_replace(found, module_of(value))
     # A class can have the name of its base class, as in ``class Pay(namedtuple("Pay", "amount"))``.
     are_related = value in getattr(found, "__mro__", ()) or found in getattr(value, "__mro__", ())
     return found if has_same_name and not are_related else None
+
+
+def can_replace(definition: Any, module: str) -> bool:
+    """Whether ``definition``, which was found in ``module``, can be the new version of something defined there."""
+    home = module_of(definition)
+    if home == module:
+        return True
+    are_users_files = not any(name in MAIN_MODULES or is_library(name) for name in (home, module))
+    return isinstance(definition, type) and are_users_files
 
 
 def is_definition(value: Any) -> bool:
@@ -159,6 +171,11 @@ def current_classes() -> dict[str, type]:
     """Returns the variables of ``__main__`` that hold classes."""
     variables = dict(vars(sys.modules["__main__"]))
     return {name: value for name, value in variables.items() if issubclass(type(value), type)}
+
+
+def classes_in(calls: Sequence[Any]) -> list[type]:
+    """Returns the distinct classes of the commands in these recorded calls, and of their parts."""
+    return list(dict.fromkeys(map(type, _values_in(calls))))
 
 
 def _values_in(value: Any) -> Iterator[Any]:

@@ -105,7 +105,8 @@ def is_outdated(run: Run) -> bool:
 
 def check_imports(run: Run) -> None:
     """Marks the machine or the nodes of ``run`` as outdated if one of their files has been imported again."""
-    if run.files is not None and run.classes is not None and run.files.has_newer_code():
+    if run.files is not None and run.classes is not None and (file := run.files.newer_file()):
+        run.files.change = run.files.change or f"{file} was imported again"
         run.classes.mark_outdated(classes_of_peers(run)[0].__name__, run.world.now)
 
 

@@ -1,53 +1,57 @@
-"""Notices that the user has edited a file on which a cluster depends, and imports it again for ``Cluster.reload``.
+"""Notices that the user has edited a file on which a cluster depends. ``reimport/`` imports such files again.
 
 Python does not keep the source that it has imported. So ``note_imports`` reads each of the user's files once, when the
 importing cell ends or first uses the file for a cluster. Edits are detected by comparing a file with that source, only
-when a cell ends or a reload begins. None of this happens in a script, whose imported names could not be updated.
+when a cell ends, the user clicks in a dashboard, or a reload begins. None of this happens in a script, whose imported
+names could not be updated.
 
-A module has to run again if its file was edited, or if a module that it imports has run again, because it may then
-hold classes or constants of the earlier version. The *age* of an import orders the two.
-
-Unlike ``%autoreload``, this module never changes an existing class or object. A reload creates new objects instead.
+A module may also hold classes or constants of an earlier version of a module that it imports. The *age* of an import
+shows which of the two has run last.
 """
 
 from __future__ import annotations
 
-import ast
-import importlib.util
 import sys
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import ExitStack, suppress
-from functools import cache, lru_cache
+from contextlib import ExitStack
+from functools import cache
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 from weakref import WeakSet
 
+from groupkit.cluster.notebook.sources import imported_names
 from groupkit.plain.class_versions import is_definition, newer_version
 from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
 
-AUTORELOAD: Final = "IPython.extensions.autoreload"
 
-
-class _Import(NamedTuple):
+class Import(NamedTuple):
     """The latest import of one of the user's modules."""
 
     spec: ModuleSpec  # ``importlib.reload`` replaces a module's spec, which shows that it has run again.
     source: bytes
     age: int  # Higher for a later import. It stays 0 until some module is imported for the second time.
     functions: dict[FunctionType, CodeType]
+    classes: dict[str, type]  # Those that this import has defined, by qualified name.
+    removed_classes: dict[str, type]  # Those that only an earlier import has defined.
 
     @property
     def file_name(self) -> str:
-        return Path(str(self.spec.origin)).name
+        """The name by which a note refers to the file."""
+        path = Path(str(self.spec.origin))
+        return f"{path.parent.name}/{path.name}" if path.stem == "__init__" else path.name
+
+    def defines(self, definition: Any) -> bool:
+        """Whether this class, function or method comes from this import, rather than from an earlier one."""
+        return definition in self.classes.values() if isinstance(definition, type) else definition in self.functions
 
     def is_patched(self) -> bool:
         """Whether ``%autoreload`` has put new code into the functions. It can do so without running the module."""
         return any(function.__code__ is not code for function, code in self.functions.items())
 
 
-_imports: Final[dict[str, _Import]] = {}  # by the module's name
+_imports: Final[dict[str, Import]] = {}  # by the module's name, in the order in which their first imports have ended
 _in_use: Final[WeakSet[UsedFiles]] = WeakSet()
 _is_library: Final = cache(is_library)
 
@@ -56,16 +60,17 @@ class UsedFiles:
     """The user's files on which one cluster depends, as they were when it started.
 
     ``code`` holds the classes of its machines or nodes, their base classes, and the functions that have created them.
-    ``change`` is a clause such as "bank.py has changed", or "". It is never reset.
+    ``roots`` names their modules. ``change`` is a clause such as "bank.py has changed", or "". It is never reset.
     """
 
     def __init__(self, code: Sequence[Any]) -> None:
         note_imports()
         self.change = ""
+        self.roots = [module_of(definition) for definition in code]
+        self.imports = {name: _as_it_runs_now(name) for name in with_dependencies(self.roots, _imported_source)}
         self._classes = [definition for definition in code if isinstance(definition, type)]
-        self._roots = [module_of(definition) for definition in code]
-        names = _with_dependencies(self._roots, lambda name: _imports[name].source)
-        self.imports = {name: _as_it_runs_now(name) for name in names}
+        # Unlike ``imports``, this omits the packages, which usually only export the classes.
+        self._used_directly = with_dependencies(self.roots, _imported_source, packages=False)
         _in_use.add(self)
 
     def look_for_edits(self, read: Callable[[str], bytes]) -> None:
@@ -74,14 +79,12 @@ class UsedFiles:
             if read(name) != first.source:
                 self.change = f"{first.file_name} has changed"
 
-    def has_newer_code(self) -> bool:
-        """Whether newer code than the cluster's has been imported. If so, this sets ``change``. It reads no file."""
+    def newer_file(self) -> str:
+        """Returns a file of which newer code than the cluster's has been imported, or "". It reads no file."""
         newer = [name for name, first in self.imports.items() if self._has_run_again(name) or first.is_patched()]
-        newer += [dependency for name in self.imports for dependency in _newer_dependencies(name)]
+        newer += [dependency for name in self._used_directly for dependency in newer_dependencies(name)]
         newer += [kind.__module__ for kind in self._classes if kind.__module__ in _imports and newer_version(kind)]
-        if newer and not self.change:
-            self.change = f"{_imports[newer[0]].file_name} was imported again"
-        return bool(newer)
+        return _imports[newer[0]].file_name if newer else ""
 
     def earlier_class(self, kinds: Iterable[type]) -> str:
         """Returns the name of a class that ``kinds`` still use although its module has run again since, or ""."""
@@ -92,27 +95,8 @@ class UsedFiles:
         first = self.imports.get(name)
         if first is None or name not in sys.modules:
             return False
-        return _imports[name].age != first.age or _imports[name].spec is not sys.modules[name].__spec__
-
-    def import_again(self, shell: Any, undo: ExitStack) -> tuple[list[str], list[str]]:
-        """Runs the outdated modules again. Returns their files, and the notebook's variables that were updated.
-
-        Closing ``undo`` restores the modules and the variables.
-        """
-        _let_autoreload_run(shell)
-        look_at_files()
-        importlib.invalidate_caches()  # An edited file may import a new one.
-
-        files, age = [], latest_age() + 1
-        names = _with_dependencies(self._roots, _read)
-        while outdated := [name for name in names if _is_outdated(name) and _imports[name].age < age]:
-            _run_again(outdated[0], age, undo)
-            files.append(_imports[outdated[0]].file_name)
-        note_imports()
-
-        for name in _imports.keys() & sys.modules.keys():  # For example, a package may export the machine's class.
-            _update_names(vars(sys.modules[name]), undo)
-        return files, _update_names(shell.user_ns, undo)
+        latest = _imports[name]
+        return latest.classes is not first.classes or latest.spec is not sys.modules[name].__spec__
 
 
 def used_files(code: Sequence[Any]) -> UsedFiles | None:
@@ -124,15 +108,25 @@ def used_files(code: Sequence[Any]) -> UsedFiles | None:
     return files if files.imports else None
 
 
-# -- what has been imported
-
-
 def look_at_files() -> None:
     """Notes new imports, and tells the ``UsedFiles`` of each cluster about edits."""
     note_imports()
-    read = cache(_read)
+    read = cache(saved_source)
     for files in list(_in_use):
         files.look_for_edits(read)
+
+
+# -- what has been imported
+
+
+def user_imports() -> dict[str, Import]:
+    """Returns the user's modules that are loaded, in the order in which their first imports have ended."""
+    return {name: latest for name, latest in _imports.items() if name in sys.modules}
+
+
+def latest_age() -> int:
+    """Returns the age of the latest import, which is 0 until some module is imported for the second time."""
+    return max((one.age for one in _imports.values()), default=0)
 
 
 def note_imports() -> None:
@@ -144,37 +138,95 @@ def note_imports() -> None:
         is_known = earlier is not None and earlier.spec is spec
         if is_known or not isinstance(spec, ModuleSpec) or not isinstance(spec.loader, SourceFileLoader):
             continue
-        functions = _functions_of(module)
-        if earlier and earlier.functions and earlier.functions.keys() <= functions.keys():
-            _imports[name] = earlier._replace(spec=spec)  # Nothing was replaced, so the import has failed.
+        if earlier is not None and _has_replaced_nothing(module, earlier):  # The import has failed.
+            _imports[name] = earlier._replace(spec=spec)
         else:
             age = latest_age() + 1 if earlier else latest_age()
-            _imports[name] = _Import(spec, _source_of(spec) or b"", age, functions)
+            _imports[name] = _describe(name, _source_of(spec) or b"", age)
 
 
-def latest_age() -> int:
-    """Returns the age of the latest import, which is 0 until some module is imported for the second time."""
-    return max((one.age for one in _imports.values()), default=0)
+def note_reimport(sources: dict[str, bytes], undo: ExitStack) -> None:
+    """Remembers that these modules have run again together. Closing ``undo`` reverses this."""
+    age = latest_age() + 1
+    _replace_imports({name: _describe(name, source, age) for name, source in sources.items()}, undo)
+
+
+def note_up_to_date(names: Iterable[str], undo: ExitStack) -> None:
+    """Remembers that these modules hold nothing of an earlier version, although they have not run again."""
+    age = latest_age()
+    _replace_imports({name: _imports[name]._replace(age=age) for name in names}, undo)
+
+
+def _replace_imports(imports: dict[str, Import], undo: ExitStack) -> None:
+    undo.callback(_imports.update, {name: _imports[name] for name in imports})
+    _imports.update(imports)
+
+
+def _describe(name: str, source: bytes, age: int) -> Import:
+    """Describes a module that has just run. After ``importlib.reload``, it still contains the removed classes."""
+    module, earlier = sys.modules[name], _imports.get(name)
+    earlier_classes = {} if earlier is None else earlier.removed_classes | earlier.classes
+    classes = {path: kind for path, kind in _classes_of(module).items() if kind is not earlier_classes.get(path)}
+    removed_classes = {path: kind for path, kind in earlier_classes.items() if path not in classes}
+    return Import(vars(module)["__spec__"], source, age, _functions_of(module), classes, removed_classes)
+
+
+def _has_replaced_nothing(module: ModuleType, earlier: Import) -> bool:
+    if earlier.functions:
+        return earlier.functions.keys() <= _functions_of(module).keys()
+    return bool(earlier.classes) and earlier.classes.items() <= _classes_of(module).items()
+
+
+def _as_it_runs_now(name: str) -> Import:
+    known = _imports[name]
+    if known.is_patched():
+        return known._replace(source=saved_source(name), functions=_functions_of(sys.modules[name]))
+    return known
+
+
+def own_definitions(module: ModuleType) -> dict[str, Any]:
+    """Returns the variables of ``module`` that hold its own classes and functions, rather than imported ones."""
+    variables = vars(module).items()
+    return {name: value for name, value in variables if is_definition(value) and module_of(value) == module.__name__}
 
 
 def _functions_of(module: ModuleType) -> dict[FunctionType, CodeType]:
     """Returns the functions and methods that ``module`` defines, each with its code."""
-    own = [value for value in vars(module).values() if is_definition(value) and value.__module__ == module.__name__]
+    own = own_definitions(module).values()
     members = [member for value in own for member in vars(value).values()]
     return {value: value.__code__ for value in (*own, *members) if type(value) is FunctionType}
 
 
-def _as_it_runs_now(name: str) -> _Import:
-    known = _imports[name]
-    if known.is_patched():
-        return known._replace(source=_read(name), functions=_functions_of(sys.modules[name]))
-    return known
+def _classes_of(module: ModuleType) -> dict[str, type]:
+    """Returns the classes that ``module`` defines, including nested ones such as ``Bank.Pay``, by qualified name."""
+    classes = [value for value in own_definitions(module).values() if isinstance(value, type)]
+    for outer in classes:  # The list grows during the iteration.
+        members = [member for member in vars(outer).values() if issubclass(type(member), type)]
+        classes += [member for member in members if member.__qualname__.startswith(f"{outer.__qualname__}.")]
+    return {kind.__qualname__: kind for kind in classes}
 
 
-def _read(name: str) -> bytes:
+# -- what has been saved
+
+
+def saved_source(name: str) -> bytes:
     """Returns the text of a module's file. A file that is missing counts as unchanged."""
     source = _source_of(_imports[name].spec)
-    return _imports[name].source if source is None else source
+    return _imported_source(name) if source is None else source
+
+
+def is_edited(name: str) -> bool:
+    """Whether a module's file differs from what was imported."""
+    return saved_source(name) != _imported_source(name)
+
+
+def is_missing(name: str) -> bool:
+    """Whether a module's file has been deleted or renamed."""
+    return _source_of(_imports[name].spec) is None
+
+
+def _imported_source(name: str) -> bytes:
+    return _imports[name].source
 
 
 def _source_of(spec: ModuleSpec) -> bytes | None:
@@ -187,80 +239,29 @@ def _source_of(spec: ModuleSpec) -> bytes | None:
 # -- which modules depend on which
 
 
-def _with_dependencies(names: Iterable[str], read: Callable[[str], bytes]) -> list[str]:
-    """Returns the user's modules among ``names`` and all that they import. Each comes after those that it imports."""
-    ordered, seen = [], set()
-
-    def visit(name: str) -> None:
-        if name in _imports and name in sys.modules and name not in seen:
-            seen.add(name)
-            for dependency in _imported_modules(read(name), _imports[name].spec.parent):
-                visit(dependency)
-            ordered.append(name)
-
-    for name in names:
-        visit(name)
-    return ordered
+def dependencies(name: str, read: Callable[[str], bytes] = saved_source) -> list[str]:
+    """Returns the user's loaded modules that the import statements of this module mention."""
+    mentioned = imported_names(read(name), _imports[name].spec.parent)
+    return [other for other in mentioned if other in _imports and other in sys.modules]
 
 
-def _newer_dependencies(name: str) -> list[str]:
+def with_dependencies(
+    names: Iterable[str], read: Callable[[str], bytes] = saved_source, *, packages: bool = True
+) -> list[str]:
+    """Returns the user's modules that Python would run to import ``names``, with or without their ``packages``."""
+    found = []
+    waiting = list(names)
+    for name in waiting:  # The list grows during the iteration.
+        if name in found:
+            continue
+        if name in _imports and name in sys.modules:
+            found.append(name)
+            waiting += dependencies(name, read)
+        if packages and "." in name:
+            waiting.append(name.rpartition(".")[0])
+    return found
+
+
+def newer_dependencies(name: str) -> list[str]:
     """Returns the modules that this module imports, and that have run again since it did."""
-    known = _imports[name]
-    dependencies = _imported_modules(known.source, known.spec.parent)
-    return [other for other in dependencies if other in _imports and _imports[other].age > known.age]
-
-
-@lru_cache(maxsize=256)
-def _imported_modules(source: bytes, package: str | None) -> list[str]:
-    """Returns the names in the import statements of ``source`` that could be those of modules."""
-    names = []
-    with suppress(SyntaxError, ValueError, ImportError):  # Running the module raises such an error for the user.
-        for node in ast.walk(ast.parse(source)):
-            if isinstance(node, ast.Import):
-                names += [alias.name for alias in node.names]
-            elif isinstance(node, ast.ImportFrom):
-                module = importlib.util.resolve_name("." * node.level + (node.module or ""), package)
-                names += [module, *(f"{module}.{alias.name}" for alias in node.names)]
-    return names
-
-
-# -- importing again
-
-
-def _let_autoreload_run(shell: Any) -> None:
-    """Lets ``%autoreload`` see the edits now. After a click, it would otherwise replace the new classes once more."""
-    for hook in list(shell.events.callbacks["pre_run_cell"]):
-        if getattr(hook, "__module__", "") == AUTORELOAD:
-            hook(None)
-
-
-def _is_outdated(name: str) -> bool:
-    return _read(name) != _imports[name].source or bool(_newer_dependencies(name))
-
-
-def _run_again(name: str, age: int, undo: ExitStack) -> None:
-    """Runs a module's file in its existing namespace.
-
-    ``importlib.reload`` would do the same, but it can miss an edit within the second in which it has cached the code.
-    """
-    known, source, module = _imports[name], _read(name), sys.modules[name]
-    undo.callback(_imports.update, {name: known})
-    undo.callback(vars(module).update, dict(vars(module)))
-    undo.callback(vars(module).clear)  # The callbacks run in reverse order.
-    exec(compile(source, str(known.spec.origin), "exec", dont_inherit=True), vars(module))
-    _imports[name] = _Import(known.spec, source, age, _functions_of(module))
-
-
-def _update_names(variables: dict[str, Any], undo: ExitStack) -> list[str]:
-    """Replaces the classes and functions that were imported from the user's files, and returns their names.
-
-    A variable with another name than its value may be a deliberate copy, as in ``OldBank = Bank``, so it is kept.
-    """
-    updated = []
-    for name, value in list(variables.items()):
-        newer = newer_version(value)
-        if newer is not None and newer.__module__ in _imports and newer.__name__ == name:
-            undo.callback(variables.update, {name: value})
-            variables[name] = newer
-            updated.append(name)
-    return sorted(updated)
+    return [other for other in dependencies(name, _imported_source) if _imports[other].age > _imports[name].age]

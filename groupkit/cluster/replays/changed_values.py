@@ -58,6 +58,11 @@ def describe_first_change(
     return "" if result is None else _as_plain_text(_result_sentence(result, _secrets_in(recording, repeated)))
 
 
+def quoted_command(command: Any, *runs: Recorder) -> str:
+    """Returns the label of a command of these ``runs``, in quotation marks."""
+    return _as_plain_text(f"“{_label(command, _secrets_in(*runs))}”")
+
+
 def _commit_index(run: Recorder, peer: str, time: float) -> tuple[int, float | None]:
     """Returns the commit index of ``peer`` at ``time``, and when the peer reached it."""
     found: tuple[int, float | None] = 0, None

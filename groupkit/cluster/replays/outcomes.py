@@ -20,6 +20,7 @@ from groupkit.cluster.notebook.reruns import check_imports, outdated_class, stop
 from groupkit.cluster.notebook.user_bugs import is_interactive
 from groupkit.cluster.replays.changed_values import ChangedResult, ChangedValue, describe_first_change
 from groupkit.cluster.replays.origin import add_origin
+from groupkit.internal.wording import listed
 from groupkit.plain import Shown
 from groupkit.plain.class_versions import current_classes
 from groupkit.raft.fingerprints import same
@@ -65,11 +66,11 @@ class OutcomeCheck:
         end = repeated.now() - TIME_TOLERANCE  # The recording may have further events at the current time.
         self._difference = _earliest(self._differences(repeated, end))
 
-    def changed_past(self, repeated: Recorder, until: float) -> str:
+    def changed_past(self, repeated: Recorder, until: float, old_attributes: set[str], new_attributes: set[str]) -> str:
         """Says how a reload has changed the past up to ``until``, or returns "" if it has not.
 
         Unlike a replay, a reload may differ in its messages and reads too. A difference is ignored if it corrects the
-        recording.
+        recording. The attributes are those of the earlier and the new state machines.
         """
         end = until + TIME_TOLERANCE
         # Raft's messages do not depend on what a machine computes, but some of them contain the name of its class.
@@ -86,10 +87,14 @@ class OutcomeCheck:
         if earliest is None or self._corrects_recording(earliest):
             return ""
 
-        if change := self._describe_first_change(repeated, end):
+        if change := self.describe_first_change(repeated, end):
             return f"The past has changed. {change}"
         if visible := _earliest([one for one in found if one.subject != STATE]):
             return f"The past has changed. {visible.subject} first differs at {visible.time:.4g} s."
+        if added := [f"`{name}`" for name in sorted(new_attributes - old_attributes)]:
+            return f"No result has changed. The machine now also has {listed(added)}."
+        if old_attributes != new_attributes:  # The states differ from the start, so the time would mean nothing.
+            return "No result has changed."
         return f"No result has changed, but the machine's state first differs at {earliest.time:.4g} s."
 
     def describe(self, cluster: Cluster) -> None:
@@ -141,7 +146,7 @@ class OutcomeCheck:
         results = (OtherOutcome(one.time, "The result of a command") for one in self._other_results(repeated))
         return [first for search in (values, results, self._other_states(repeated)) for first in islice(search, 1)]
 
-    def _describe_first_change(self, repeated: Recorder, end: float) -> str:
+    def describe_first_change(self, repeated: Recorder, end: float) -> str:
         """Names the first command whose result or shown value has changed, or returns "" if there is none."""
         # A client without commands of its own sends the examples of a built-in machine, which depend on the machine.
         pairs = zip(_submitted_commands(self._recording).values(), _submitted_commands(repeated).values())
@@ -149,7 +154,8 @@ class OutcomeCheck:
             return ""
         # A follower responds later than the leader, so the order of the responses can differ from that of the log.
         result = min(self._other_results(repeated), key=attrgetter("log_index"), default=None)
-        result = result or next(_other_responses(self._recording, repeated), None)
+        responses = (one for one in _other_responses(self._recording, repeated) if one.time <= end)
+        result = result or next(responses, None)
         value = next(self._other_values(repeated, end), None)
         return describe_first_change(self._recording, repeated, result, value)
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
+from groupkit.cluster.notebook.reimport.steps import NOTHING_IMPORTED, Reimport, import_again
 from groupkit.cluster.notebook.reruns import check_imports, classes_of_peers, is_outdated, stop_watching
 from groupkit.cluster.notebook.stranded_writes import stops_in
 from groupkit.cluster.notebook.user_bugs import is_interactive
@@ -20,7 +21,14 @@ from groupkit.cluster.notebook.user_files import latest_age
 from groupkit.cluster.notebook.way_back import earlier_code_note
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.replays.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
+from groupkit.cluster.replays.failed_reload import describe_failure
 from groupkit.cluster.replays.fatal_request import FatalRequest, fatal_request
+from groupkit.cluster.replays.file_notes import (
+    NO_EDITS,
+    describe_imported_files,
+    describe_removed_classes,
+    describe_skipped_files,
+)
 from groupkit.cluster.replays.outcomes import OutcomeCheck
 from groupkit.cluster.replays.playback import Call, Playback, calls_of, note_messages, upcoming_calls_of
 from groupkit.cluster.replays.reloadable import latest_definition, why_no_reload
@@ -37,10 +45,12 @@ from groupkit.cluster.run_switch import switch_run
 from groupkit.internal import progress
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
+from groupkit.internal.notes import hint
 from groupkit.internal.printing import silence
-from groupkit.internal.wording import listed
-from groupkit.plain.class_versions import newer_version, replaced_class
+from groupkit.plain.class_versions import classes_in, newer_version, replaced_class
+from groupkit.plain.objects import attributes
 from groupkit.plain.redefined_classes import Renewer
+from groupkit.raft.host import RaftHost
 from groupkit.runtime.event_loop.defaults import in_script, rerun_networks
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.runtime.notebook.interrupts import jupyter_shell
@@ -65,18 +75,20 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
         raise ValueError(f"this cluster cannot be reloaded, because {why}: make a new cluster instead")
 
     is_code_passed = machine is not None or node is not None
+    follows_files = is_interactive() and not is_code_passed
     try:
         with interruptible(), progress.shown("reload"), ExitStack() as undo:
-            sentences = [] if is_code_passed else _import_edits(old, undo)
+            reimport = _import_edits(old, undo) if follows_files else NOTHING_IMPORTED
             repetition = _Repetition(cluster, machine, node)
-            sentences += repetition.repeat()
+            about_run = repetition.repeat()
+            about_files = _describe_files(reimport, old, repetition) if follows_files else []
             undo.pop_all()
     except Exception as error:
         error.add_note(UNCHANGED)
         raise
 
     unseen_error = old.pump.errors.pending
-    sentences += indivisibly(old.pump, repetition.hand_over)
+    sentences = [*about_files, *about_run, *indivisibly(old.pump, repetition.hand_over)]
     new = run_of(cluster)
     if in_script() and isinstance(unseen_error, AssertionError):  # A reload must not let a failed test pass.
         new.pump.errors.raise_in_waiters(unseen_error)
@@ -89,17 +101,18 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
     return sentences
 
 
-def _import_edits(run: Run, undo: ExitStack) -> list[str]:
-    """In a notebook, imports the edited files of ``run`` again, and returns a sentence about it if there were any."""
-    if run.files is None or not is_interactive():
-        return []
-    files, names = run.files.import_again(jupyter_shell(), undo)
-    variables = listed([f"`{name}`" for name in names]) if names else ""
-    if files and names:
-        return [f"Imported {listed(files)} again, and updated {variables} in this notebook."]
-    if files:
-        return [f"Imported {listed(files)} again."]
-    return [f"Updated {variables} in this notebook."] if names else []
+def _import_edits(run: Run, undo: ExitStack) -> Reimport:
+    if run.files is None:
+        return NOTHING_IMPORTED
+    return import_again(run.files, classes_in(run.inputs or []), jupyter_shell(), undo)
+
+
+def _describe_files(reimport: Reimport, old: Run, repetition: _Repetition) -> list[str]:
+    """Says which files the reload has imported again, and which it has not."""
+    sentences = [*describe_imported_files(reimport), *describe_skipped_files(repetition.run, reimport)]
+    if sentences or old.files is None or old.files.newer_file() or not repetition.has_same_code():
+        return sentences
+    return [NO_EDITS]
 
 
 def _describe_missed_code(old: Run, cluster: Cluster) -> str:
@@ -115,6 +128,11 @@ def _describe_missed_code(old: Run, cluster: Cluster) -> str:
         f"The new code was not found, so the cluster still runs the earlier {missed}, and its values may be wrong. "
         f"Define or import {kinds[0].__name__} again, and pass it to `reload` as `{keyword}=`."
     )
+
+
+def _attributes_of_machines(run: Run) -> set[str]:
+    hosts = [host for process in run.world.processes.values() for host in process.hosts.values()]
+    return {name for host in hosts if isinstance(host, RaftHost) for name in attributes(host.replica.machine)}
 
 
 @contextmanager
@@ -144,11 +162,17 @@ class _Repetition:
 
         self._renewer = Renewer(self._code, self._recording.machine)
         self._calls = self._renewed(calls_of(self._recording))
+        self._outcome = OutcomeCheck(self._recording, self._code, self._renewer.text_of)
         with _unregistered():
             self._repeated = self._rebuild(machine, node)
         self._new = run_of(self._repeated)
         self._playback = Playback(self._repeated, self._recording, self._calls_to_repeat(), other_code=True)
         self._calls_kept = len(self._calls)
+
+    @property
+    def run(self) -> Run:
+        """The new run."""
+        return self._new
 
     def _rebuild(self, machine: Any, node: Any) -> Cluster:
         timeline, pace = self._timeline, self._cluster.clock.pace
@@ -168,7 +192,7 @@ class _Repetition:
 
     def repeat(self) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""
-        with self._noting_conversions(), closed_after_error(self._repeated), less_garbage_collection(), silence():
+        with closed_after_error(self._repeated), self._explaining_errors(), less_garbage_collection(), silence():
             protocol = protocol_of(self._repeated)
             if isinstance(protocol, RaftCluster) and protocol.reuses_machines:
                 raise ValueError("machine returns machines that are in use: it must create a new one in each call")
@@ -196,11 +220,19 @@ class _Repetition:
         return sentences
 
     @contextmanager
-    def _noting_conversions(self) -> Iterator[None]:
-        """Adds what went wrong in converting the commands to an error, because that is its likely cause."""
+    def _explaining_errors(self) -> Iterator[None]:
+        """Says where an error has occurred, and what went wrong in converting the commands, which is a likely cause."""
         try:
             yield
         except Exception as error:
+            sentences = self._removed_classes()
+            if not isinstance(error, SafetyViolated):  # It describes itself, and does not end the repetition.
+                sentences += describe_failure(self._new, self._recording, self._outcome)
+            if is_interactive():
+                for sentence in sentences:
+                    error.add_note(sentence)
+            elif sentences:  # A script may compare the notes of the error.
+                hint(" ".join(sentences))
             for note in self._renewer.notes:
                 error.add_note(note)
             raise
@@ -210,7 +242,7 @@ class _Repetition:
         self._playback.move_to(self._cluster)
         if self._fatal is None:
             continue_fork(self._old, self._new, self._playback)
-        if not self._has_same_code():
+        if not self.has_same_code():
             note_other_code(self._repeated.recorder)
         sentences = switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
         kept_until = Position(self._new.world.now, self._calls_kept)
@@ -250,12 +282,18 @@ class _Repetition:
 
     def _describe_past(self) -> list[str]:
         sentences = [f"{note} The values may therefore be wrong." for note in self._renewer.notes]
+        sentences += self._removed_classes()
         # After going back, the recording has further rows in the last moment.
         until = self._new.world.now - (0 if self._fatal is None else 2 * TIME_TOLERANCE)
-        outcome = OutcomeCheck(self._recording, self._code, self._renewer.text_of)
-        if change := outcome.changed_past(self._repeated.recorder, until):
+        old_attributes, new_attributes = _attributes_of_machines(self._old), _attributes_of_machines(self._new)
+        if change := self._outcome.changed_past(self._repeated.recorder, until, old_attributes, new_attributes):
             sentences.append(change)
         return sentences
+
+    def _removed_classes(self) -> list[str]:
+        if not latest_age():  # No module has run again, so there is no need to read the commands.
+            return []
+        return describe_removed_classes(classes_in([call.arguments for call in self._calls_to_repeat()]))
 
     def _describe_violations(self) -> list[str]:
         """Describes the first violation that the earlier run did not have. With ``strict``, raises it instead."""
@@ -291,7 +329,7 @@ class _Repetition:
         for number in sorted(self._new.clients.keys() - self._old.clients.keys()):
             self._playback.make("stop_client", number)
 
-        if fatal.client in self._new.clients and self._has_same_code():
+        if fatal.client in self._new.clients and self.has_same_code():
             self._playback.make("stop_client", fatal.client)
             sentences.append(
                 f"The machine is unchanged, so {client_name(fatal.client)} was stopped before it could send that "
@@ -299,7 +337,8 @@ class _Repetition:
             )
         return sentences
 
-    def _has_same_code(self) -> bool:
+    def has_same_code(self) -> bool:
+        """Whether the new run has the same machine or nodes as the earlier one."""
         if self._old.files is not None and self._old.files.change:  # ``%autoreload`` also updates the old machines.
             return False
         has_same_classes = classes_of_peers(self._new) == classes_of_peers(self._old)
@@ -307,5 +346,5 @@ class _Repetition:
 
     def _keep_outdated_classes(self) -> None:
         """If the reload has found no new classes, those that were outdated still are."""
-        if self._new.classes is not None and self._old.classes is not None and self._has_same_code():
+        if self._new.classes is not None and self._old.classes is not None and self.has_same_code():
             self._new.classes.inherit(self._old.classes, self._recording.inputs)

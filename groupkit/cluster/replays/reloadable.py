@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.replays.playback import has_repeatable_calls
+from groupkit.plain.class_versions import can_replace
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
@@ -60,7 +61,7 @@ def latest_definition(factory: Any) -> Any:
         found: Any = sys.modules.get(factory.__module__)
         for part in name.split("."):
             found = getattr(found, part, None)
-        if isinstance(found, type | FunctionType) and found.__module__ == factory.__module__:
+        if isinstance(found, type | FunctionType) and can_replace(found, factory.__module__):
             return found
     # A lambda looks up the class's name in each call, so it creates the new class with the same arguments.
     return factory if isinstance(factory, FunctionType) else None

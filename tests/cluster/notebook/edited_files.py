@@ -117,11 +117,11 @@ class SimulatedWorkspace(Workspace):
             errors.append(f"ERROR {type(error).__name__}: {error}")
         return errors + remaining_notes(self.notebook)
 
-    def enable_autoreload(self):
-        """Installs IPython's own hook. Mode 1 works like mode 2, but is faster, as it looks only at these modules."""
+    def enable_autoreload(self, modules=("shop", "shop_commands")):
+        """Installs IPython's own hook. Mode 1 works like mode 2, but is faster, as it looks only at ``modules``."""
         magics = AutoreloadMagics()
         magics.autoreload("1")
-        magics._reloader.modules.update(shop=True, shop_commands=True)
+        magics._reloader.modules.update(dict.fromkeys(modules, True))
         self.notebook.shell.events.register("pre_run_cell", magics.pre_run_cell)
         self.notebook.shell.events.register("post_run_cell", lambda _: magics.post_execute_hook())
 

@@ -45,6 +45,7 @@ def limited():
     return Limited
 """
 WRITE = "total = (await cluster['a'].group.execute(Add({}), timeout=20)).result"
+NO_EDITS = "No edited Python file was found."
 EDIT_NOTE = (
     "shop.py has changed, but `cluster` started with the earlier code, so its values may be wrong. "
     "To use the new code, run `cluster.reload()`, which repeats the run."
@@ -148,7 +149,7 @@ def test_edit_gets_one_note_and_the_reload_says_what_it_has_imported(workspace):
     assert workspace.run("cluster.reload()") == [
         "Imported shop.py again, and updated `Add` and `Shop` in this notebook."
     ]
-    assert workspace.run("cluster.reload()") == [] and advice_for(workspace.value("cluster")) is None
+    assert workspace.run("cluster.reload()") == [NO_EDITS] and advice_for(workspace.value("cluster")) is None
 
 
 def test_edit_during_the_cell_that_has_imported_the_file_is_noticed(workspace):
@@ -160,10 +161,13 @@ def test_edit_during_the_cell_that_has_imported_the_file_is_noticed(workspace):
     assert total_after_writing_7(workspace) == 120
 
 
-def test_edit_of_an_unrelated_file_gets_no_note_and_is_not_imported(workspace):
+def test_edit_of_an_unrelated_file_is_not_imported_and_only_the_reload_mentions_it(workspace):
     start(workspace, imports="import shop_plots; from shop import *", files={"shop": SHOP, "shop_plots": ""})
     workspace.save({"shop_plots": "1 / 0"})
-    assert workspace.run("cluster.leader()") == workspace.run("cluster.reload()") == []
+    assert workspace.run("cluster.leader()") == []
+    assert workspace.run("cluster.reload()") == [
+        "shop_plots.py has changed, but was not imported again, because the machine does not import it."
+    ]
 
 
 def test_class_in_a_cell_does_not_concern_a_machine_in_a_file(workspace):
@@ -197,10 +201,13 @@ def test_replay_with_other_arguments_for_the_machine_reports_the_difference(work
     assert "differs from the recording" in note
 
 
-def test_deleted_file_counts_as_unchanged(workspace):
+def test_deleted_file_keeps_its_code_and_the_reload_says_so(workspace):
     start(workspace)
     (workspace.folder / "shop.py").unlink()
-    assert workspace.run("cluster.reload()") == [] and total_after_writing_7(workspace) == 12
+    assert workspace.run("cluster.reload()") == [
+        "shop.py is missing, so the earlier code still runs, and the values may be wrong: restart the kernel."
+    ]
+    assert total_after_writing_7(workspace) == 12
 
 
 def test_files_are_not_read_for_commands_or_for_the_dashboard(workspace):
@@ -398,7 +405,7 @@ def test_earlier_commands_that_the_machine_does_not_distinguish_are_reported_onl
     workspace.save({"shop": text + "# a comment"})
     workspace.run("kept = Add(1); cluster.reload()")
     assert len(workspace.run("await cluster['a'].group.execute(kept)")) == 1
-    assert workspace.run("cluster.reload()") == [] and total_after_writing_7(workspace) == 13
+    assert workspace.run("cluster.reload()") == [NO_EDITS] and total_after_writing_7(workspace) == 13
 
 
 @pytest.mark.parametrize(
@@ -489,15 +496,17 @@ def test_package_is_imported_in_the_order_of_its_dependencies(workspace):
 
     start(workspace, files=package("none"))
     workspace.save(package("constant"))
-    assert workspace.run("cluster.reload()")[0].startswith("Imported commands.py and machine.py again")
+    assert workspace.run("cluster.reload()")[0].startswith(
+        "Imported commands.py, machine.py and shop/__init__.py again"
+    )
     assert total_after_writing_7(workspace) == 36 and workspace.value("shop.Add is Add is shop.commands.Add")
 
 
 def test_modules_that_import_each_other_run_once(workspace):
     start(workspace, files={"shop": "import shop_other\n" + SHOP, "shop_other": "import shop"})
     workspace.save({"shop": "import shop_other\n" + TENFOLD})
-    assert workspace.run("cluster.reload()")[0].startswith("Imported shop.py and shop_other.py again")
-    assert total_after_writing_7(workspace) == 120 and workspace.run("cluster.reload()") == []
+    assert workspace.run("cluster.reload()")[0].startswith("Imported shop_other.py and shop.py again")
+    assert total_after_writing_7(workspace) == 120 and workspace.run("cluster.reload()") == [NO_EDITS]
 
 
 def test_file_that_an_edit_begins_to_import_is_followed(workspace):

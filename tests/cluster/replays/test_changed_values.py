@@ -133,7 +133,7 @@ class StartsHigher(Locks):
 @pytest.mark.parametrize(
     ("machine", "message"),
     [
-        (WithAttribute, r"No result has changed, but the machine's state first differs at [\d.]+ s\."),
+        (WithAttribute, r"No result has changed\. The machine now also has `waiting`\."),
         (StartsHigher, r"The past has changed\. At 0 s, the value of token is now 7 instead of 0\."),
     ],
 )

@@ -282,3 +282,31 @@ def test_row_of_a_sweep_whose_scenario_reloads_can_be_rerun():
 
     rows = groupkit.sweep(scenario, {}, seeds=1, progress=False)
     assert groupkit.rerun(rows.iloc[0]).end == 4
+
+
+@pytest.mark.parametrize("delays", [[], [1], [30], [1, 1], [1, 30]])
+@virtual
+async def test_note_names_a_cancelled_recover_only_if_one_was_still_scheduled(delays, caplog):
+    cluster = Cluster(3, machine=Shares)
+    cluster.at(30, lambda: None)
+    for delay in delays:
+        cluster.at(delay, "recover")
+    await cluster.clock.advance(5)
+    cluster.reload()
+    assert "are cancelled" in caplog.text and ("recover" in caplog.text) == (30 in delays)
+
+
+@virtual
+async def test_failed_reload_of_a_script_logs_the_command_and_keeps_the_notes_of_its_error(caplog):
+    class Fussy(Shares):
+        def apply(self, people, ctx):
+            return {}[people] if people == 20 else super().apply(people, ctx)
+
+    cluster = Cluster(3, machine=Shares)
+    for people in (10, 20, 25):
+        await cluster["a"].group.execute(people)
+    with pytest.raises(KeyError) as raised:
+        cluster.reload(machine=Fussy)
+    (message,) = caplog.messages
+    assert message.startswith("The new code failed at ") and message.endswith(" s, on “20”.")
+    assert raised.value.__notes__ == ["reload() could not repeat the run with this code, so the cluster is unchanged."]

@@ -14,6 +14,7 @@ from groupkit.cluster.network import run_of
 from groupkit.cluster.notebook import way_back
 from groupkit.cluster.notebook.reruns import is_outdated
 from groupkit.cluster.notebook.stranded_writes import stops_in
+from groupkit.cluster.notebook.user_files import look_at_files
 from groupkit.cluster.replays.reload import reload
 from groupkit.cluster.run import Run
 from groupkit_widgets.dashboard.update_schema import Advice
@@ -48,6 +49,12 @@ def advice_for(network: Network) -> Advice | None:
     if outcome is not None and outcome.calls == len(network.recorder.inputs):
         return Advice(text=outcome.text, has_button=False, is_about_bug=False)
     return None
+
+
+def notice_saved_files(network: Network | None) -> None:
+    """Looks for edits of the files of ``network``, as the end of a cell does. Call it for a click, not for a frame."""
+    if network is not None and run_of(network).files is not None:
+        look_at_files()
 
 
 def reload_on_click(network: Network | None) -> None:

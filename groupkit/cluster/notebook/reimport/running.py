@@ -1,0 +1,105 @@
+"""Runs some of the user's modules again, in the order in which Python would import them in a new process.
+
+The modules are taken out of ``sys.modules`` and imported as usual, so Python resolves packages and circular imports.
+Each keeps its module object, because the notebook and the functions of the earlier version still refer to it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from collections.abc import Iterable
+from contextlib import ExitStack
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any
+
+from groupkit.cluster.notebook.user_files import own_definitions
+
+
+def run_again(sources: dict[str, bytes], needed: Iterable[str], undo: ExitStack) -> list[str]:
+    """Imports the ``needed`` modules, and runs each of the ``sources`` that this reaches.
+
+    Returns the names of the modules that have run, in the order in which they have ended. Closing ``undo`` restores
+    the modules.
+    """
+    importer = _Importer(sources)
+    packages = {name: sys.modules[_package_of(name)] for name in sources if _package_of(name) in sys.modules}
+    earlier_variables = {module: dict(vars(module)) for module in [*importer.modules.values(), *packages.values()]}
+    undo.callback(sys.modules.update, importer.modules)
+    for module, variables in earlier_variables.items():
+        undo.callback(_restore, module, variables)
+
+    for name in sources:
+        del sys.modules[name]
+    for name, package in packages.items():  # Otherwise, ``from . import rules`` would not run the module.
+        vars(package).pop(_short_name(name), None)
+
+    sys.meta_path.insert(0, importer)
+    try:
+        for name in needed:
+            if _package_of(name) and name not in packages:
+                importer.import_without_package(name)
+            else:
+                importlib.import_module(name)
+    finally:
+        sys.meta_path.remove(importer)
+
+    for name in sources.keys() - importer.have_run:  # Nothing has imported these modules.
+        sys.modules[name] = importer.modules[name]
+    for name, package in packages.items():
+        variable = _short_name(name)
+        if package.__name__ in importer.have_run:
+            vars(package).setdefault(variable, importer.modules[name])
+        else:  # The package may export a function that has the name of its module.
+            vars(package)[variable] = earlier_variables[package].get(variable, importer.modules[name])
+    return importer.have_run
+
+
+class _Importer(MetaPathFinder, Loader):
+    """Runs ``sources`` in the existing modules.
+
+    It bypasses Python's cache of compiled code, which can miss an edit within the second in which it was written.
+    """
+
+    def __init__(self, sources: dict[str, bytes]) -> None:
+        self.modules = {name: sys.modules[name] for name in sources}
+        self.have_run: list[str] = []
+        self._sources = sources
+        self._specs = {name: module.__spec__ for name, module in self.modules.items()}
+
+    def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
+        return ModuleSpec(fullname, self) if fullname in self.modules else None
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
+        return self.modules[spec.name]
+
+    def exec_module(self, module: ModuleType) -> None:
+        name = module.__name__
+        module.__spec__ = self._specs[name]  # Libraries find the module's file and resources through its own spec.
+        for variable in own_definitions(module):  # The file may no longer define it. See ``names.py``.
+            del vars(module)[variable]
+        exec(compile(self._sources[name], str(module.__file__), "exec", dont_inherit=True), vars(module))
+        self.have_run.append(name)
+
+    def import_without_package(self, name: str) -> None:
+        """Runs a module that was loaded from a path under a dotted name, which Python could not import."""
+        sys.modules[name] = self.modules[name]
+        self.exec_module(self.modules[name])
+
+
+def _restore(module: ModuleType, variables: dict[str, Any]) -> None:
+    """Restores the variables of a module. A new submodule stays in its package, as it stays in ``sys.modules``."""
+    for name in vars(module).keys() - variables.keys():
+        if f"{module.__name__}.{name}" not in sys.modules:
+            del vars(module)[name]
+    vars(module).update(variables)
+
+
+def _package_of(name: str) -> str:
+    return name.rpartition(".")[0]
+
+
+def _short_name(name: str) -> str:
+    return name.rpartition(".")[2]

@@ -1,0 +1,637 @@
+"""Tests that after a reload, code in several files has the values of a restarted kernel, or a note says why not.
+
+The generated projects take their expected values from arithmetic, which one test compares with a new process.
+"""
+
+import re
+import subprocess
+import sys
+
+import pytest
+
+from groupkit.runtime.notebook.tracebacks import entries_of, without_own_frames
+from tests.cluster.notebook.edited_files import KernelWorkspace, Workspace, simulated_workspace
+from tests.cluster.notebook.projects import COMMANDS, Project
+from tests.front_end import front_end
+from tests.seeds import seeds
+
+pytestmark = pytest.mark.further
+
+ADD = "from dataclasses import dataclass\n@dataclass(frozen=True)\nclass Add:\n    n: int\n"
+DICT_REGISTRY = "RULES = {}\ndef rule(function):\n    RULES[function.__name__] = function\n    return function\n"
+LIST_REGISTRY = "RULES = []\ndef rule(function):\n    RULES.append(function)\n    return function\n"
+SUM = "sum(rule() for rule in shop_registry.RULES.values())"
+DIGITS = "int(''.join(str(rule()) for rule in shop_registry.RULES))"
+STALE = "shop_registry.py still holds earlier code of other files, so the values may be wrong: restart the kernel."
+
+
+@pytest.fixture
+def workspace(tmp_path):
+    with simulated_workspace(tmp_path) as workspace:
+        yield workspace
+
+
+# -- generated projects
+
+
+def save_project(workspace, project):
+    files = project.files()
+    for file in workspace.folder.rglob("*.py"):
+        if file.relative_to(workspace.folder).with_suffix("").as_posix() not in files:
+            file.unlink()
+    workspace.save(files)
+
+
+def check_project(workspace, project):
+    def write(amount, size):
+        call = "request" if project.is_node else "group.execute"
+        return f"await cluster['a'].{call}(Add({amount}, Size.{size}), timeout=20); await cluster.clock.advance(1)"
+
+    save_project(workspace, project)
+    create = f"cluster = Cluster({'1, node' if project.is_node else '3, machine'}=Shop, seed=7, pace=math.inf)"
+    assert workspace.run(f"importlib.invalidate_caches()\n{project.import_cell()}\n{create}") == []
+    assert workspace.run(write(*COMMANDS[0])) == []
+    for count, command in enumerate(COMMANDS[1:], 2):
+        edits = [project.edit() for _ in range(1 + count % 2)]
+        save_project(workspace, project)
+        said = " ".join(workspace.run("cluster.reload()") + workspace.run(write(*command)))
+        totals = workspace.value("[getattr(peer.node, 'machine', peer.node).total for peer in cluster]")
+        assert set(totals) == {project.total(count)}, (edits, said)
+        assert "ERROR" not in said and "be wrong" not in said, edits
+
+
+@pytest.mark.slow(main=12)
+@pytest.mark.parametrize("seed", seeds(300))
+def test_generated_project_has_the_values_of_a_new_process(workspace, seed):
+    check_project(workspace, Project(seed))
+
+
+@pytest.mark.slow(ci=6)
+@pytest.mark.parametrize("seed", seeds(100))
+def test_generated_project_has_these_values_with_autoreload_too(workspace, seed):
+    project = Project(seed)
+    workspace.enable_autoreload(project.modules())
+    check_project(workspace, project)
+
+
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize("seed", seeds(5))
+@pytest.mark.parametrize("has_autoreload", [False, True])
+def test_generated_project_has_these_values_in_a_real_kernel(tmp_path, has_autoreload, seed):
+    (folder := tmp_path / "project").mkdir()
+    with front_end(tmp_path) as kernel:
+        workspace = KernelWorkspace(folder, kernel)
+        if has_autoreload:
+            kernel.run("%load_ext autoreload\n%autoreload 2")
+        check_project(workspace, Project(seed))
+
+
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize("seed", seeds(12))
+def test_expected_values_are_those_of_a_new_process(tmp_path, seed):
+    project = Project(seed)
+    for _ in range(4):
+        project.edit()
+    save_project(Workspace(tmp_path), project)
+    call = "shop.on_client_request(None, command)" if project.is_node else "shop.apply(command, None)"
+    program = f"""{project.import_cell()}
+Shop.answer = lambda *arguments: None
+shop = object.__new__(Shop)  # Only a cluster may call the class of a node.
+shop.total = 0
+for command in [Add(amount, Size[size]) for amount, size in {COMMANDS}]: {call}
+print(shop.total)
+"""
+    assert int(subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path)) == project.total(len(COMMANDS))
+
+
+# -- single notebooks
+
+
+def machine(head, amount):
+    """Returns a file whose machine adds ``amount`` to its total for each ``command``."""
+    return f"""from groupkit import StateMachine
+{head}
+class Shop(StateMachine):
+    def __init__(self):
+        self.total = 0
+    def apply(self, command, ctx):
+        self.total += {amount}
+        return self.total
+"""
+
+
+def plugin(name, value):
+    return f"from shop_registry import rule\n@rule\ndef {name}(): return {value}\n"
+
+
+def start(workspace, files, imports="from shop import Shop", command="1"):
+    workspace.save(files)
+    create = "cluster = Cluster(3, machine=Shop, seed=7, pace=math.inf)"
+    assert workspace.run(f"importlib.invalidate_caches()\n{imports}\n{create}") == []
+    assert send(workspace, command) == []
+
+
+def send(workspace, command):
+    return workspace.run(f"await cluster['a'].group.execute({command}, timeout=20); await cluster.clock.advance(1)")
+
+
+def reload(workspace, files):
+    """Saves the files, reloads the cluster, and returns the lines of what the cell shows."""
+    workspace.save(files)
+    return "\n".join(workspace.run("cluster.reload()")).splitlines()
+
+
+def failed_reload(workspace, files, kind):
+    workspace.save(files)
+    with pytest.raises(kind) as raised:
+        workspace.notebook.run("cluster.reload()")
+    return raised.value
+
+
+def total(workspace):
+    return workspace.value("cluster['a'].node.machine.total")
+
+
+def has_warning(lines):
+    return any("be wrong" in line or "ERROR" in line for line in lines)
+
+
+# -- registries
+
+
+def with_registry(registry, amount, **more):
+    files = {"shop": machine("import shop_registry, shop_base", amount), "shop_base": plugin("base", 1)}
+    return {**files, "shop_registry": registry, **more}
+
+
+@pytest.mark.parametrize(
+    "cell",
+    [
+        plugin("promotion", 100),
+        "import shop_plugin",
+        "import shop_registry, shop_plain; shop_registry.rule(shop_plain.promotion)",
+        "import shop_registry; shop_registry.FEE = 100",
+        "import shop_registry; shop_registry.OPTIONS['fee'] = 100",
+    ],
+    ids=["rule in a cell", "plug-in that a cell imports", "rule that a cell registers", "setting", "option"],
+)
+def test_registry_keeps_what_a_cell_has_added(workspace, cell):
+    registry = DICT_REGISTRY + "FEE: int = 0\nOPTIONS = {'fee': 0}"
+    files = with_registry(registry, f"{SUM} + shop_registry.FEE + shop_registry.OPTIONS['fee']")
+    files |= {"shop_plugin": plugin("promotion", 100), "shop_plain": "def promotion(): return 100"}
+    start(workspace, files, f"from shop import Shop\n{cell}")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 102
+
+
+@pytest.mark.parametrize("has_autoreload", [False, True])
+@pytest.mark.parametrize(
+    "edit",
+    [{"shop_base": plugin("base", 3) + "NEW = 1"}, {"shop": machine("import shop_registry", DIGITS)}],
+    ids=["edited plug-in", "plug-in that is no longer imported"],
+)
+def test_registry_that_cannot_run_again_is_reported_if_it_holds_earlier_code(workspace, edit, has_autoreload):
+    if has_autoreload:
+        workspace.enable_autoreload(["shop", "shop_base"])
+    start(workspace, with_registry(LIST_REGISTRY, DIGITS), f"from shop import Shop\n{plugin('own', 2)}")
+    assert STALE in reload(workspace, edit)
+
+
+def test_registry_that_cannot_run_again_is_not_reported_once_its_rules_have_been_replaced(workspace):
+    start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop\n{plugin('own', 100)}")
+    reload(workspace, {"shop_base": plugin("base", 2)})
+    assert not has_warning(reload(workspace, {"shop": machine("import shop_registry, shop_base", f"2 * {SUM}")}))
+    assert total(workspace) == 204
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_plugin_that_is_no_longer_imported_leaves_the_registry(workspace, is_deleted):
+    files = with_registry(LIST_REGISTRY, DIGITS, shop_extra=plugin("extra", 2))
+    start(workspace, files | {"shop": machine("import shop_registry, shop_base, shop_extra", DIGITS)})
+    if is_deleted:
+        (workspace.folder / "shop_extra.py").unlink()
+    assert not has_warning(reload(workspace, {"shop": files["shop"]}))
+    assert total(workspace) == 1
+
+
+@pytest.mark.parametrize(
+    ("registry", "rules"),
+    [
+        ("class Hub:\n    rules = []\nrule = lambda function: Hub.rules.append(function)", "Hub.rules"),
+        (
+            "class Hub: pass\nHUB = Hub(); HUB.rules = []\nrule = lambda function: HUB.rules.append(function)",
+            "HUB.rules",
+        ),
+        ("import functools\nRULES = []\ndef rule(function): RULES.append(functools.partial(function))", "RULES"),
+        ("def rule(function): rule.rules.append(function)\nrule.rules = []", "rule.rules"),
+    ],
+    ids=["class", "object", "partial", "function"],
+)
+def test_registry_is_recognised_wherever_it_keeps_its_rules(workspace, registry, rules):
+    start(workspace, with_registry(registry, DIGITS.replace("RULES", rules)))
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 2
+
+
+def test_registry_that_a_third_file_fills_runs_again(workspace):
+    head = "import shop_registry, shop_base\nshop_registry.rule(shop_base.base)"
+    start(workspace, {"shop": machine(head, DIGITS), "shop_registry": LIST_REGISTRY, "shop_base": "base = lambda: 1"})
+    assert not has_warning(reload(workspace, {"shop_base": "base = lambda: 2"}))
+    assert total(workspace) == 2
+
+
+def test_registry_that_defines_a_recorded_command_is_left_alone(workspace):
+    files = with_registry(ADD + DICT_REGISTRY, f"{SUM} * isinstance(command, shop_registry.Add)")
+    start(workspace, files, "from shop import Shop; from shop_registry import Add; kept = Add(1)", "kept")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}) + send(workspace, "kept"))
+    assert total(workspace) == 4
+
+
+def test_module_that_has_only_stored_a_command_does_not_run_again(workspace):
+    text = machine(f"import shop_log\n{ADD}", "shop_log.SEEN.append(command) or command.n")
+    start(workspace, {"shop": text, "shop_log": "SEEN = []"}, "from shop import Add, Shop", "Add(5)")
+    assert reload(workspace, {"shop": text + "# a comment"})[0].startswith("Imported shop.py again")
+
+
+# -- a helper that the user has reloaded by hand
+
+
+@pytest.mark.parametrize("is_package", [False, True])
+def test_importers_of_a_helper_that_was_reloaded_by_hand_keep_their_commands_and_settings(workspace, is_package):
+    head = f"import shop_rates\n{ADD}\nBONUS = 0\nKINDS = tuple([Add])"
+    text = machine(head, "isinstance(command, Add) * shop_rates.FEE + BONUS")
+    files = {"shop/till": text, "shop/__init__": "from .till import Add, Shop"} if is_package else {"shop": text}
+    imports = "from shop import Add, Shop; kept = Add(1); sys.modules[Shop.__module__].BONUS = 100"
+    start(workspace, {**files, "shop_rates": "FEE = 1"}, imports, "kept")
+    workspace.save({"shop_rates": "FEE = 2"})
+    (note,) = workspace.run("importlib.reload(sys.modules['shop_rates']); cluster.reload()")
+    assert note.startswith("The past has changed")
+    assert send(workspace, "kept") == [] and total(workspace) == 204
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        "from shop_rates import FEE",
+        "import shop_rates\nFEE = shop_rates.FEE",
+        "import shop_rates\ndef fee(): return shop_rates.FEE\nFEE = fee()",
+        "import shop_rates\ndef fee(_): return shop_rates.FEE\nFEE, = map(fee, [0])",
+        "import shop_rates\nclass Fees:\n    def read(): return shop_rates.FEE\nFEE = Fees.read()",
+        "import shop_rates\nclass Fee(int):\n    def __new__(*_): return shop_rates.FEE\n@Fee\ndef FEE(): pass",
+    ],
+    ids=["imported", "copied", "function", "callback", "method", "decorator"],
+)
+def test_importer_that_has_read_from_a_helper_runs_again_after_a_reload_by_hand(workspace, head):
+    start(workspace, {"shop": machine(head, "FEE"), "shop_rates": "FEE = 1"})
+    workspace.save({"shop_rates": "FEE = 2"})
+    workspace.run("importlib.reload(sys.modules['shop_rates']); cluster.reload()")
+    assert total(workspace) == 2
+
+
+def test_new_cluster_gets_no_note_after_a_module_of_a_package_was_reloaded_by_hand(workspace):
+    start(workspace, {"shop/__init__": "from .till import Shop", "shop/till": machine("", "1")})
+    cell = "importlib.reload(sys.modules['shop.till']); from shop.till import Shop"
+    assert workspace.run(f"{cell}; cluster = Cluster(1, machine=Shop); cluster.leader()") == []
+
+
+# -- the order of imports, and packages
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_circular_import_begins_at_the_same_module_as_at_first(workspace, by_hand):
+    fees = "from shop import Rule\nclass Fee(Rule): n = {}".format
+    start(workspace, {"shop": machine("class Rule: pass\nfrom shop_fees import Fee", "Fee.n"), "shop_fees": fees(1)})
+    workspace.save({"shop_fees": fees(2)})
+    if by_hand:
+        workspace.run("importlib.reload(sys.modules['shop_fees'])")
+    assert not has_warning(reload(workspace, {})) and total(workspace) == 2
+
+
+def test_constant_of_a_package_is_followed_after_a_dotted_import(workspace):
+    files = {"shop/__init__": "FEE = 1", "shop/tools": "", "shop/till": machine("import shop.tools\nN = shop.FEE", "N")}
+    start(workspace, files, "from shop.till import Shop")
+    reload(workspace, {"shop/__init__": "FEE = 2"})
+    assert total(workspace) == 2
+
+
+def test_dotted_import_of_a_sibling_does_not_outdate_the_commands(workspace):
+    text = machine("from shop.commands import Add", "isinstance(command, Add)")
+    files = {"shop/__init__": "from shop.till import Shop", "shop/till": text, "shop/tools": "N = 1"}
+    files["shop/commands"] = f"import shop.tools\n{ADD}def n(): return shop.tools.N"
+    start(workspace, files, "from shop import Shop; from shop.commands import Add; kept = Add(1)", "kept")
+    reload(workspace, {"shop/till": text + "# a comment"})
+    assert send(workspace, "kept") == [] and total(workspace) == 2
+
+
+@pytest.mark.parametrize("export", ["from .fee import fee", "fee = __import__('shop.fee').fee.fee"])
+def test_package_keeps_an_export_that_has_the_name_of_its_module(workspace, export):
+    files = {"shop/__init__": export, "shop/fee": "def fee(): return 1"}
+    files["shop/till"] = machine("from .fee import fee", "fee()")
+    start(workspace, files, "import shop; from shop.till import Shop")
+    reload(workspace, {"shop/fee": "def fee(): return 2"})
+    assert total(workspace) == workspace.value("shop.fee()") == 2
+
+
+def test_module_that_was_loaded_from_a_path_under_a_dotted_name(workspace):
+    load = f"""spec = importlib.util.spec_from_file_location("shops.ann", {str(workspace.folder / "ann.py")!r})
+sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+spec.loader.exec_module(sys.modules[spec.name])
+Shop = sys.modules[spec.name].Shop"""
+    start(workspace, {"ann": machine("", "1")}, load)
+    reload(workspace, {"ann": machine("", "2")})
+    assert total(workspace) == 2
+
+
+def test_edited_module_that_only_a_new_file_imports_runs_again(workspace):
+    start(workspace, {"shop": machine("", "1"), "shop_rates": "FEE = 1"}, "import shop_rates; from shop import Shop")
+    edits = {"shop": machine("from shop_new import *", "FEE"), "shop_new": "from shop_rates import FEE"}
+    reload(workspace, {**edits, "shop_rates": "FEE = 2"})
+    assert total(workspace) == 2
+
+
+def test_edited_submodule_that_nothing_imports_stays_in_its_package(workspace):
+    files = {"shop/__init__": "from .till import Shop", "shop/till": machine("", "1"), "shop/plots": "N = 1"}
+    start(workspace, files, "import shop.plots; from shop import Shop")
+    reload(workspace, {"shop/till": machine("", "2"), "shop/plots": "1 / 0"})
+    assert workspace.value("shop.plots is sys.modules['shop.plots'] and shop.plots.N") == 1 and total(workspace) == 2
+
+
+# -- removed and moved definitions
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("loader", ["nothing", "importlib", "autoreload"])
+def test_renamed_class_of_recorded_commands_is_named_until_it_is_back(workspace, loader, is_nested):
+    if loader == "autoreload":
+        workspace.enable_autoreload()
+    name = "Till.Add" if is_nested else "Add"
+    head = "import typing\nclass Till:\n    class Add(typing.NamedTuple): n: int" if is_nested else ADD
+    text = machine(head, f"isinstance(command, {name})")
+    start(workspace, {"shop": text}, "import shop; from shop import Shop", f"shop.{name}(5)")
+    workspace.save({"shop": text.replace("Add", "Put")})
+    if loader == "importlib":
+        workspace.run("importlib.reload(shop)")
+    warning = (
+        f"shop.py no longer defines `{name}`, which recorded commands use, so the values may be wrong: "
+        "define a class of that name, and reload again."
+    )
+    assert warning in reload(workspace, {})
+    assert warning in reload(workspace, {"shop": text.replace("Add", "Put") + "# a comment"})
+    assert not has_warning(reload(workspace, {"shop": text})) and total(workspace) == 1
+
+
+def test_renamed_class_is_named_in_the_error_if_the_machine_refuses_its_commands(workspace):
+    text = machine(ADD, "1") + "    commands = Add"
+    start(workspace, {"shop": text}, "from shop import Add, Shop", "Add(5)")
+    error = failed_reload(workspace, {"shop": text.replace("Add", "Put")}, TypeError)
+    assert error.__notes__[0].startswith("shop.py no longer defines `Add`")
+
+
+def test_moved_class_is_not_guessed_if_two_files_define_its_name(workspace):
+    start(workspace, {"shop": machine(ADD, "command.n")}, "from shop import Add, Shop", "Add(5)")
+    edits = {"shop": machine("import shop_one, shop_two", "command.n"), "shop_one": ADD, "shop_two": ADD}
+    assert "no longer defines `Add`" in "".join(reload(workspace, edits))
+    assert workspace.value("Add.__module__") == "shop" and total(workspace) == 5
+
+
+def test_class_of_the_same_name_that_a_cell_imports_does_not_replace_the_machine_of_a_cell(workspace):
+    start(workspace, {"shop": machine("", "100")}, machine("", "1"))
+    workspace.run("from shop import Shop; cluster.reload()")
+    assert total(workspace) == 1
+
+
+@pytest.mark.parametrize("call", ["fee()", "shop_rates.fee()"])
+def test_call_of_a_removed_function_fails_as_in_a_new_process(workspace, call):
+    files = {"shop": machine("import shop_rates\ndef fee(): return 1", call), "shop_rates": "def fee(): return 1"}
+    start(workspace, files)
+    edits = {name: text.replace("def fee", "def charge") for name, text in files.items()}
+    assert "'fee'" in str(failed_reload(workspace, edits, (NameError, AttributeError)))
+
+
+def test_removed_handler_is_not_found_by_its_name(workspace):
+    text = machine("def on_1(): return 7", "globals().get(f'on_{command}', int)()")
+    start(workspace, {"shop": text})
+    reload(workspace, {"shop": text.replace("def on_1", "def on_2")})
+    assert total(workspace) == 0
+
+
+def test_earlier_machine_can_still_call_a_function_that_has_been_renamed(workspace):
+    text = machine("def fee(): return 1", "fee()")
+    start(workspace, {"shop": text}, "from shop import Shop; OldShop = Shop")
+    for name in ("charge", "price"):
+        reload(workspace, {"shop": text.replace("fee", name)})
+    assert workspace.value("OldShop().apply(1, None)") == 1
+
+
+# -- what was not reloaded
+
+
+def test_several_missing_and_unrelated_files_are_named_in_the_plural(workspace):
+    files = {"shop": machine("import shop_a, shop_b", "1"), "shop_a": "", "shop_b": "", "shop_c": "", "shop_d": ""}
+    start(workspace, files, "import shop_c, shop_d; from shop import Shop")
+    for name in ("shop_a", "shop_b"):
+        (workspace.folder / f"{name}.py").unlink()
+    assert reload(workspace, {"shop_c": "N = 1", "shop_d": "N = 1"}) == [
+        "shop_a.py and shop_b.py are missing, so the earlier code still runs, and the values may be wrong: "
+        "restart the kernel.",
+        "shop_c.py and shop_d.py have changed, but were not imported again, because the machine does not import them.",
+    ]
+
+
+def test_machine_in_a_cell_is_told_only_about_an_edited_file(workspace):
+    start(workspace, {"shop_rates": "FEE = 1"}, machine("import shop_rates", "shop_rates.FEE"))
+    assert reload(workspace, {}) == []
+    assert reload(workspace, {"shop_rates": "FEE = 2"}) == [
+        "shop_rates.py has changed, but was not imported again, because a cell defines the machine. "
+        "If that cell uses it, the values may be wrong: restart the kernel."
+    ]
+
+
+def test_built_in_machine_is_not_told_about_edited_files(workspace):
+    start(workspace, {"shop_plots": ""}, "import shop_plots; Shop = Counter", "ADD")
+    assert reload(workspace, {"shop_plots": "N = 1"}) == []
+
+
+def test_file_that_autoreload_has_patched_is_not_reported_as_left_out(workspace):
+    workspace.enable_autoreload(["shop_plots"])
+    files = {"shop": machine("", "1"), "shop_plots": "def title(): return 'old'"}
+    start(workspace, files, "import shop_plots; from shop import Shop")
+    assert "shop_plots" not in "".join(reload(workspace, {"shop_plots": "def title(): return 'new'"}))
+
+
+# -- a failed reload
+
+
+@pytest.mark.parametrize(
+    ("broken", "kind"),
+    [("raise KeyboardInterrupt", KeyboardInterrupt), ("def broken(:", SyntaxError), ("fee = None", TypeError)],
+)
+def test_failed_reload_restores_every_module_of_a_package(workspace, broken, kind):
+    files = {
+        "shop/__init__": "from .till import Shop\nfrom .fee import fee",
+        "shop/fee": "def fee(): return 1\n",
+        "shop/till": machine("from .fee import fee", "fee()"),
+    }
+    start(workspace, files)
+    state = (
+        "{name: dict(vars(sys.modules[name])) for name in ('shop', 'shop.fee', 'shop.till')}, [*sys.meta_path], Shop"
+    )
+    before = workspace.value(state)
+    failed_reload(workspace, {"shop/fee": f"NEW = 1\n{broken}"}, kind)
+    assert workspace.value(state) == before
+    reload(workspace, {"shop/fee": "def fee(): return 2"})
+    assert total(workspace) == 2
+
+
+def test_failed_reload_leaves_the_rules_of_a_registry(workspace):
+    start(workspace, with_registry(LIST_REGISTRY, DIGITS))
+    failed_reload(workspace, {"shop_base": plugin("base", "1 / 0")}, ZeroDivisionError)
+    send(workspace, "1")
+    assert total(workspace) == 2
+
+
+def test_new_file_that_is_corrected_between_two_clicks_runs_again(workspace):
+    start(workspace, {"shop/__init__": "", "shop/till": machine("", "1")}, "from shop.till import Shop")
+    workspace.save({"shop/till": machine("import shop.fees", "shop.fees.FEE + typo"), "shop/fees": "FEE = 2"})
+    workspace.notebook.click("with contextlib.suppress(NameError): cluster.reload()")
+    assert total(workspace) == 1
+    workspace.save({"shop/till": machine("import shop.fees", "shop.fees.FEE"), "shop/fees": "FEE = 3"})
+    workspace.notebook.click("cluster.reload()")
+    assert total(workspace) == 3
+
+
+def test_traceback_of_a_failed_import_shows_only_the_users_files(workspace):
+    start(workspace, {"shop": machine("import shop_rates", "1"), "shop_rates": ""})
+    error = failed_reload(workspace, {"shop_rates": "1 / 0"}, ZeroDivisionError)
+    shown = [entry.tb_frame.f_globals["__name__"] for entry in entries_of(without_own_frames(error.__traceback__))]
+    assert shown[-3:] == ["__main__", "shop", "shop_rates"]
+
+
+WARD = """
+from groupkit import Node, StateMachine
+
+class Shop(StateMachine):
+    def __init__(self):
+        self.urgency = {}
+
+    def apply(self, command, ctx):
+        verb, name = command
+        if verb == "arrive":
+            self.urgency[name] = len(name)
+        elif verb == "worsen":
+            self.urgency[name] -= 1
+        else:
+            name = min(self.urgency, key=self.urgency.get)
+            del self.urgency[name]
+        return name
+
+class Desk(Node):
+    def __init__(self):
+        self.ward = Shop()
+
+    def on_client_request(self, request, command):
+        self.answer(request, self.ward.apply(command, None))
+"""
+VISITS = [("arrive", "Ada"), ("arrive", "Cy"), ("call", "next"), ("worsen", "Ada"), ("arrive", "Bo"), ("call", "last")]
+
+
+@pytest.mark.parametrize("is_node", [False, True])
+@pytest.mark.parametrize("changes_result", [False, True])
+def test_failed_reload_names_its_command_and_the_first_result_that_had_changed(workspace, changes_result, is_node):
+    workspace.save({"shop": WARD})
+    workspace.run(f"""import shop
+cluster = Cluster({"1, node=shop.Desk" if is_node else "3, machine=shop.Shop"}, pace=math.inf)
+times = []
+for visit in {VISITS}:
+    await cluster.clock.advance(5)
+    await cluster["a"].{"request" if is_node else "group.execute"}(visit)
+    times.append(cluster.clock.now)""")
+    edited = WARD.replace("min(", "max(") if changes_result else WARD.replace("[name] -= 1", "['typo'] -= 1")
+    *notes, last = failed_reload(workspace, {"shop": edited}, Exception).__notes__
+
+    _, _, called_at, worsened_at, *_ = workspace.value("times")
+    expected = [(worsened_at, r"The new code failed at (\S+) s, on “.*worsen.*Ada.*”\.")]
+    if changes_result:
+        change = r"The past had already changed\. At (\S+) s, “.*call.*next.*” now returns 'Ada' instead of 'Cy'\."
+        expected.append((called_at, change))
+    assert "the cluster is unchanged" in last
+    for note, (time, pattern) in zip(notes, expected, strict=True):
+        assert float(re.fullmatch(pattern, note)[1]) == pytest.approx(time, abs=0.1)
+
+
+def test_failure_in_a_timer_is_not_blamed_on_a_request(workspace):
+    timer = "    def on_start(self): self.after(1, self.tick)\n    def tick(self): 1 / {}\n".format
+    workspace.save({"shop": WARD + timer(1)})
+    workspace.run("import shop; cluster = Cluster(1, node=shop.Desk, pace=math.inf)")
+    workspace.run("await cluster['a'].request(('arrive', 'Ada')); await cluster.clock.advance(2)")
+    notes = failed_reload(workspace, {"shop": WARD + timer(0)}, Exception).__notes__
+    assert notes[:-1] == ["The new code failed at 1 s."]
+
+
+# -- a new attribute
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "sentence"),
+    [
+        ("self.total = 0", "self.total = self.alarms = 0", "No result has changed. The machine now also has `alarms`."),
+        ("self.total = self.alarms = 0", "self.total = 0", "No result has changed."),
+    ],
+)
+def test_attribute_that_was_added_or_removed_is_not_given_a_time(workspace, old, new, sentence):
+    text = machine("", "1")
+    start(workspace, {"shop": text.replace("self.total = 0", old)})
+    assert reload(workspace, {"shop": text.replace("self.total = 0", new)})[1:] == [sentence]
+
+
+@pytest.mark.parametrize("in_base_class", [False, True])
+@pytest.mark.parametrize("is_set", [False, True])
+def test_advice_to_set_an_attribute_appears_only_if_the_saved_init_lacks_it(workspace, is_set, in_base_class):
+    def files(in_init, in_apply):
+        init = f"    def __init__(self):\n        self.total = 0\n        {in_init}\n"
+        apply = f"    def apply(self, command, ctx):\n        {in_apply}\n"
+        apply += f"for _ in {in_apply!r}: pass"  # ``%autoreload`` runs the whole file if a loop has changed.
+        base = "from groupkit import StateMachine\nclass Base(StateMachine):\n"
+        base += init if in_base_class else "    pass"
+        shop = "from shop_base import Base\nclass Shop(Base):\n" + ("" if in_base_class else init) + apply
+        return {"shop_base": base, "shop": shop}
+
+    workspace.enable_autoreload(["shop", "shop_base"])
+    start(workspace, files("pass", "pass"))
+    workspace.save(files("self.alarms = 0" if is_set else "self.total = 1", "self.alarms += 1"))
+    said = "".join(send(workspace, "1"))
+    assert "has no attribute 'alarms'" in said and ("first set it in" in said) != is_set
+
+
+# -- the dashboard
+
+DASHBOARD = """
+from groupkit_widgets import Dashboard
+from tests.widgets.dashboard.wire import Wire
+cluster.clock.pause()
+wire = Wire(Dashboard(cluster))
+wire.ask(do="open")
+"""
+
+
+def button_is_offered(workspace, request):
+    """Sends a request as the page would, and returns whether the dashboard then offers *Reload cluster*."""
+    workspace.notebook.click(f"wire.ask(id=1, **{request})")
+    workspace.notebook.read(2)
+    workspace.notebook.click("wire.ask(do='open')")
+    workspace.notebook.read(2)
+    advice = [message for message in workspace.value("wire.sent") if message["k"] == "full"][-1]["advice"]
+    return advice is not None and advice["has_button"]
+
+
+@pytest.mark.parametrize(
+    "click", [{"do": "verb", "verb": "kill", "args": ["c"]}, {"do": "pause"}, {"do": "form", "mode": "write"}]
+)
+def test_dashboard_notices_a_saved_file_at_the_next_click_and_not_before(workspace, click):
+    start(workspace, {"shop": machine("import shop_rates", "shop_rates.FEE"), "shop_rates": "FEE = 1"})
+    workspace.run(DASHBOARD)
+    workspace.save({"shop_rates": "FEE = 2"})
+    for request in [{"do": "ack", "n": 1}, {"do": "cells"}, {"do": "holding"}]:
+        assert not button_is_offered(workspace, request)
+    assert button_is_offered(workspace, click)
+    assert not button_is_offered(workspace, {"do": "reload"}) and total(workspace) == 2
