@@ -26,6 +26,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
 #   conflict.py        finds the requests that contradict the failed response
 #   failed_calls.py    leaves out the calls that are logged as failed, and finds one whose value was read
+#   rounded_starts.py  the hint that starts in whole seconds may have affected the verdict
 #   witness.py         checks a growing history incrementally
 #   result.py          ``LinearizabilityResult`` and its HTML
 #   report.py          the printed report

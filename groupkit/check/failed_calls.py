@@ -23,6 +23,7 @@ class LoggedHistory(list[Operation]):
     locations: Mapping[Any, str] = {}  # where a failed call was read, by the ``id`` of its operation
     ambiguity = Ambiguity()
     clock: Clock | None = None  # None if the times were written as numbers
+    may_have_rounded_starts = False  # whether all starts are whole seconds, although the durations are finer
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)

@@ -90,7 +90,9 @@ def notes(
         sentences = [result.doubt] if result.history else []
     else:
         sentences = _failure_notes(result, initial_option)
-    return list(filter(None, [*sentences, time_limit_hint(result, seconds_option), result._findings.similar_keys]))
+    findings = result._findings
+    hints = [time_limit_hint(result, seconds_option), findings.similar_keys, findings.rounded_starts]
+    return list(filter(None, [*sentences, *hints]))
 
 
 def time_limit_hint(result: LinearizabilityResult, seconds_option: str = "seconds=") -> str:

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 BARS_SHOWN = 30  # how many operations the HTML output shows
 # The ``Findings`` that a pickle stores if they are set.
-_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "clock")
+_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "clock", "rounded_starts")
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -85,6 +85,7 @@ class Findings:
     similar_keys: str = ""  # a hint, if two keys differ only in letter case
     is_out_of_time: bool = False  # whether ``seconds`` has ended a search before it was finished
     clock: Clock | None = None  # None if times are displayed as numbers
+    rounded_starts: str = ""  # a hint, if the rounding of a table's starts may have affected the verdict
 
 
 @dataclass(frozen=True, eq=False, repr=False)

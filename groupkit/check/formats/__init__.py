@@ -168,8 +168,12 @@ def read_history(
     ``duration (ms)`` or ``duration_ms``, or in each cell, as in ``5 ms`` or ``0:00:01.5``. A cell's own unit takes
     precedence, and a DataFrame may contain timedeltas. The units are those of times, and can also be spelled out, as in
     ``seconds``. If the starts are plain numbers, their header needs a unit too, as in ``start (s)``, and the durations
-    are converted to it. Any other unit, such as ``(ticks)``, must be the same for both columns. The end of a call is
-    its start plus its duration, so starts that were rounded can make overlapping calls seem to follow each other.
+    are converted to it. Any other unit, such as ``(ticks)``, must be the same for both columns.
+
+    The end of a call is its start plus its duration, so starts that were rounded can change the order of the calls, and
+    make either verdict wrong. If all starts are whole seconds and some duration is not, the report of a failed check of
+    the returned list (but not of a copy) points this out. So does the report of a check that passes, if two calls of
+    one client overlap and both returned. Other kinds of rounding are not detected.
 
     **Clocks that go back.** If all times are from 1:00 to 12:59 without AM or PM, and they jump back by hours or have a
     gap of more than six hours, this function logs that they may be from a 12-hour clock. If the times have neither

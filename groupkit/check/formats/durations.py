@@ -7,6 +7,7 @@ thus the verdict, so a unit is never assumed.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from decimal import Decimal
 from typing import Final, NamedTuple
 
@@ -15,6 +16,7 @@ from groupkit.check.formats.times import (
     MAX_TIME_LENGTH,
     NUMBER,
     SECONDS_PER_UNIT,
+    Time,
     Times,
     not_a_time,
     seconds_of_clock,
@@ -55,7 +57,7 @@ def read_duration(text: str, name: str, units: Units, times: Times) -> Decimal:
     """Returns a duration in the unit of its row's start, which ``times`` has read. ``name`` is its location."""
     amount, own_unit = _amount_and_unit(text, name, times)
     unit = own_unit or units.duration
-    start_unit = "s" if times.are_seconds else units.start
+    start_unit = _start_unit(units, times)
     description = f"{name} is {text!r}"
     if amount < 0:
         raise ValueError(f"{description}, which is negative: leave it empty if the call never returned")
@@ -76,6 +78,29 @@ def read_duration(text: str, name: str, units: Units, times: Times) -> Decimal:
             "min or h"
         )
     return EXACT_ARITHMETIC.divide(EXACT_ARITHMETIC.multiply(amount, UNITS[unit]), UNITS[start_unit])
+
+
+def may_have_rounded_starts(spans: Iterable[tuple[Time, Time | None]], units: Units, times: Times) -> bool:
+    """Whether all starts are whole seconds, but some duration is not. ``spans`` holds each call's start and end."""
+    seconds_per_unit = UNITS.get(_start_unit(units, times))
+    if seconds_per_unit is None:  # for example, ticks
+        return False
+
+    def is_whole_second(time: Time) -> bool:
+        seconds = EXACT_ARITHMETIC.multiply(time, seconds_per_unit)
+        return seconds == int(seconds)
+
+    has_finer_duration = False
+    for start, end in spans:
+        if not is_whole_second(start):
+            return False
+        if end is not None and not is_whole_second(end):
+            has_finer_duration = True
+    return has_finer_duration
+
+
+def _start_unit(units: Units, times: Times) -> str:
+    return "s" if times.are_seconds else units.start
 
 
 def _amount_and_unit(text: str, name: str, times: Times) -> tuple[Decimal, str]:

@@ -30,6 +30,7 @@ class ParsedHistory:
     ambiguity: Ambiguity = field(default_factory=Ambiguity)
     clock: Clock | None = None  # None if the times are numbers
     clock_notice: str = ""  # a message, if the times may be from a 12-hour clock or from the repeated hour of autumn
+    may_have_rounded_starts: bool = False  # whether all starts are whole seconds, although the durations are finer
     _locations: dict[int, str] = field(default_factory=dict)  # by the ``id`` of an operation
 
     def add(self, operation: Operation, where: str, *, has_failed: bool = False) -> None:
@@ -45,7 +46,7 @@ class ParsedHistory:
         """Returns the operations in the form that ``linearizable`` expects."""
         history = LoggedHistory(self.operations)
         history.failed, history.ambiguity = self.failed, self.ambiguity
-        history.clock = self.clock
+        history.clock, history.may_have_rounded_starts = self.clock, self.may_have_rounded_starts
         keyed = [operation for operation in self.operations if type(operation) is FailedKeyedOperation]
         history.locations = {id(operation): self.location(operation) for operation in (*self.failed, *keyed)}
         return history
