@@ -52,7 +52,7 @@ def draw_dates(random, zones):
 @pytest.mark.parametrize("form", LOCAL_FORMS)
 def test_dates_in_one_named_zone_are_read_as_they_were_written(form, seed):
     dates = draw_dates(Random(f"{form} {seed}"), [UTC] * 4)
-    for zone in ("", " GMT", " utc", " CET", " (MESZ)", " America/New_York", " Pacific Standard Time"):
+    for zone in ("", " GMT", " utc", " CET", " (MESZ)", " America/New_York", " US/Eastern", " Pacific Standard Time"):
         assert starts([form.format(date) + zone for date in dates]) == [date.timestamp() for date in dates], zone
 
 
@@ -91,6 +91,7 @@ def test_single_time(text, expected):
     ("texts", "message"),
     [
         (["2027-10-31 2:59 CEST", "2027-10-31 2:01 CET"], "row 1: .* zone CET, but .* zone CEST: write all times"),
+        (["2027-03-24 9:00 US/Eastern", "2027-03-24 9:01 US/Pacific"], "zone US/Pacific, but .* zone US/Eastern:"),
         (["2027-03-24 9:00Z", "2027-03-24 9:01 CET"], "in the time zone CET, but .* in the time zone UTC:"),
         (["2027-03-24 9:00 CET", "2027-03-24 9:01"], "without a time zone, but .* is in the time zone CET"),
         (["9:00 +0100", "9:01 +0200"], r"time zone UTC\+02:00, but '9:00 \+0100' is in the time zone UTC\+01:00"),

@@ -14,8 +14,8 @@ UTC_NAMES: Final = ("UTC", "GMT", "UT", "Z")
 # The text before the zone ends with a time. 20270324:10:00 is excluded, because alone it would be read as hours.
 _LOCAL = r"(?!\d{8,}:)(?P<local>.*?(?::\d\d(?:[+-]\d{4})?|\d\s*[ap]\.?m\.?))"
 _OFFSET = r"(?:UTC|GMT)?(?P<sign>[+-])(?!\d{3}\b)(?P<hours>[01]?\d|2[0-3])(?::?(?P<minutes>[0-5]\d))?"
-# For example CET, Europe/Berlin or Central European Time. Go writes +04 for a zone that has no abbreviation.
-_NAME = r"(?![ap]m\b)(?:utc|gmt|z|(?-i:[A-Z]{2,5}|[A-Z][a-z]+/[\w/+-]+|(?:[A-Z][a-z]+ )+Time)|[+-]\d{2,4})"
+# For example CET, Europe/Berlin, US/Eastern or Central European Time. Go writes +04 for a zone without an abbreviation.
+_NAME = r"(?![ap]m\b)(?:utc|gmt|z|(?-i:[A-Z]{2,5}|(?:[A-Z][a-z]+|US)/[\w/+-]+|(?:[A-Z][a-z]+ )+Time)|[+-]\d{2,4})"
 _MONOTONIC = r" m=[+-][\d.]+"  # Go appends the reading of its monotonic clock.
 WITH_ZONE: Final = re.compile(
     rf"{_LOCAL}(?:\s+{_OFFSET})?(?:\s+\(?(?P<name>{_NAME})\)?)?(?:{_MONOTONIC})?", re.IGNORECASE
