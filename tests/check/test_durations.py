@@ -79,8 +79,10 @@ def test_durations_give_exactly_the_times_of_a_table_with_ends(start_name, write
         ("client,call,start,duration,result\na,put x 1,3,timeout,", (3, None)),
         ("client;call;start (s);duration (ms);result\na;put x 1;1,5;2,500;ok", (1.5, 1.5025)),
         ("client;call;start (s);duration (s);result\na;put x 1;0.5;2.500;ok", (0.5, 3)),
+        ("client;call;start;duration (s);result\na;put x 1;0:00:01.5;2,500;ok", (1.5, 4)),
         ("client,call,start (s),duration (s),result\na,put x 1,1,2.500,ok", (1, 3.5)),
         ("client,call,start,end,result,duration (ms)\na,put x 1,3,4,ok,junk", (3, 4)),
+        ("client,call,start_ms,end_ms,duration_ms,result\na,put x 1,1,9,5,ok", (1, 9)),
         ("client,call,start (s),end (s),result,duration (ms),duration\na,put x 1,3,,,5,5", (3, None)),
         ("client,call,start,duration,result\nclient,call,start,end,result\na,put x 1,3,4,ok", (3, 4)),
     ],
@@ -107,6 +109,7 @@ def test_single_call(text, expected, read):
         ("start (s)|duration (ms)", "1|1,250.5", "Write numbers without thousands separators"),
         ("start (s)|duration (ms)", "1|1,200", "duration is '1,200', where ',' could be a thousands separator"),
         ("start (s)|duration (ms)", "1|1.200", "duration is '1.200', where '.' could be a thousands separator"),
+        ("start|duration (ms)", "9:00:00.5|1,200", "duration is '1,200', where ',' could be a thousands separator"),
         ("start (ms)|duration (ms)", "1.200|5", "start is '1.200', where '.' could be a thousands separator"),
         ("start|duration (s)|duration (ms)", "1|2|3", "Instead of end, the table may have one column of durations"),
     ],
@@ -114,6 +117,27 @@ def test_single_call(text, expected, read):
 def test_duration_that_could_be_misread_is_refused_with_the_cause(columns, cells, message, read):
     with pytest.raises(ValueError, match=message):
         read(f"client|call|{columns}|result\nann|put x 1|{cells}|ok\n")
+
+
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("delimiter", "\t|;")
+@pytest.mark.parametrize("form", ["%Y-%m-%d %H:%M:%S{} EDT", "%d.%m.%Y %H:%M:%S{}", "%H:%M:%S{}"])
+def test_decimal_point_in_a_start_shows_that_a_duration_has_no_thousands_separator(form, delimiter, seed, read):
+    random = Random(f"{form} {delimiter} {seed}")
+    microseconds = [random.randrange(1000, 10**6) for _ in range(4)]
+    position = random.randrange(4)  # Only one start has decimals.
+
+    def table(decimals):
+        lines = ["client|call|start|duration|result"]
+        for number, amount in enumerate(microseconds):
+            start = (MORNING + timedelta(seconds=number)).strftime(form.format(decimals if number == position else ""))
+            lines.append(f"ann|put x 1|{start}|{amount / 1000:.3f} ms|ok")
+        return "\n".join(lines).replace("|", delimiter)
+
+    assert [round((end - start) * 10**6) for start, end in spans(read(table(".100")))] == microseconds
+    for decimals in ("", ",100"):
+        with pytest.raises(ValueError, match=r"'\.' could be a thousands separator"):
+            read(table(decimals))
 
 
 def test_dataframe_without_columns_is_refused():
@@ -134,7 +158,7 @@ def test_command_lists_the_durations_as_unused_only_beside_ends(ends, unused, tm
     assert f"These columns were not used: {unused}." in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("times", ["start_ms,end_ms,duration_ms", "start (s),end,duration (ms)"])
+@pytest.mark.parametrize("times", ["start_ms,end_s,duration_ms", "start (s),end,duration (ms)"])
 def test_durations_never_replace_a_column_of_ends(times, read):
     with pytest.raises(ValueError, match="columns client, call, start, end"):
         read(f"client,call,{times},result\nann,put x 1,1,9,5,ok\n")

@@ -25,7 +25,7 @@ from typing import Any, Final
 
 from groupkit.check.ambiguity import Ambiguity
 from groupkit.check.formats import edn, events, jepsen_log, json_events, table
-from groupkit.check.formats.header import COLUMNS, find_header, header_error
+from groupkit.check.formats.header import COLUMNS, find_header, find_respelled_header, no_header_error
 from groupkit.check.formats.reading import ParsedHistory
 from groupkit.check.formats.text import MAX_BYTES, read_text, with_prefix
 from groupkit.check.history_warnings import HistoryWarning, coarse_times
@@ -113,6 +113,10 @@ def read_history(
     A ``read x`` or a ``write x 3`` that failed stays in the list, because your own model may check its result.
     ``KeyValueModel`` leaves it out.
 
+    **Names of the time columns.** If the table cannot be read otherwise, ``start`` and ``end`` may be followed by the
+    word "time", by a unit, or by both, as in ``start_time``, ``end_ms`` or ``Start Time (s)``. The start and the end
+    must have the same unit, and only one column may stand for each of them.
+
     **Values in tables.** The words of a call are separated by spaces. To keep a word exactly as written, put it in
     quotes, as in ``put 'x,' '1.10'``. Spaces around a cell are stripped, even in a DataFrame, so quote a result that
     starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
@@ -159,16 +163,18 @@ def read_history(
 
     **Time zones.** Either all times in a file have a zone, or none has. Dates may be in different zones if each has an
     offset or is in UTC, as in ``+01:00``, ``Z``, ``GMT``, ``GMT+1`` or ``+0000 UTC``. A zone that has only a name, such
-    as ``CET`` or ``Europe/Berlin``, must be the same in all rows, and so must any zone of a time of day. Such a name is
-    not looked up: these dates, like those without a zone, are converted to seconds as if they were in UTC, and are
-    displayed with the hours that the file has.
+    as ``CET``, ``Europe/Berlin`` or ``US/Eastern``, must be the same in all rows, and so must any zone of a time of
+    day. Such a name is not looked up: these dates, like those without a zone, are converted to seconds as if they were
+    in UTC, and are displayed with the hours that the file has.
 
     **Durations.** A table without ``end`` may have a column ``duration``. If it has both, the durations are ignored.
     Leave the duration empty if the call never returned. A unit is never assumed, so state it in the header, as in
     ``duration (ms)`` or ``duration_ms``, or in each cell, as in ``5 ms`` or ``0:00:01.5``. A cell's own unit takes
     precedence, and a DataFrame may contain timedeltas. The units are those of times, and can also be spelled out, as in
     ``seconds``. If the starts are plain numbers, their header needs a unit too, as in ``start (s)``, and the durations
-    are converted to it. Any other unit, such as ``(ticks)``, must be the same for both columns.
+    are converted to it. Any other unit, such as ``(ticks)``, must be the same for both columns. Unless commas separate
+    the columns, the point in ``5.125 ms`` could be a thousands separator, so another duration or a start must show that
+    it is a decimal point, as ``0.5 ms`` or ``12:00:01.100`` does.
 
     The end of a call is its start plus its duration, so starts that were rounded can change the order of the calls, and
     make either verdict wrong. If all starts are whole seconds and some duration is not, the report of a failed check of
@@ -271,11 +277,13 @@ def _from_text(text: str, notation: table.Notation, monitor: WorkMonitor) -> Par
             return table.from_csv(text, *header, notation, monitor)
         if jepsen_log.has_events(text):
             return events.pair_events("Jepsen's log", jepsen_log.items(text), monitor)
+        if header := find_respelled_header(text):
+            return table.from_csv(text, *header, notation, monitor)
         if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
-            raise header_error(
+            raise no_header_error(
                 f"line 1 is {brief_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
                 f"with the columns {', '.join(COLUMNS)}",
-                header=text,
+                text,
             )
     return events.pair_events("EDN", edn.items(text), monitor)

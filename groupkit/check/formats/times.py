@@ -33,7 +33,7 @@ WITHOUT_SECONDS: Final = re.compile(r"(\d{1,3}):([0-5]\d)")
 TWELVE_HOURS: Final = re.compile(r"(0?\d|1[0-2]):([0-5]\d)(?::([0-5]\d))?\s*([ap])\.?m\.?", re.IGNORECASE)
 # A time from 1:00 to 12:59 without AM, PM or a time zone. It may follow a date, which ends with a digit.
 MAYBE_TWELVE_HOURS: Final = re.compile(r"(?:.*\d,?\s+)?(?:0?[1-9]|1[0-2]):[\d:.,]+")
-FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
+FRACTION: Final = re.compile(r"(?<=:\d\d)(?P<mark>[.,])(?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 WITH_THOUSANDS: Final = re.compile(r"\d{1,3}(?:[.,'\s]\d{3})+(?:[.,]\d+)?")
 SECONDS_PER_UNIT: Final = {
@@ -77,6 +77,7 @@ class Times:
         self._kinds: dict[str, Any] = {}  # each kind of time seen so far, such as "a number" -> an example
         self._decimal_marks: set[str] = set()  # the marks that were unambiguously used as a decimal mark
         self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where it first occurred
+        self._has_point_after_seconds = False  # whether a date or a time of day has decimals, as in 12:00:01.5
         self._of_day: list[Time] = []
         self._first_date: datetime | None = None
         self._first_zone: tuple[Zone, str] | None = None  # that of the first date or time of day, and its text
@@ -109,6 +110,8 @@ class Times:
             number = self.number(match["number"], text, name)
             seconds = EXACT_ARITHMETIC.multiply(number, Decimal(SECONDS_PER_UNIT[match["unit"]]))
             return "a number with a unit", _Doubtful(seconds) if isinstance(number, _Doubtful) else seconds
+        if (decimals := FRACTION.search(text)) and decimals["mark"] == ".":
+            self._has_point_after_seconds = True
         whole, fraction = split_fraction(text)
         local, zone = split_zone(with_year_before_time(whole))
         if clock := _clock_time(local, has_fraction=whole != text):
@@ -215,7 +218,7 @@ class Times:
 
     def check_scale(self) -> None:
         """Raises ``ValueError`` if a point may be a thousands separator. Use it if the times are added up."""
-        if "." in self._doubtful and not self._decimal_marks:
+        if "." in self._doubtful and not self._decimal_marks and not self._has_point_after_seconds:
             raise _may_be_thousands(".", self._doubtful["."])
 
     def check_order(self, spans: Iterable[tuple[Time, Time | None]]) -> None:
