@@ -199,7 +199,12 @@ def test_readme_cells_run_and_clicking_the_outage_in_their_plot_opens_its_explan
     nb.locator("img:not([data-gk-still] img)").nth(1).wait_for()
     assert eval(ask(nb, "committed.index[[0, -1]].tolist()")) == pytest.approx(window, abs=0.001)
 
-    nb.run_cell(7)
+    shift_enter(nb, 7)
+    answer = Plot(nb, 1).summary
+    expect(answer).to_contain_text("Without the kill of d: no outage instead of 2.3 s", timeout=PATIENCE)
+    expect(answer).to_be_in_viewport(timeout=PATIENCE)
+
+    nb.run_cell(8)
     plot.root.scroll_into_view_if_needed()
     plot.shows(*window)
     expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections? ›"), timeout=PATIENCE)

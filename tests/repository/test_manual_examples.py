@@ -14,6 +14,7 @@ import subprocess
 import sys
 from importlib.metadata import version
 from pathlib import Path
+from typing import Any
 
 import matplotlib as mpl
 import matplotlib.pyplot as plt
@@ -21,6 +22,7 @@ import pytest
 
 from groupkit import Cluster, Counter, run
 from groupkit_widgets import TimelinePlot
+from groupkit_widgets.dashboard import static_image
 from tests.repository.cells import check_text, run_cell
 
 pytestmark = pytest.mark.further
@@ -34,6 +36,8 @@ PAGES += ["finding-mistakes.md", "logs.md", "own-exercises.md", "protocols.md", 
 PAGES += ["dashboard.md", "faults.md", "lectures.md", "plots.md", "quickstart.md"]
 TEXTS = {page.name: page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md")}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
+README = (ROOT / "README.md").read_text(encoding="utf-8")
+README_CELLS = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
 
 
 @pytest.fixture(autouse=True)
@@ -87,9 +91,9 @@ def test_examples_of_the_readme_installing_and_recording_pages_produce_the_outpu
     run_examples(page, 0, len(TEXTS[page]))
 
 
-def test_the_last_cell_of_the_readme_draws_a_window_shorter_than_a_second() -> None:
+def test_readme_cell_with_the_commit_indexes_draws_a_window_shorter_than_a_second() -> None:
     """A short drag in the live plot selects a window that may contain no whole second."""
-    cell = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)[-1]
+    (cell,) = [cell for cell in README_CELLS if "live_plot.timeline.committed" in cell]
 
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=7)
@@ -104,8 +108,24 @@ def test_the_last_cell_of_the_readme_draws_a_window_shorter_than_a_second() -> N
         plt.close("all")
 
 
+def test_readme_quotes_the_heading_of_its_fork(caplog: pytest.LogCaptureFixture) -> None:
+    (heading,) = re.findall(r'"(Without the kill.*?)"', README)
+
+    async def main() -> None:
+        names: dict[str, Any] = {}
+        for cell in README_CELLS:
+            await run_cell(cell, "README.md", names)
+        assert heading in static_image.picture(names["other"], ("timeline",))
+
+    try:
+        run(main)
+    finally:
+        plt.close("all")
+    assert not caplog.text
+
+
 def test_readme_links_to_every_page_of_the_manual() -> None:
-    manual = (ROOT / "README.md").read_text(encoding="utf-8").split("\n## The manual\n")[1].split("\n## ")[0]
+    manual = README.split("\n## The manual\n")[1].split("\n## ")[0]
     pages = [page.relative_to(ROOT).as_posix() for page in [*ROOT.glob("docs/**/*.md"), *ROOT.glob("notebooks/*.md")]]
     assert [page for page in pages if f"({page})" not in manual] == []
 
