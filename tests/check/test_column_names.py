@@ -152,3 +152,22 @@ def test_header_that_cannot_be_read_gets_its_remedy(names, note, save, capsys):
 @pytest.mark.parametrize("text", ["Dear client,\nplease call\n", "client,op,time\nann,read,5\n"])
 def test_text_that_does_not_resemble_a_header_gets_no_note(text, save):
     assert refusal(save(text))[1] == []
+
+
+@pytest.mark.parametrize(
+    ("names", "count"),
+    [
+        ("client,call,start (s),end (ms),result", 1),
+        ("client,call,start (s),end,end,result", 1),
+        ("client,call,start,end,result,result", 0),
+    ],
+)
+def test_error_has_no_empty_or_repeated_note(names, count, save):
+    for source in (save(f"{names}\n"), pd.DataFrame(columns=names.split(","))):
+        _, notes = refusal(source)
+        assert ["must have the same unit" in note for note in notes] == [True] * count
+
+
+def test_index_with_the_usual_names_takes_precedence_over_columns_with_units():
+    frame = table(Random(1), [(3, 5)], ("start (ms)", "end (ms)"), ["start", "end"])
+    assert spans_of(frame.set_index(["start", "end"])) == spans_of(frame) != [(3, 5)]
