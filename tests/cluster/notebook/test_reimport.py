@@ -387,6 +387,22 @@ def test_renamed_class_is_named_in_the_error_if_the_machine_refuses_its_commands
     assert error.__notes__[0].startswith("shop.py no longer defines `Add`")
 
 
+def test_mutable_command_follows_its_class_to_another_file_after_a_failed_attempt(workspace):
+    start(workspace, {"shop": machine(ADD, "isinstance(command, Add)")}, "from shop import Add, Shop", "Add([5])")
+    moved = machine("import shop_commands", "2 * isinstance(command, shop_commands.Add)")
+    failed_reload(workspace, {"shop": moved.replace("2 *", "1 / 0 *"), "shop_commands": ADD}, ZeroDivisionError)
+    assert workspace.value("sys.modules['shop'].Add is Add and Add.__module__") == "shop"
+    assert not has_warning(reload(workspace, {"shop": moved})) and total(workspace) == 2
+
+
+def test_file_that_the_commands_have_left_keeps_its_other_code(workspace):
+    text = machine("from shop_old import Add", "isinstance(command, Add)")
+    start(workspace, {"shop": text, "shop_old": ADD}, "from shop import Add, Shop", "Add(5)")
+    edits = {"shop": text.replace("shop_old", "shop_new"), "shop_new": ADD, "shop_old": "TITLE = 'new'"}
+    assert not has_warning(reload(workspace, edits)) and total(workspace) == 1
+    assert workspace.value("sys.modules['shop_old'].TITLE") == "new"
+
+
 def test_moved_class_is_not_guessed_if_two_files_define_its_name(workspace):
     start(workspace, {"shop": machine(ADD, "command.n")}, "from shop import Add, Shop", "Add(5)")
     edits = {"shop": machine("import shop_one, shop_two", "command.n"), "shop_one": ADD, "shop_two": ADD}
@@ -436,6 +452,13 @@ def test_several_missing_and_unrelated_files_are_named_in_the_plural(workspace):
         "restart the kernel.",
         "shop_c.py and shop_d.py have changed, but were not imported again, because the machine does not import them.",
     ]
+
+
+def test_empty_file_and_module_that_was_unloaded_need_no_warning(workspace):
+    files = {"shop/__init__": "", "shop/tools": "N = 1", "shop/till": machine("import shop.tools", "1")}
+    start(workspace, files, "from shop.till import Shop")
+    workspace.run("del sys.modules['shop.tools']")
+    assert reload(workspace, {}) == ["No edited Python file was found."]
 
 
 def test_machine_in_a_cell_is_told_only_about_an_edited_file(workspace):
@@ -490,14 +513,21 @@ def test_failed_reload_leaves_the_rules_of_a_registry(workspace):
     assert total(workspace) == 2
 
 
-def test_new_file_that_is_corrected_between_two_clicks_runs_again(workspace):
+@pytest.mark.parametrize("fee", [2, 3])
+def test_new_file_is_up_to_date_after_a_failed_click(workspace, fee):
     start(workspace, {"shop/__init__": "", "shop/till": machine("", "1")}, "from shop.till import Shop")
     workspace.save({"shop/till": machine("import shop.fees", "shop.fees.FEE + typo"), "shop/fees": "FEE = 2"})
     workspace.notebook.click("with contextlib.suppress(NameError): cluster.reload()")
     assert total(workspace) == 1
-    workspace.save({"shop/till": machine("import shop.fees", "shop.fees.FEE"), "shop/fees": "FEE = 3"})
+    workspace.save({"shop/till": machine("import shop.fees", "shop.fees.FEE"), "shop/fees": f"FEE = {fee}"})
     workspace.notebook.click("cluster.reload()")
-    assert total(workspace) == 3
+    assert total(workspace) == fee
+
+
+def test_syntax_error_is_raised_before_any_file_has_run(workspace, capsys):
+    start(workspace, {"shop": machine("print('side effect')\nimport shop_rates", "1"), "shop_rates": ""})
+    failed_reload(workspace, {"shop_rates": "def broken(:"}, SyntaxError)
+    assert capsys.readouterr().out.count("side effect") == 1
 
 
 def test_traceback_of_a_failed_import_shows_only_the_users_files(workspace):
@@ -635,3 +665,12 @@ def test_dashboard_notices_a_saved_file_at_the_next_click_and_not_before(workspa
         assert not button_is_offered(workspace, request)
     assert button_is_offered(workspace, click)
     assert not button_is_offered(workspace, {"do": "reload"}) and total(workspace) == 2
+
+
+def test_failed_click_names_the_command_in_complete_sentences(workspace):
+    start(workspace, {"shop": machine("", "1")}, command="7")
+    workspace.run(DASHBOARD)
+    workspace.save({"shop": machine("", "{}['tea']")})
+    assert button_is_offered(workspace, {"do": "reload"})
+    (error,) = [message["text"] for message in workspace.value("wire.sent") if message["k"] == "error"]
+    assert re.fullmatch(r"KeyError: 'tea'\. The new code failed at \S+ s, on “7”\. reload\(\) could not .*", error)

@@ -8,23 +8,22 @@ from __future__ import annotations
 
 import importlib
 import sys
-from collections.abc import Iterable
 from contextlib import ExitStack
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import Any
 
 from groupkit.cluster.notebook.user_files import own_definitions
 
 
-def run_again(sources: dict[str, bytes], needed: Iterable[str], undo: ExitStack) -> list[str]:
+def run_again(sources: dict[str, bytes], needed: list[str], undo: ExitStack) -> list[str]:
     """Imports the ``needed`` modules, and runs each of the ``sources`` that this reaches.
 
     Returns the names of the modules that have run, in the order in which they have ended. Closing ``undo`` restores
     the modules.
     """
-    importer = _Importer(sources)
+    importer = _Importer(sources, needed)
     packages = {name: sys.modules[_package_of(name)] for name in sources if _package_of(name) in sys.modules}
     earlier_variables = {module: dict(vars(module)) for module in [*importer.modules.values(), *packages.values()]}
     undo.callback(sys.modules.update, importer.modules)
@@ -63,11 +62,13 @@ class _Importer(MetaPathFinder, Loader):
     It bypasses Python's cache of compiled code, which can miss an edit within the second in which it was written.
     """
 
-    def __init__(self, sources: dict[str, bytes]) -> None:
+    def __init__(self, sources: dict[str, bytes], needed: list[str]) -> None:
         self.modules = {name: sys.modules[name] for name in sources}
         self.have_run: list[str] = []
         self._sources = sources
         self._specs = {name: module.__spec__ for name, module in self.modules.items()}
+        # A syntax error is then raised before any file has run, and with a short traceback.
+        self._compiled = {name: self._compile(name) for name in needed}
 
     def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         return ModuleSpec(fullname, self) if fullname in self.modules else None
@@ -80,13 +81,16 @@ class _Importer(MetaPathFinder, Loader):
         module.__spec__ = self._specs[name]  # Libraries find the module's file and resources through its own spec.
         for variable in own_definitions(module):  # The file may no longer define it. See ``names.py``.
             del vars(module)[variable]
-        exec(compile(self._sources[name], str(module.__file__), "exec", dont_inherit=True), vars(module))
+        exec(self._compiled.get(name) or self._compile(name), vars(module))
         self.have_run.append(name)
 
     def import_without_package(self, name: str) -> None:
         """Runs a module that was loaded from a path under a dotted name, which Python could not import."""
         sys.modules[name] = self.modules[name]
         self.exec_module(self.modules[name])
+
+    def _compile(self, name: str) -> CodeType:
+        return compile(self._sources[name], str(self.modules[name].__file__), "exec", dont_inherit=True)
 
 
 def _restore(module: ModuleType, variables: dict[str, Any]) -> None:
