@@ -288,6 +288,14 @@ def test_importer_that_has_read_from_a_helper_runs_again_after_a_reload_by_hand(
     assert total(workspace) == 2
 
 
+def test_helper_without_functions_that_has_failed_to_reload_by_hand_is_tried_again(workspace):
+    rates = "class Rates:\n    FEE = {}".format
+    start(workspace, {"shop": machine("import shop_rates", "shop_rates.Rates.FEE"), "shop_rates": rates(1)})
+    workspace.save({"shop_rates": rates("1 / 0")})
+    workspace.run("importlib.reload(sys.modules['shop_rates'])")
+    assert reload(workspace, {})[0].startswith("ERROR ZeroDivisionError")
+
+
 def test_new_cluster_gets_no_note_after_a_module_of_a_package_was_reloaded_by_hand(workspace):
     start(workspace, {"shop/__init__": "from .till import Shop", "shop/till": machine("", "1")})
     cell = "importlib.reload(sys.modules['shop.till']); from shop.till import Shop"
