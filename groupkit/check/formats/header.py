@@ -194,6 +194,8 @@ def _remedy(subject: str, names: list[str]) -> str:
             fix = "Subtract each duration from its end to get the start."
         else:
             fix = "Add it, or rename a column." if len(missing) == 1 else "Add them, or rename other columns."
+            if "end" in missing:
+                fix += " A column 'duration' can replace 'end'."
         return f"{subject} lacks the column{'' if len(missing) == 1 else 's'} {listed(map(repr, missing))}. {fix}"
     for column in ("start", "end"):
         if len(spellings := _spellings(column, names)) > 1:

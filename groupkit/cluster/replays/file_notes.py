@@ -56,7 +56,7 @@ def _describe_edited_files(run: Run, modules: list[str]) -> str:
             f"{start} not imported again, because a cell defines {subject}. "
             f"If that cell uses {them}, the values may be wrong: restart the kernel."
         )
-    return f"{start} not imported again, because {subject} does not import {them}."
+    return f"{start} not imported again, because no import statement of {subject} names {them}."
 
 
 def describe_removed_classes(command_classes: Iterable[type]) -> list[str]:

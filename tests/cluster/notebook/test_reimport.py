@@ -172,12 +172,16 @@ def with_registry(registry, amount, **more):
         "import shop_registry, shop_plain; shop_registry.rule(shop_plain.promotion)",
         "import shop_registry; shop_registry.FEE = 100",
         "import shop_registry; shop_registry.OPTIONS['fee'] = 100",
+        "import shop_registry; shop_registry.RATE = 100",
+        "import shop_registry; shop_registry.EXTRAS['fee'] = 100",
+        "import shop_registry; shop_registry.TIPS.append(100)",
     ],
-    ids=["rule in a cell", "plug-in that a cell imports", "rule that a cell registers", "setting", "option"],
+    ids=["rule", "imported plug-in", "registered rule", "literal", "option", "computed", "empty dict", "empty list"],
 )
 def test_registry_keeps_what_a_cell_has_added(workspace, cell):
-    registry = DICT_REGISTRY + "FEE: int = 0\nOPTIONS = {'fee': 0}"
-    files = with_registry(registry, f"{SUM} + shop_registry.FEE + shop_registry.OPTIONS['fee']")
+    registry = DICT_REGISTRY + "FEE: int = 0\nOPTIONS = {'fee': 0}\nRATE = int()\nEXTRAS = {}\nTIPS = []\n"
+    registry += "def fees(): return FEE + RATE + sum([*OPTIONS.values(), *EXTRAS.values(), *TIPS])"
+    files = with_registry(registry, f"{SUM} + shop_registry.fees()")
     files |= {"shop_plugin": plugin("promotion", 100), "shop_plain": "def promotion(): return 100"}
     start(workspace, files, f"from shop import Shop\n{cell}")
     assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
@@ -229,6 +233,25 @@ def test_plugin_that_is_no_longer_imported_leaves_the_registry(workspace, is_del
 )
 def test_registry_is_recognised_wherever_it_keeps_its_rules(workspace, registry, rules):
     start(workspace, with_registry(registry, DIGITS.replace("RULES", rules)))
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 2
+
+
+def test_data_that_is_registered_with_the_rules_or_computed_from_them_is_renewed(workspace):
+    registry = "RULES, NAMES = {}, []\ndef rule(one):\n    RULES[one.__name__] = one\n    NAMES.append(one.__name__)"
+    head = "import shop_base\nfrom shop_registry import NAMES, RULES\nCOUNT = len(NAMES)"
+    start(workspace, {**with_registry(registry, "1"), "shop": machine(head, "10 * COUNT + len(NAMES)")})
+    reload(workspace, {"shop_base": plugin("one", 1) + plugin("two", 2)})
+    assert total(workspace) == 22
+
+
+def test_registry_may_have_objects_that_cannot_be_compared(workspace):
+    objects = """import logging, re, threading, typing
+LOCK, LOG, PATTERN, T, MISSING = threading.Lock(), logging.getLogger(), re.compile("a"), typing.TypeVar("T"), object()
+STEPS = (step for step in [1])
+def is_missing(value=MISSING): return value is MISSING
+"""
+    start(workspace, with_registry(objects + LIST_REGISTRY, f"{DIGITS} * shop_registry.is_missing()"))
     assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
     assert total(workspace) == 2
 
@@ -411,6 +434,26 @@ def test_file_that_the_commands_have_left_keeps_its_other_code(workspace):
     assert workspace.value("sys.modules['shop_old'].TITLE") == "new"
 
 
+@pytest.mark.parametrize("home", ["shop", "shop_commands"])
+def test_renamed_class_is_followed_if_its_file_keeps_an_alias(workspace, home):
+    def files(definition, name):
+        head = definition if home == "shop" else "from shop_commands import *"
+        return {"shop": machine(head, f"isinstance(command, {name})"), "shop_commands": definition}
+
+    start(workspace, files(ADD, "Add"), f"from shop import Shop; from {home} import Add", "Add(5)")
+    assert not has_warning(reload(workspace, files(ADD.replace("Add", "Put") + "Add = Put", "Put")))
+    assert send(workspace, "Add(1)") == [] and total(workspace) == 2
+
+
+@pytest.mark.parametrize("is_exported", [True, False])
+def test_renamed_file_of_the_machine_is_followed_if_the_package_imports_it(workspace, is_exported):
+    start(workspace, {"shop/__init__": "from .till import Shop", "shop/till": machine("def fee(): return 1", "fee()")})
+    (workspace.folder / "shop" / "till.py").unlink()
+    said = reload(workspace, {"shop/__init__": "from .core import Shop" * is_exported, "shop/core": machine("", "2")})
+    assert any(line.startswith("till.py is missing") for line in said) == has_warning(said) != is_exported
+    assert total(workspace) == (2 if is_exported else 1)
+
+
 def test_moved_class_is_not_guessed_if_two_files_define_its_name(workspace):
     start(workspace, {"shop": machine(ADD, "command.n")}, "from shop import Add, Shop", "Add(5)")
     edits = {"shop": machine("import shop_one, shop_two", "command.n"), "shop_one": ADD, "shop_two": ADD}
@@ -458,7 +501,8 @@ def test_several_missing_and_unrelated_files_are_named_in_the_plural(workspace):
     assert reload(workspace, {"shop_c": "N = 1", "shop_d": "N = 1"}) == [
         "shop_a.py and shop_b.py are missing, so the earlier code still runs, and the values may be wrong: "
         "restart the kernel.",
-        "shop_c.py and shop_d.py have changed, but were not imported again, because the machine does not import them.",
+        "shop_c.py and shop_d.py have changed, but were not imported again, "
+        "because no import statement of the machine names them.",
     ]
 
 

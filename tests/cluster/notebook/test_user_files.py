@@ -166,7 +166,7 @@ def test_edit_of_an_unrelated_file_is_not_imported_and_only_the_reload_mentions_
     workspace.save({"shop_plots": "1 / 0"})
     assert workspace.run("cluster.leader()") == []
     assert workspace.run("cluster.reload()") == [
-        "shop_plots.py has changed, but was not imported again, because the machine does not import it."
+        "shop_plots.py has changed, but was not imported again, because no import statement of the machine names it."
     ]
 
 

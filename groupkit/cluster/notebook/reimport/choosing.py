@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from functools import cache
 from typing import NamedTuple
 
-from groupkit.cluster.notebook.reimport.registries import can_be_rebuilt, contributors
+from groupkit.cluster.notebook.reimport.registries import can_be_refilled, contributors
+from groupkit.cluster.notebook.reimport.settings import has_changed_literal
 from groupkit.cluster.notebook.sources import mentioned_names
 from groupkit.cluster.notebook.user_files import (
     UsedFiles,
@@ -30,6 +31,7 @@ class Choice(NamedTuple):
 
     outdated: dict[str, bytes]  # The source of each module that runs again as soon as something imports it.
     needed: list[str]  # The outdated modules on which the cluster depends, in the order in which to import them.
+    emptied_registries: list[str]  # The registries that run again although neither they nor their imports have changed.
     kept_registries: list[str]  # The registries that hold outdated code, but must not run again.
     follows_subclasses: bool  # See ``registries.held_code``.
 
@@ -50,11 +52,16 @@ def choose_modules(files: UsedFiles, command_classes: Iterable[type], notebook_c
 
     # The cluster no longer imports a module whose classes have all moved. Running that module reveals their removal.
     homes_of_classes = command_modules.union(map(module_of, notebook_classes))
-    for name in sorted(project.dropped & homes_of_classes & files.imports.keys()):
+    former_homes = project.dropped & homes_of_classes & files.imports.keys()
+    if changed:  # The file of the machine itself may have been renamed.
+        former_homes.update(name for name in files.roots if project.is_orphan(name))
+    for name in sorted(former_homes):
         if is_missing(name) or is_edited(name):
             sources[name] = b"" if is_missing(name) else saved_source(name)
             needed.append(name)
-    return Choice(sources, needed, kept_registries, project.follows_subclasses)
+
+    emptied_registries = [name for name in sorted(outdated - changed) if outdated.isdisjoint(dependencies(name))]
+    return Choice(sources, needed, emptied_registries, kept_registries, project.follows_subclasses)
 
 
 def _add_registries(project: _Project, outdated: set[str], command_modules: set[str]) -> tuple[set[str], list[str]]:
@@ -65,7 +72,9 @@ def _add_registries(project: _Project, outdated: set[str], command_modules: set[
         with_registry = project.with_importers([*outdated, registry])
         # A command that the notebook has kept would no longer match its class.
         replaces_commands = not command_modules.isdisjoint(with_registry - outdated)
-        if replaces_commands or not can_be_rebuilt(registry, project.contributors.keys(), project.follows_subclasses):
+        resets_settings = any(map(has_changed_literal, with_registry - outdated))
+        loses_code = not can_be_refilled(registry, project.contributors.keys(), project.follows_subclasses)
+        if replaces_commands or resets_settings or loses_code:
             kept.append(registry)
         else:
             outdated = with_registry
@@ -110,6 +119,11 @@ class _Project:
         while more := {name for name in self.candidates - found if not found.isdisjoint(self._dependencies(name))}:
             found |= more
         return found
+
+    def is_orphan(self, name: str) -> bool:
+        """Whether this followed module's file is missing, and no other followed module imports it."""
+        is_imported = any(name in self._dependencies(other) for other in self.followed - {name})
+        return name in self.followed and is_missing(name) and not is_imported
 
     def stale_registries(self, outdated: set[str], ignored: list[str]) -> list[str]:
         """Returns the modules that would hold earlier code if only those in ``outdated`` ran again."""

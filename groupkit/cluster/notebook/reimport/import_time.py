@@ -1,7 +1,7 @@
 """Decides whether a module runs or reads any of the user's code while it is imported.
 
-If it does not, it looks up ``rules.FEE`` only when its functions are called. It then need not run again after the user
-has called ``importlib.reload(rules)``. In case of doubt, the module counts as using the code.
+Suppose that a module imports a helper, ``rules``, and reads ``rules.FEE`` only inside its functions. It then need not
+run again after the user has called ``importlib.reload(rules)``. In case of doubt, the module counts as using the code.
 """
 
 from __future__ import annotations

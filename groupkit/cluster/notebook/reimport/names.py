@@ -10,26 +10,39 @@ from typing import Any
 
 from groupkit.cluster.notebook.sources import mentioned_names, used_variables
 from groupkit.cluster.notebook.user_files import Import, user_imports
-from groupkit.plain.class_versions import newer_version
+from groupkit.plain.class_versions import is_definition, newer_version
+from groupkit.plain.user_code import module_of
 
 
 def update_variables(variables: dict[str, Any], undo: ExitStack) -> list[str]:
     """Replaces the classes and functions that were imported from the user's files, and returns their names.
 
-    A variable with another name than its value may be a deliberate copy, as in ``OldBank = Bank``, so it is kept.
+    A variable whose name differs from that of its value may be a deliberate copy, as in ``OldBank = Bank``, so it is
+    kept.
     """
     imports, updated = user_imports(), []
     for name, value in list(variables.items()):
-        newer = newer_version(value)
-        if newer is not None and newer.__module__ in imports and newer.__name__ == name:
+        newer = newer_version(value) or _renamed_class(value, imports)
+        if newer is not None and newer.__module__ in imports and value.__name__ == name:
             undo.callback(variables.update, {name: value})
             variables[name] = newer
             updated.append(name)
     return sorted(updated)
 
 
+def _renamed_class(value: Any, imports: dict[str, Import]) -> type | None:
+    """Returns ``Put`` for a class ``Add`` that its file has replaced with ``Add = Put``, and otherwise None."""
+    if not is_definition(value):
+        return None
+    module, name = module_of(value), value.__qualname__
+    if module not in imports or value is not imports[module].removed_classes.get(name):
+        return None
+    alias = vars(sys.modules[module]).get(name)
+    return alias if isinstance(alias, type) and alias is not value else None
+
+
 def resolve_removed_classes(used: list[str], dropped: Iterable[str], undo: ExitStack) -> None:
-    """Gives each of these modules a variable for each class that it no longer defines.
+    """Gives each ``used`` or ``dropped`` module a variable for each class that it no longer defines.
 
     Recorded commands and snapshots name their class by its module. If exactly one of the ``used`` modules now defines a
     class of that name, the class has moved, and the variable refers to it. Otherwise, it refers to the earlier class.

@@ -16,11 +16,9 @@ from functools import cache, partial
 from types import CellType, MappingProxyType, MethodType
 from typing import Any, Final
 
-from groupkit.cluster.notebook.sources import literal_settings
 from groupkit.cluster.notebook.user_files import user_imports, with_dependencies
 from groupkit.plain.class_versions import is_definition
 from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
-from groupkit.raft.fingerprints import same
 
 CONTAINERS: Final = (list, tuple, set, frozenset, dict, deque, MappingProxyType)
 WRAPPERS: Final = (partial, MethodType, CellType)
@@ -33,10 +31,14 @@ def held_code(name: str, subclasses: bool) -> list[Any]:
     """
     other_files = user_imports().keys() - {name}
     variables = [value for variable, value in vars(sys.modules[name]).items() if not variable.startswith("__")]
-    waiting = [value for value in variables if not (is_definition(value) and module_of(value) in other_files)]
-    is_users = cache(lambda module: not is_library(module))
+    not_imported = [value for value in variables if not (is_definition(value) and module_of(value) in other_files)]
+    return code_in(not_imported, name, subclasses)
 
-    held, seen = [], set()
+
+def code_in(values: list[Any], name: str, subclasses: bool = False) -> list[Any]:
+    """Returns the classes and functions in these ``values`` of the module ``name``, at any depth."""
+    is_users = cache(lambda module: not is_library(module))
+    held, seen, waiting = [], set(), list(values)
     for value in waiting:  # The list grows during the iteration.
         if id(value) in seen:
             continue
@@ -72,25 +74,14 @@ def contributors(name: str, subclasses: bool) -> set[str]:
     return (owners & user_imports().keys()) - {name}
 
 
-def can_be_rebuilt(registry: str, modules: Collection[str], subclasses: bool) -> bool:
-    """Whether running ``modules`` would put everything back into the registry. A cell cannot be run again."""
+def can_be_refilled(registry: str, modules: Collection[str], subclasses: bool) -> bool:
+    """Whether running ``modules`` can register all of the registry's code again. A cell cannot be run again."""
     if not MAIN_MODULES.isdisjoint(map(module_of, held_code(registry, subclasses))):
         return False
     # Only a module that imports both the registry and a contributor can have registered that contributor's code.
     imports_of_modules = [with_dependencies([name]) for name in modules]
     reachable = {name for imported in imports_of_modules if registry in imported for name in imported}
-    unregistered = contributors(registry, subclasses).intersection(modules) - reachable
-    return not unregistered and not _has_changed_setting(registry)
-
-
-def _has_changed_setting(registry: str) -> bool:
-    """Whether a variable has another value than the file gives it, as after ``registry.FEE = 100`` in a cell."""
-    variables = vars(sys.modules[registry])
-    for name, literal in literal_settings(user_imports()[registry].source).items():
-        is_filled_by_contributors = literal in ([], {}, ())
-        if not is_filled_by_contributors and not same(variables.get(name), literal):
-            return True
-    return False
+    return contributors(registry, subclasses).intersection(modules) <= reachable
 
 
 def holds_earlier_code(registry: str, held_before: list[Any], dropped: Collection[str], subclasses: bool) -> bool:

@@ -14,6 +14,7 @@ from groupkit.cluster.notebook.reimport.choosing import Choice, choose_modules, 
 from groupkit.cluster.notebook.reimport.import_time import uses_users_code
 from groupkit.cluster.notebook.reimport.registries import held_code, holds_earlier_code
 from groupkit.cluster.notebook.reimport.running import run_again
+from groupkit.cluster.notebook.reimport.settings import restore_settings
 from groupkit.cluster.notebook.user_files import UsedFiles
 from groupkit.plain.class_versions import current_classes
 from groupkit.plain.user_code import module_of
@@ -71,7 +72,7 @@ def _autoreload_hooks(shell: Any) -> list[Callable[[None], None]]:
 def _are_up_to_date(modules: list[str]) -> bool:
     """Whether these modules only import a helper that the user has reloaded by hand, and have kept nothing of it.
 
-    Running them anyway would outdate the notebook's commands and settings.
+    Running them anyway would replace the classes of the notebook's commands, and reset its settings.
     """
     has_edits = any(user_files.is_edited(name) or user_files.is_missing(name) for name in modules)
     return not has_edits and not any(map(uses_users_code, modules))
@@ -82,8 +83,11 @@ def _run(choice: Choice, undo: ExitStack) -> list[str]:
     sources = choice.outdated
     earlier_imports = user_files.user_imports()
     earlier_definitions = {name: user_files.own_definitions(sys.modules[name]) for name in sources}
+    earlier_variables = {name: dict(vars(sys.modules[name])) for name in choice.emptied_registries}
 
     modules = run_again(sources, choice.needed, undo)
+    for registry, variables in earlier_variables.items():
+        restore_settings(registry, variables)
     user_files.note_reimport({name: sources[name] for name in modules}, undo)
     user_files.note_imports()
     names.keep_removed_functions({name: earlier_definitions[name] for name in modules}, earlier_imports)
