@@ -133,6 +133,24 @@ class BondManager:
         end_a, end_b = self.a.bonds.get(self.b.id), self.b.bonds.get(self.a.id)
         return end_a is not None and end_b is not None and end_a.serial == end_b.serial
 
+    @property
+    def may_change(self) -> bool:
+        """Whether an end of the bond may open or close without a further fault or repair.
+
+        This follows from the rules in ``_start_handshake`` and ``_simulate_heartbeat``. It ignores the user's code,
+        that is, drop rules and ``authorize`` callbacks.
+        """
+        a, b = self.a, self.b
+        links = [a.world.peek_link(a.id, b.id), a.world.peek_link(b.id, a.id)]
+        cut = [link.cut is not None for link in links]
+        if not (self.up and a.awake and b.awake):
+            will_expire = any(host.awake and self._end_of(host, other) for host, other in ((a, b), (b, a)))
+            will_connect = a.awake and b.awake and not any(cut) and not self.refusal_reason
+            return will_expire or will_connect
+
+        unreliable = [link.cut is not None or link.loss > 0 for link in links]
+        return any(cut) and all(unreliable) if self._has_named_voters else any(unreliable)
+
     def on_connectivity_changed(self) -> None:
         """Called when a link or process has changed. Watches any open end, and reconnects if the bond is down."""
         if self.a.left or self.b.left:

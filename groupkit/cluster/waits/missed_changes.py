@@ -61,6 +61,11 @@ class ChangeKind:
     describe: Callable[[Row, Earlier], str]  # returns a description, or "" if the row does not show this change
     by_commands: bool = False  # whether commands can cause this change, as well as faults
 
+    @property
+    def includes_bonds(self) -> bool:
+        """Whether a bond that opens or closes is a change of this kind."""
+        return "bond" in self.row_kinds
+
 
 def _describe_row(row: Row, earlier: Earlier) -> str:
     return sentence(row)
@@ -195,6 +200,13 @@ class MissedChangeSearch:
         self.note_returned()  # otherwise a loop that keeps timing out would search the same rows each time
         return describe()
 
+    def change_may_come(self) -> bool:
+        """Whether the wait may still finish because of something that is scheduled, or a bond that expires or opens."""
+        # ``has_scheduled_changes`` covers scheduled faults, random faults and a fork's remaining calls.
+        if self.run.has_scheduled_changes():
+            return True
+        return self.change.includes_bonds and obstacles.bond_may_change(self._group_hosts(), self.host)
+
     def _group_hosts(self) -> list[RaftHost]:
         hosts = [host for process in self.run.world.processes.values() for host in process.hosts.values()]
         group = None if self.host is None else self.host.group
@@ -290,6 +302,4 @@ class ChangeWait(RevealingWait[T]):
 
     def why(self) -> str:
         """Returns a message explaining why the wait has not finished: an obstacle, a missed change, or both."""
-        # ``has_scheduled_changes`` is true if scheduled faults, random faults or a fork's remaining calls may still
-        # resolve the wait. ``stuck`` returns the obstacle, or "".
-        return "" if self.search.run.has_scheduled_changes() else self.search.explain(self.stuck())
+        return "" if self.search.change_may_come() else self.search.explain(self.stuck())

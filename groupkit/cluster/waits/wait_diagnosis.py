@@ -18,14 +18,14 @@ Terms used here:
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from groupkit.cluster.client import SimulatedClient, may_write_to, why_elsewhere
 from groupkit.cluster.notebook.earlier_clusters import why_stale
 from groupkit.cluster.waits import obstacles
-from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority, side_of, steady_leader
+from groupkit.cluster.waits.obstacles import NO_COMMIT, bond_may_change, no_majority, side_of, steady_leader
 from groupkit.raft.protocol import LEADER
 from groupkit.runtime.notebook.waiting_note import SteadyGroup
 
@@ -49,7 +49,8 @@ class Outlook:
     """Diagnoses why one kind of wait cannot finish, given the current state of a Raft group.
 
     ``outcome`` is the phrase to report if the group has lost its majority, such as "no leader can be elected". It is ""
-    if the wait does not need a majority. ``writes`` says how client writes affect the wait.
+    if the wait does not need a majority. ``writes`` says how client writes affect the wait. ``sees_bonds`` is
+    true if the wait finishes when a *bond* (a connection between two peers) opens or closes.
 
     In the methods, ``hosts`` is the whole group. ``host`` is the peer being waited on, or None for a cluster-wide wait
     such as ``cluster.when().leader_elected()``.
@@ -57,6 +58,7 @@ class Outlook:
 
     outcome: str
     writes: Writes
+    sees_bonds: bool = False
 
     def obstacle(self, run: Run, hosts: Sequence[RaftHost], host: RaftHost | None = None) -> str:
         """Returns a message explaining why the wait cannot finish, or "" if it still might."""
@@ -64,6 +66,8 @@ class Outlook:
             return stale
         clients = run.clients.values()
         if run.has_scheduled_changes():  # a planned or random fault may end any wait
+            return ""
+        if self.sees_bonds and bond_may_change(hosts, host):
             return ""
         # Check this before checking for a majority: an isolated leader's log can grow even though nothing commits.
         if host and self.writes is Writes.APPEND and _still_appends(host, hosts, clients):
@@ -80,6 +84,9 @@ class Outlook:
         """
         if run.has_scheduled_changes():
             return ""
+        # A bond that has not changed within the hour is probably configured never to expire.
+        if self.sees_bonds and (why := replace(self, sees_bonds=False).obstacle(run, hosts, host)):
+            return why
         if self.outcome and (why := obstacles.slow_links(hosts, self.outcome)):
             return why
         if not run.clients:
