@@ -1,5 +1,6 @@
 """Tests which action and which results the headline of an experiment names. ``test_headline.py`` checks its numbers."""
 
+import random
 import re
 from types import SimpleNamespace
 
@@ -11,6 +12,7 @@ from groupkit.timeline.content import incident_views
 from groupkit.timeline.content.bands import bands_of
 from groupkit.timeline.content.headline import SAFE, headline_of, summary_of
 from tests.helpers import virtual
+from tests.locks import heading_lines
 from tests.seeds import seeds
 from tests.timeline.content.heading_scenarios import Highest
 from tests.timeline.headline_ledger import ignore
@@ -313,6 +315,56 @@ async def test_summary_says_when_the_values_agree_again_only_if_the_protocol_has
     cluster.heal()
     await cluster.clock.advance(9)
     assert ("the running peers agree again" in summary_of(cluster.timeline).cause) == is_leaderless
+
+
+@pytest.mark.further(main=4)
+@pytest.mark.parametrize("seed", seeds(30))
+@virtual
+async def test_headings_report_an_agreement_only_if_the_values_have_differed_since_the_last_fault(seed):
+    rng, cluster = random.Random(seed), Cluster(5, seed=seed, node=Highest)
+    running, has_fault, have_differed = list("abcde"), False, False
+
+    def values_differ():
+        return len({cluster[peer].node.bid for peer in running}) > 1
+
+    for bid in range(1, 7):
+        step = rng.choice(["bid", "bid", "heal", "cut", "kill"])
+        if step == "bid":
+            await cluster[rng.choice(running)].request(bid)
+        elif step == "heal":
+            cluster.heal()
+        elif step == "kill" and len(running) > 3:
+            cluster.kill(running.pop(rng.randrange(3)))
+            has_fault, have_differed = True, False
+        else:
+            cluster.heal()
+            cluster.partition(set(rng.sample(running, 2)))
+            has_fault, have_differed = True, False
+        have_differed |= values_differ()
+        await cluster.clock.advance(8)
+
+        agree_again = have_differed and not values_differ()
+        assert ("agree again" in summary_of(cluster.timeline).cause) == (has_fault and agree_again)
+        if has_fault and not agree_again:
+            assert "agree again" not in " ".join(heading_lines(cluster))
+
+
+@virtual
+async def test_agreement_is_not_reported_if_a_fault_follows_in_the_same_instant_but_an_earlier_window_keeps_it():
+    cluster = Cluster(5, seed=11, node=Highest)
+    cluster.cut("a", "b")
+    await cluster["b"].request(7)
+    await cluster.when().holds(lambda nodes: all(nodes[peer].bid == 7 for peer in "abcde"))
+    cluster.isolate("a")
+    await cluster.clock.advance(1)
+    assert "agree again" not in summary_of(cluster.timeline).cause
+
+    await cluster["b"].request(8)
+    cluster.heal()
+    await cluster.clock.advance(20)
+    cluster.kill("a")
+    await cluster.clock.advance(2)
+    assert "agree again" in summary_of(cluster.timeline, 0, cluster.clock.now - 3).cause
 
 
 @virtual
