@@ -1,7 +1,7 @@
 """Decides how a fork's caveat is displayed: as a warning, or as a calm remark.
 
 A fork repeats the user's requests at their recorded times, and ``Recording.caveat`` says that this can distort its
-counts. A client does react to the fork, however. Beside a client, a few requests hardly affect the counts, so their
+counts. A few requests, such as those that a user makes by hand, are easy to follow one by one, however, so their
 caveat is *mild*. This affects only what is displayed and logged. Like the rests, it is not saved with the recording, so
 a fork that is loaded from a file shows the warning.
 """
@@ -20,7 +20,7 @@ _WITH_FEW_REQUESTS: Final[WeakSet[Recorder]] = WeakSet()
 
 
 def note_few_requests(fork: Recorder) -> None:
-    """Notes that ``fork`` repeats only a few requests beside a client. If it ever gets a caveat, that one is mild."""
+    """Notes that ``fork`` repeats only a few requests. If it ever gets a caveat, that one is mild."""
     _WITH_FEW_REQUESTS.add(fork)
 
 

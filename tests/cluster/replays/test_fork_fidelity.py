@@ -198,6 +198,10 @@ async def run_write_loop(write, fault, peer="b"):
     return timeline
 
 
+def requests_since(run, time):
+    return sum((rows["submitted"] >= time).sum() for rows in (run.commands(), run.queries()))
+
+
 @pytest.mark.slow(ci=14)
 @pytest.mark.parametrize(("fault", "peer"), [("kill", "b"), ("kill", "a"), ("freeze", "a")])
 @pytest.mark.parametrize(
@@ -215,7 +219,10 @@ async def test_fork_matches_a_live_run_or_says_once_that_it_may_differ_if_the_sc
         await forked.clock.advance(END - forked.clock.now)
         assert forked.timeline.origin.count("cluster.client()") == bool(forked.timeline.caveat) == (write is not blind)
         assert forked.timeline.caveat or forked.timeline.digest() == truth.digest()
-    assert caplog.text.count("keep their old times") == (0 if write is blind else 2)
+
+    # A fork that repeats fewer than ten requests keeps its caveat, but does not log it.
+    counts = [requests_since(run, 4.1) for run in (faulty, healthy)]
+    assert caplog.text.count("keep their old times") == (0 if write is blind else sum(count >= 10 for count in counts))
 
 
 @pytest.mark.further

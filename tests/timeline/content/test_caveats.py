@@ -1,4 +1,4 @@
-"""Tests that a fork's caveat is a warning, except for fewer than ten requests beside a client.
+"""Tests that a fork's caveat is a warning, except for fewer than ten requests, with or without a client.
 
 The expected number of requests comes from the original's DataFrames.
 """
@@ -66,23 +66,24 @@ def is_warned_about(timeline):
 @pytest.mark.parametrize("after", [1, 9, 10])
 @pytest.mark.parametrize("seed", seeds(2))
 @virtual
-async def test_fork_warns_unless_a_client_runs_beside_fewer_than_ten_requests(seed, after, client, caplog):
+async def test_fork_warns_unless_it_repeats_fewer_than_ten_requests(seed, after, client, caplog):
     run = await run_with_requests(before=12 * (seed % 2), after=after, client=client, seed=seed)
     other = fork(run, without="all")
     await other.clock.advance(run.end - 8)
 
     requests = [rows.query("submitted + waited >= 8") for rows in (run.commands(), run.queries())]
-    has_client = any((rows["client"] != "").any() for rows in requests)
-    warns = not has_client or sum((rows["client"] == "").sum() for rows in requests) >= 10
+    warns = sum((rows["client"] == "").sum() for rows in requests) >= 10
     first, second = heading_lines(other)
     assert is_warned_about(other.timeline) == ("can be wrong" in caplog.text) == warns
-    assert (REMARK in second) == (" commit" in first) == (not warns)
+    assert (REMARK in second) == (not warns)
+    assert (" commit" in first) == (not warns and not requests[0].empty)
 
 
+@pytest.mark.parametrize("client", ["runs", "none"])
 @pytest.mark.parametrize("after", [2, 10])
 @virtual
-async def test_every_display_of_a_fork_agrees_on_the_warning(after):
-    run = await run_with_requests(after=after)
+async def test_every_display_of_a_fork_agrees_on_the_warning(after, client):
+    run = await run_with_requests(after=after, client=client)
     other = fork(run, 9, seed=1)
     await other.clock.advance(run.end - 9)
     timeline, warns = other.timeline, after == 10
