@@ -140,3 +140,25 @@ def test_dashboard_event_list_groups_client_writes_so_that_the_election_stays_li
         nb.run_cell(cell)
         nb.wait_text(".gk-sentences b", rf"^×\d+ until {seconds}\b")
         assert nb.locator(".gk-sentences li").filter(has_text="leads term 1").count() == 1
+
+
+TWO_LEADERS = """
+from groupkit import schedules
+from groupkit_widgets import Dashboard
+played = await schedules.own_term_before_change.play()
+Dashboard(played.cluster, show=("ring", "logs"))
+"""
+
+
+def test_ring_leaves_two_rows_of_warnings_uncovered_and_a_clock_at_max_runs_with_one_click(notebook):
+    nb = notebook([TWO_LEADERS], shared=True)
+    nb.lab.resize({"width": 900, "height": 900})
+    nb.run_cell(0)
+    nb.wait_text(".gk-warning", "own_term_before_change")
+    warning, ring = (nb.locator(css).bounding_box() for css in (".gk-warning", ".gk-ring"))
+    assert warning["height"] >= 26 and warning["y"] + warning["height"] <= ring["y"]
+
+    nb.click("Recover")
+    nb.wait_text(".gk-badge", "Clock is")
+    nb.click("Run 80 s")
+    nb.wait_text(".gk-leader", "a leads term 3")

@@ -1,29 +1,47 @@
-// What the controls and the status chip say about a clock with autopause, which waits between cells and clicks.
+// What the controls and the status chip say about a clock that is *waiting*: it is not paused, but does not move either.
+// A clock with autopause waits between cells and clicks. A clock at the pace "max" waits unless a cell is awaiting.
 
 /** @typedef {import("../../groupkit/pictures/js/run/store.js").Store} Store */
+/** @typedef {Pick<Store, "autopause" | "maxPace" | "paused">} Clock */
 
 /** The chip does not mention a skip of fewer virtual seconds, which would be displayed as 0.0 s. */
 const MIN_SKIP_SECONDS = 0.05;
 
-/**
- * Returns the label, the tooltip and the action of the main button.
- * @param {Pick<Store, "autopause" | "paused">} clock
- */
-export function mainButton({ autopause, paused }) {
-  if (autopause?.waiting) {
-    return { label: `Run ${autopause.run} s`, title: "Let more time pass (space)", action: "run" };
-  }
-  const title = "Pause the clock, or let it run (space)";
-  return paused ? { label: "Play", title, action: "resume" } : { label: "Pause", title, action: "pause" };
+/** @param {Clock} clock */
+export function isWaiting({ autopause, maxPace, paused }) {
+  return Boolean(autopause?.waiting || (maxPace?.waiting && !paused));
 }
 
 /**
- * Returns the state and the text of the status chip, or null if there is nothing to say about autopause.
- * @param {Store} store
+ * Returns the virtual seconds for which the Run button runs the clock, or null if this clock never waits.
+ * @param {Clock} clock
  */
-export function autopauseChip({ autopause, paused }) {
-  if (!autopause || (paused && !autopause.waiting)) return null;
-  const { waiting, skipped } = autopause;
+export function secondsToRun({ autopause, maxPace }) {
+  return (autopause ?? maxPace)?.run ?? null;
+}
+
+/**
+ * Returns the label, the tooltip and the action of the main button.
+ * @param {Clock} clock
+ */
+export function mainButton(clock) {
+  if (isWaiting(clock)) {
+    return { label: `Run ${secondsToRun(clock)} s`, title: "Let more time pass (space)", action: "run" };
+  }
+  const title = "Pause the clock, or let it run (space)";
+  if (!clock.paused) return { label: "Pause", title, action: "pause" };
+  // At the pace "max", resuming alone would not move the clock, unless autopause then plays out.
+  return { label: "Play", title, action: clock.maxPace?.waiting && !clock.autopause ? "run" : "resume" };
+}
+
+/**
+ * Returns the state and the text of the status chip, or null if the clock neither waits nor has skipped ahead.
+ * @param {Clock} clock
+ */
+export function clockChip(clock) {
+  const waiting = isWaiting(clock);
+  if (clock.paused && !waiting) return null;
+  const skipped = clock.autopause?.skipped ?? 0;
   // Two short lines leave more space for the health line beside the chip.
   if (skipped < MIN_SKIP_SECONDS) return waiting ? { state: "waiting", text: "Clock is\nwaiting" } : null;
   const seconds = `${skipped.toFixed(1)} s`;

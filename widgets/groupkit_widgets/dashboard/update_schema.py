@@ -57,6 +57,13 @@ class AutoPauseStatus(TypedDict):
     skipped: float  # The virtual seconds that were skipped because the latest cell started early.
 
 
+class MaxPaceStatus(TypedDict):
+    """The state of a clock whose pace is infinite. Such a clock moves only while something asks for time to pass."""
+
+    waiting: bool  # Whether nothing asks for it, regardless of whether the clock is paused.
+    run: float  # The virtual seconds for which the *Run* button runs the clock.
+
+
 class Advice(TypedDict):
     """A notice that says how to continue, or what a click on *Reload cluster* has done."""
 
@@ -74,6 +81,7 @@ class Status(TypedDict):
     story: Story | None  # None while slow motion is off.
     paused: bool  # Also true while the clock is waiting, because of autopause.
     autopause: AutoPauseStatus | None  # None unless autopause is in effect.
+    max_pace: MaxPaceStatus | None  # None at a finite pace.
     ended: str  # Why the simulation has ended, or "".
     faults: int | None  # The seed of the random faults, while they are on.
     broken: bool  # Whether ``recover`` has a fault to end. See ``frame_facts.is_broken``.
