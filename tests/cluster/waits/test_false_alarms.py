@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, Counter, GroupTerminated, Rules
+from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, GroupTerminated, Network, Rules
 from tests.helpers import others, virtual
 from tests.seeds import seeds
 
@@ -88,6 +88,7 @@ FAULTS = {
     "cut": lambda cluster, one, other: cluster.cut(one, other),
     "cut one way": lambda cluster, one, other: cluster.cut(one, other, one_way=True),
     "loss": lambda cluster, one, other: setattr(cluster.link(one, other), "loss", 0.95),
+    "loss both ways": lambda cluster, *ends: [FAULTS["loss"](cluster, *pair) for pair in (ends, ends[::-1])],
     "cut and loss": lambda cluster, one, other: [FAULTS[name](cluster, one, other) for name in ("loss", "cut one way")],
 }
 
@@ -105,7 +106,9 @@ async def assert_stuck_exactly_if_no_bond_changes(cluster, peers):
     groups = [cluster[peer].group for peer in peers]
     waits = [wait for group in groups for wait in (group.bonds().changed(), group.when().changed())]
     diagnoses = [(bool(wait.stuck()), bool(wait.why())) for wait in waits]
-    assert all(group.when().leader_changed().stuck() for group in groups)
+    assert all(when.leader_changed().why() for when in (cluster.when(), *(group.when() for group in groups)))
+    assert all(group.when().committed().reaches(9).stuck() for group in groups)
+    assert cluster.when().leader_changed().stuck()
     await cluster.clock.advance(2 * BOND_SECONDS)
     assert diagnoses == [(not wait.done(), not wait.done()) for wait in waits]
 
@@ -132,6 +135,28 @@ async def test_wait_for_a_bond_is_stuck_after_it_has_expired_until_its_link_is_h
     cluster.heal()
     assert not cluster.when().changed().stuck()
     await assert_stuck_exactly_if_no_bond_changes(cluster, [one, other, bystander])
+
+
+@pytest.mark.parametrize("fault", ["kill", "freeze"])
+@virtual
+async def test_wait_for_a_bond_is_stuck_once_the_bonds_with_a_stopped_peer_have_expired(fault):
+    cluster, (first, stopped, *rest) = await with_followers()
+    getattr(cluster, fault)(stopped)
+    await cluster.clock.advance(BOND_SECONDS)
+    await assert_stuck_exactly_if_no_bond_changes(cluster, [first, *rest])
+
+
+@virtual
+async def test_wait_for_a_bond_that_a_follower_has_refused_is_stuck():
+    network, key = Network(seed=1), GroupKey.from_secret("a secret")
+    builders = {name: network.peer(name).groups().with_key(key).with_state_machine(Counter()) for name in "abc"}
+    groups = {name: builders[name].join() for name in "ab"}
+    await network.clock.advance(BOND_SECONDS)
+    leader = groups["a"].leader()
+    latecomer = builders["c"].authorize(lambda peer: peer == leader).join()
+    await network.clock.advance(BOND_SECONDS)
+    assert [bond.peer_id() for bond in latecomer.bonds()] == [leader]
+    assert latecomer.bonds().changed().stuck()
 
 
 @virtual
@@ -172,3 +197,10 @@ async def test_convergence_is_stuck_in_a_partition_unless_the_small_side_has_onl
     is_stuck = bool(wait.stuck())
     await cluster.clock.advance(10)
     assert wait.done() == has_one_way_link != is_stuck
+
+
+@virtual
+async def test_convergence_is_stuck_in_a_partition_with_three_sides_and_an_isolated_peer():
+    cluster = Cluster(11, seed=1)
+    cluster.partition(set("ab"), set("cd"), set("efghij"), {"k"})
+    assert "(a b | c d | e f g h i j)" in cluster.when().converged().stuck()

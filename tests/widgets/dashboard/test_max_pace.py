@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from groupkit import Cluster
 from tests.page import ask_node
 from tests.seeds import seeds
 from tests.simulated_notebook import simulated_notebook
@@ -81,6 +82,22 @@ def test_play_adds_no_time_to_the_wait_of_a_task(notebook):
     assert notebook.peek("cluster.clock.now") == 5
 
 
+def test_run_adds_no_time_to_an_advance_that_is_under_way(notebook):
+    notebook.click("cluster.clock.advance(1); wire.picture._receive({'do': 'run'})")
+    notebook.read(0.3)
+    assert notebook.peek("cluster.clock.now") == 5
+
+
+def test_play_continues_a_cluster_that_has_no_event_loop_in_real_time():
+    cluster = Cluster(3, pace=math.inf)
+    with simulated_notebook() as notebook:
+        notebook.run(AT_MAX)
+        notebook.shell.user_ns["earlier"] = cluster
+        notebook.run("wire = Wire(Dashboard(earlier))")
+        press(notebook)
+        assert not cluster.clock.paused and 0 < cluster.clock.now < 1
+
+
 def test_clock_at_a_finite_pace_is_not_waiting(notebook):
     notebook.run("cluster.clock.pace = 0.001")
     assert shown(notebook) == {"label": "Pause", "chip": None, "request": "pause"}
@@ -96,11 +113,20 @@ def test_run_at_max_stops_where_the_recording_of_a_fork_ends(notebook):
     assert clock.paused and clock.now == pytest.approx(4)
 
 
+@pytest.mark.parametrize("ending", ["wire.ask(do='pause')", "asyncio.get_running_loop().call_soon(cluster.close)"])
+def test_run_at_max_that_is_cut_short_logs_no_error(notebook, ending, caplog):
+    notebook.click(f"wire.ask(do='run'); {ending}")
+    notebook.read(0.3)
+    assert notebook.peek("cluster.clock.now") == 4
+    assert not caplog.text
+
+
 def test_copied_cell_repeats_the_clicks_around_a_run_at_max(notebook):
     notebook.run("original = cluster")
     for action in ("write", "run", "pause", "run", "write"):
         click(notebook, action, peer="a")
     lines = notebook.peek("wire.picture._selection.actions.script.lines")
+    assert "\n".join(lines).count("resume()") == 1
     notebook.run("\n".join(["cluster = Cluster(3, machine=Counter, seed=2, pace=math.inf)", *lines]))
     assert notebook.peek("cluster.timeline.digest() == original.timeline.digest()")
 

@@ -449,11 +449,15 @@ async def test_ring_omits_the_message_at_whose_arrival_the_clock_has_stopped(see
     assert {one["number"] for one in drawn} == {one.number for one in cluster.in_flight()} != set()
 
 
+@pytest.mark.parametrize(("pace", "action"), [(1, "resume"), (float("inf"), "run")])
 @virtual
-async def test_one_press_of_play_resumes_the_clock_from_an_earlier_step():
-    wire = opened(await split_vote())
+async def test_one_press_of_play_resumes_the_clock_from_an_earlier_step(pace, action):
+    cluster = await split_vote()
+    cluster.clock.pause()
+    cluster.clock.pace = pace
+    wire = opened(cluster)
     await captions(wire, until="refused")
-    assert ask_node({"messages": wire.sent}, PAGE)["afterPlay"] == {"request": "resume", "viewTime": None}
+    assert ask_node({"messages": wire.sent}, PAGE)["afterPlay"] == {"request": action, "viewTime": None}
 
 
 # -- a waiting clock
