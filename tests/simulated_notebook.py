@@ -100,6 +100,16 @@ class SimulatedNotebook:
         """Runs ``code`` as the callback of a widget."""
         self._send("comm_msg", {"comm_id": "button", "code": code}, {})
 
+    def click_during_next_cell(self, seconds, code):
+        """Runs ``code`` as the callback of a widget, after this much wall time."""
+        message = self._message({"comm_id": "button", "code": code}, {})
+
+        def dispatch():
+            self.shell.parent.set(message)
+            self.shell.kernel.shell_handlers["comm_msg"](None, None, message)
+
+        self.loop.call_later(seconds, CheckCallback(dispatch))
+
     def read(self, seconds=60):
         """Lets wall time pass between two cells."""
         self.loop.run_until_complete(asyncio.sleep(seconds))
@@ -126,8 +136,11 @@ class SimulatedNotebook:
         self.notes.append(note)
         return note
 
+    def _message(self, content, metadata):
+        return {"header": {"msg_id": str(next(self._ids))}, "metadata": metadata, "content": content}
+
     def _send(self, kind, content, metadata):
-        message = {"header": {"msg_id": str(next(self._ids))}, "metadata": metadata, "content": content}
+        message = self._message(content, metadata)
         self.notes, self._requested_at = [], self.loop.time()
 
         async def dispatch():

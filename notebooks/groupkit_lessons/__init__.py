@@ -11,6 +11,7 @@ The lessons share these modules:
 
 - ``base.py``: the base class of each ``Lesson``, the class of its questions, and helpers that display results.
 - ``checks.py``: turns the errors in a student's answer into feedback, and shows verdicts.
+- ``experiment.py``: marks a prediction about a cluster in the dashboard, unless a click has changed the run.
 - ``number.py``: the service that lessons 6 to 10 replicate.
 - ``puzzle.py``: a slider that reruns an experiment.
 """

@@ -29,6 +29,10 @@ class Predict(groupkit_widgets.Predict):
         """Whether the student can still choose an answer, but has not done so, as with *Run All*."""
         return self._guess.chosen is None and not in_document_cell()
 
+    def explains(self, result: object) -> bool:
+        """Whether the question has an explanation for this result."""
+        return self._labels(result) in self._explanations
+
     def display(self, *outputs: object) -> None:
         """Shows the cell's figures and these outputs. Like the result, they are folded if the question was skipped."""
         with capture_output(stdout=False, stderr=False, display=self.is_skipped) as captured:
@@ -66,11 +70,13 @@ class BaseLesson:
 
     @contextmanager
     def catch_failure(self) -> Iterator[None]:
-        """Prints advice instead of a traceback if a request fails, as it can after you have stopped a peer."""
+        """Prints advice instead of a traceback if a request fails or a wait times out, as they can after a click."""
         try:
             yield
         except (CommandError, QueryError) as error:
             print(f"The request ended with {type(error).__name__}.\n{RERUN}")
+        except TimeoutError:
+            print(f"The wait has timed out.\n{RERUN}")
 
     async def _replace(self, cluster: Cluster, **options: Any) -> None:
         """Shows a cluster in a dashboard with these options, and closes the one that this method showed before."""
@@ -122,17 +128,7 @@ def folded(output: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**output, "text/html": f"<details>{summary}{content}</details>"}
 
 
-def report_stopped(cluster: Cluster, but: Collection[str] = ()) -> bool:
-    """Says so if a click has stopped a peer that is not in ``but``, and returns whether that has happened.
-
-    The explanations are written for an undisturbed run, so a reveal must not mark a prediction in that case.
-    """
-    if stopped := stopped_peers(cluster, but):
-        print(f"Nothing is marked, because {listed(stopped)} {'is' if len(stopped) == 1 else 'are'} down.\n{RERUN}")
-    return bool(stopped)
-
-
-def stopped_peers(cluster: Cluster, but: Collection[str]) -> list[str]:
+def stopped_peers(cluster: Cluster, but: Collection[str] = ()) -> list[str]:
     return [peer.id for peer in cluster if not peer.alive and peer.id not in but]
 
 

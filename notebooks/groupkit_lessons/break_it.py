@@ -13,8 +13,9 @@ from groupkit import (
     Counter,
     Rules,
 )
-from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, report_stopped
+from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed
 from groupkit_lessons.checks import show_verdict
+from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Lesson"]
 
@@ -123,52 +124,48 @@ class Lesson(BaseLesson):
 
     def reveal_cut(self, cluster: Cluster) -> None:
         """Marks the prediction of the leader, and counts the pre-votes that were refused."""
-        if report_stopped(cluster):
-            return
         leader = cluster.leader() or "nobody"
         refused = len(cluster.timeline.votes().query("term > 1 and pre and not granted"))
         result = leader if leader in ("a", "e", "nobody") else "another peer"
-        self.guess_cut.reveal(result, measured=f"{refused} pre-votes were refused. {leaders_of(cluster)}")
+        measured = f"{refused} pre-votes were refused. {leaders_of(cluster)}"
+        Experiment(cluster, section=1).reveal(self.guess_cut, result, measured=measured)
 
     def reveal_reads(self, cluster: Cluster, weak: int, strong: int) -> None:
         """Marks the prediction of the reads. Only a cluster's first reads directly follow the thaw, so they count."""
-        if report_stopped(cluster):
-            return
         latest = max((peer.node for peer in cluster), key=lambda node: node.committed).machine.value
         weak, strong, latest = self._first_reads.setdefault(cluster, (weak, strong, latest))
         fresh = [kind for kind, value in (("weak", weak), ("strong", strong)) if value == latest]
         result = f"only the {fresh[0]} read" if len(fresh) == 1 else "both" if fresh else "neither"
-        self.guess_reads.reveal(result, measured=f"the first reads after the thaw were weak {weak}, strong {strong}.")
+        measured = f"the first reads after the thaw were weak {weak}, strong {strong}."
+        Experiment(cluster, section=3).reveal(self.guess_reads, result, measured=measured)
 
     def reveal_winner(self, cluster: Cluster) -> None:
         """Marks the prediction about term 2, and shows each candidate's votes."""
-        if report_stopped(cluster, but=["e"]):
-            return
         granted = cluster.timeline.votes().query("term == 2 and granted and not pre")
         votes = granted.groupby("candidate", observed=True)["voter"].nunique()
         result = "no election" if votes.empty else "one of them" if votes.max() >= 3 else "nobody"
         counts = listed((f"`{name}` {count}" for name, count in votes.items()), "none")
-        self.guess_winner.reveal(result, measured=f"the votes in term 2 were {counts}.")
+        measured = f"the votes in term 2 were {counts}."
+        Experiment(cluster, section=4, down=["e"]).reveal(self.guess_winner, result, measured=measured)
 
     def reveal_counter(self, cluster: Cluster, value: int) -> None:
         """Marks the prediction about the write that timed out, and shows the value that was read."""
         is_committed = (cluster.timeline.entries()["outcome"].head(1) == "committed").any()
-        self.guess_counter.reveal(is_committed, measured=f"the read returned {value}. {leaders_of(cluster)}")
+        measured = f"the read returned {value}. {leaders_of(cluster)}"
+        Experiment(cluster, section=5, down=["b", "c"]).reveal(self.guess_counter, is_committed, measured=measured)
 
     def reveal_deposed(self, cluster: Cluster) -> None:
         """Marks the prediction of when the first leader loses its majority, and lists the leaders."""
-        if report_stopped(cluster):
-            return
+        experiment = Experiment(cluster, section=6)
         outages = cluster.timeline.outages()["start"]
         repaired = cluster.timeline.faults().query("verb in ['heal', 'recover']")["time"].min()
         if outages.empty:
-            self.guess_deposed.reveal("never", measured=f"there was no outage. {leaders_of(cluster)}")
+            experiment.reveal(self.guess_deposed, "never", measured=f"there was no outage. {leaders_of(cluster)}")
             return
         result = "after the repair" if outages.min() >= repaired else "while the link is cut"
         delay = f", {outages.min() - repaired:.1f} s after the repair" if outages.min() >= repaired else ""
-        self.guess_deposed.reveal(
-            result, measured=f"the first outage began at {outages.min():.1f} s{delay}. {leaders_of(cluster)}"
-        )
+        measured = f"the first outage began at {outages.min():.1f} s{delay}. {leaders_of(cluster)}"
+        experiment.reveal(self.guess_deposed, result, measured=measured)
 
     def check_discarded(self, cluster: Cluster) -> None:
         """Prints whether an entry has been discarded, or else the next step."""

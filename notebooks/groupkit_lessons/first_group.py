@@ -16,7 +16,8 @@ from groupkit import (
     Timeline,
 )
 from groupkit.pictures.static import still
-from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed, report_stopped, show_dashboard
+from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed, show_dashboard, stopped_peers
+from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.puzzle import Attempt, Puzzle
 
 __all__ = ["Lesson"]
@@ -37,6 +38,7 @@ class Lesson(BaseLesson):
         self.slider = IntSlider(4, min=4, max=9, continuous_update=False, description="Servers")
         self._puzzle = Puzzle(self.slider)
         self._survived: dict[int, bool] = {}  # by the size of the cluster
+        self._repaired_at = 0.0  # All experiments use one cluster, and the later ones begin with ``repair``.
         self.guess_leader = Predict(
             "Look at the ring. Which peer will become the leader?",
             ["a", "b", "c", "d", "e"],
@@ -91,37 +93,44 @@ class Lesson(BaseLesson):
             },
         )
 
+    async def repair(self, cluster: Cluster) -> str:
+        """Ends any faults or pause that a click has caused, and returns the leader once all peers agree."""
+        leader = await super().repair(cluster)
+        self._repaired_at = cluster.clock.now
+        return leader
+
     def reveal_leader(self, cluster: Cluster) -> None:
         """Marks the prediction of the first leader, and shows the timers with which the peers started."""
-        if report_stopped(cluster):
-            return
         timers = cluster.timeline.timers().drop_duplicates("peer").sort_values("due")
         waits = listed(f"`{timer.peer}` {timer.timeout:.2f} s" for timer in timers.itertuples())
         first = cluster.timeline.leadership().iloc[0]
         measured = f"the timers were {waits}. `{first['leader']}` won term {first['term']}."
-        self.guess_leader.reveal(first["leader"], measured=measured)
+        Experiment(cluster, section=1).reveal(self.guess_leader, first["leader"], measured=measured)
 
     def reveal_replies(self, cluster: Cluster) -> None:
         """Marks the prediction of the acknowledgements, and names those that counted."""
         counted = acknowledgers(cluster.timeline)
         names = listed(f"`{name}`" for name in counted)
-        self.guess_replies.reveal(len(counted), measured=f"the leader committed once it had heard from {names}.")
+        measured = f"the leader committed once it had heard from {names}."
+        experiment = Experiment(cluster, section=2, since=self._repaired_at)
+        experiment.reveal(self.guess_replies, len(counted), measured=measured)
 
     def reveal_outage(self, cluster: Cluster) -> None:
         """Marks the prediction of the latest outage, and shows its duration."""
         seconds = cluster.timeline.outages()["duration"].tail(1).sum()
         result = "less than 0.1 s" if seconds < 0.1 else "0.1 to 0.5 s" if seconds <= 0.5 else "more than 0.5 s"
-        self.guess_outage.reveal(result, measured=f"there was no leader for {seconds:.1f} s.")
+        experiment = Experiment(cluster, section=3, since=self._repaired_at, down=stopped_peers(cluster))
+        experiment.reveal(self.guess_outage, result, measured=f"there was no leader for {seconds:.1f} s.")
 
     def reveal_return(self, cluster: Cluster, old: str) -> None:
         """Marks the prediction about the old leader, and shows the counters."""
-        if report_stopped(cluster):
-            return
         counters = {str(peer.id): peer.node.machine.value for peer in cluster}
         comparison = "the same" if counters[old] == max(counters.values()) else "a lower"
         result = "it leads again" if cluster.leader() == old else f"it follows, with {comparison} counter"
         values = listed(f"`{name}` {value}" for name, value in counters.items())
-        self.guess_return.reveal(result, measured=f"the counters are {values}.")
+        # The old leader misses its entries in section 3, so that section has to be repeated too.
+        experiment = Experiment(cluster, section=3, since=self._repaired_at)
+        experiment.reveal(self.guess_return, result, measured=f"the counters are {values}.")
 
     async def choose_size(self) -> None:
         """Shows a slider for the number of servers, and whether that many survive the failure of three."""

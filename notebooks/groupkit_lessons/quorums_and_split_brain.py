@@ -14,6 +14,7 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
+from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import READ
 
 __all__ = ["Lesson"]
@@ -115,18 +116,21 @@ class Lesson(BaseLesson):
 
     def reveal_partition(self, cluster: Cluster, response: object) -> None:
         """Marks the prediction of the response, and shows each server's copy."""
-        self.guess_partition.reveal(response, measured=describe_copies(cluster))
+        Experiment(cluster, section=4).reveal(self.guess_partition, response, measured=describe_copies(cluster))
 
     def reveal_copy(self, cluster: Cluster) -> None:
         """Marks the prediction of the value on c, and shows each server's copy."""
         _, value = cluster["c"].node.copy
-        self.guess_copy.reveal(value, measured=describe_copies(cluster))
+        experiment = Experiment(cluster, section=4, harmless=("Recover", "Write"))  # The cell ends the partition too.
+        experiment.reveal(self.guess_copy, value, measured=describe_copies(cluster))
 
-    def reveal_tickets(self, cluster: Cluster, first: int, second: int) -> None:
+    def reveal_tickets(self, cluster: Cluster, first: object, second: object) -> None:
         """Marks the prediction of the tickets, and shows the copies that a and b have read."""
-        read = {name: listed(cluster[name].node.got.values()) for name in "ab"}
+        # A server that was stopped before its request has no attribute ``got``.
+        read = {name: listed(getattr(cluster[name].node, "got", {}).values()) for name in "ab"}
         measured = f"`a` read the copies {read['a']}, and `b` read {read['b']}."
-        self.guess_tickets.reveal(listed(sorted([first, second])), measured=measured)
+        tickets = listed(sorted([first, second], key=str))
+        Experiment(cluster, section=5).reveal(self.guess_tickets, tickets, measured=measured)
 
 
 def finish_read(self: Any, copy: Copy) -> None:

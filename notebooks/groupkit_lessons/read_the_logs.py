@@ -14,6 +14,7 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed, subsets
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
+from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Lesson"]
 
@@ -135,7 +136,8 @@ class Lesson(BaseLesson):
 
     def reveal_majority(self, cluster: Cluster) -> None:
         """Marks the prediction of the log of b, and shows all the logs."""
-        self.guess_majority.reveal(log_of(cluster["b"]), measured=describe_logs(cluster))
+        experiment = Experiment(cluster, down=["a"])
+        experiment.reveal(self.guess_majority, log_of(cluster["b"]), measured=describe_logs(cluster))
 
     def reveal_safe(self, situation: Situation) -> None:
         """Marks the prediction of the safe entries, and shows who can win."""
@@ -145,11 +147,11 @@ class Lesson(BaseLesson):
 
     def reveal_commit(self, cluster: Cluster) -> None:
         """Marks the prediction of what a commits, and shows all the logs."""
-        self.guess_commit.reveal(committed_entries(cluster["a"]), measured=describe_logs(cluster))
+        Experiment(cluster).reveal(self.guess_commit, committed_entries(cluster["a"]), measured=describe_logs(cluster))
 
     def reveal_extra(self, cluster: Cluster) -> None:
         """Marks the prediction of the log of c, and shows all the logs."""
-        self.guess_extra.reveal(log_of(cluster["c"]), measured=describe_logs(cluster))
+        Experiment(cluster).reveal(self.guess_extra, log_of(cluster["c"]), measured=describe_logs(cluster))
 
 
 def solved_vote(mine: list[int], theirs: list[int]) -> bool:

@@ -14,6 +14,7 @@ from groupkit import (
 from groupkit.exercises import Exercise, Grade
 from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard
 from groupkit_lessons.checks import async_verdict_of, not_yet, own_or_solution, run_exercise, show_verdict
+from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Coordinator", "Lesson", "Phase1"]
 
@@ -186,7 +187,8 @@ class Lesson(BaseLesson):
         """Marks the prediction of the workers' decision, and shows their votes."""
         votes = listed(f"`{name}` {cluster[name].node.vote or 'none'}" for name in "abc")
         measured = f"the votes were {votes}. The coordinator had decided {cluster['boss'].node.decision or 'nothing'}."
-        self.guess_hour.reveal(self.decisions_of_workers(cluster), measured=measured)
+        experiment = Experiment(cluster, section=4, down=["boss"])
+        experiment.reveal(self.guess_hour, self.decisions_of_workers(cluster), measured=measured)
 
     def reveal_told(self, first: str, second: str) -> None:
         """Marks the prediction of what the client was told. Pass the responses of the two payments."""

@@ -19,8 +19,9 @@ from groupkit import (
     Timeline,
     plot,
 )
-from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed, report_stopped
+from groupkit_lessons.base import BaseLesson, Predict, display, list_attempts, listed
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
+from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
 
 if TYPE_CHECKING:
@@ -134,28 +135,33 @@ class Lesson(BaseLesson):
 
     def reveal_response(self, cluster: Cluster, response: str) -> None:
         """Marks the prediction of the shop's response, and names the peers that have the order."""
-        if report_stopped(cluster):
-            return
         holders = listed(f"`{peer.id}`" for peer in cluster if peer.node.log)
-        self.guess_response.reveal(response, measured=f"an order is stored by {holders}.")
+        Experiment(cluster, section=3).reveal(self.guess_response, response, measured=f"an order is stored by {holders}.")
 
     def reveal_duration(self, cluster: Cluster) -> None:
         """Marks the prediction of how long c remained the leader after it was cut off."""
         cut = cluster.timeline.faults()["time"].min()
         last = cluster.timeline.leadership().query("leader == 'c'").tail(1)
         if last["open"].any():
-            self.guess_duration.reveal("until the links are repaired", measured="`c` still believes that it leads.")
-            return
-        seconds = last["end"].max() - cut
-        measured = f"`c` stopped leading {seconds:.2f} s after the cut."
-        self.guess_duration.reveal(f"about {round(2 * seconds, 0) / 2:g} s", measured=measured)
+            result, measured = "until the links are repaired", "`c` still believes that it leads."
+        else:
+            seconds = last["end"].max() - cut
+            result = f"about {round(2 * seconds, 0) / 2:g} s"
+            measured = f"`c` stopped leading {seconds:.2f} s after the cut."
+        Experiment(cluster, section=3).reveal(self.guess_duration, result, measured=measured)
+
+    def reveal_orders(self, cluster: Cluster, orders: Mapping[str, int]) -> None:
+        """Marks the prediction of the orders that survive. Those that *Write* has added are not part of it."""
+        survivors = [order for order in orders if order in ("tea", "bread")]
+        experiment = Experiment(cluster, section=3, harmless=("Recover", "Write"))  # The cell repairs the links too.
+        experiment.reveal(self.guess_orders, survivors, measured=f"`c` has {orders}.")
 
     def reveal_milk(self, cluster: Cluster, amounts: Mapping[str, int | None]) -> None:
         """Marks the prediction of who shows the order. ``amounts`` has each peer's answer."""
         peers = [peer for peer, amount in amounts.items() if amount == amounts[cluster.leader() or "c"]]
         answers = listed(f"`{peer}` {amount or 0}" for peer, amount in amounts.items())
         result = {1: "only the leader", 2: "a majority"}.get(len(peers), "all three")
-        self.guess_milk.reveal(result, measured=f"the amounts were {answers}.")
+        Experiment(cluster, section=5).reveal(self.guess_milk, result, measured=f"the amounts were {answers}.")
 
     async def choose_delay(self, order: Order) -> None:
         """Shows a slider for the delay of the repair, and whether that delay saves the tea.

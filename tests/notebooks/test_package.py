@@ -12,6 +12,7 @@ from groupkit import Cluster, ConsensusConfig, Counter
 from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
 from groupkit_lessons.base import NOTEBOOK_BACKENDS, RERUN, BaseLesson, Predict, list_attempts, listed, subsets
 from groupkit_lessons.checks import show_verdict
+from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import perform
 from tests.front_end import front_end, with_packages
 from tests.helpers import virtual
@@ -38,25 +39,40 @@ async def test_revive_restarts_only_the_peers_that_should_run_and_says_so_once(c
 
 
 @pytest.mark.parametrize(
-    "module, name, arguments",
+    "module, name, arguments, section",
     [
-        (first_group, "leader", ()),
-        (first_group, "return", ("e",)),
-        (break_it, "cut", ()),
-        (break_it, "reads", (0, 10)),
-        (break_it, "winner", ()),
-        (break_it, "deposed", ()),
-        (wait_for_a_change, "response", ("closed",)),
+        (first_group, "leader", (), 1),
+        (first_group, "return", ("e",), 3),
+        (break_it, "cut", (), 1),
+        (break_it, "reads", (0, 10), 3),
+        (break_it, "winner", (), 4),
+        (break_it, "deposed", (), 6),
+        (wait_for_a_change, "response", ("closed",), 3),
     ],
 )
 @pytest.mark.parametrize("stopped, words", [("a", "a is"), ("ab", "a and b are")])
 @virtual
-async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, stopped, words):
+async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, section, stopped, words):
     cluster = Cluster(5, machine=Counter)
+    await cluster.when().leader_elected()
     cluster.kill(*stopped)
     with captured_output() as printed:
         getattr(module.Lesson(), f"reveal_{name}")(cluster, *arguments)
-    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{RERUN}\n"
+    advice = f"To get a mark, rerun from the first cell of section {section}."
+    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{advice}\n"
+
+
+@pytest.mark.parametrize("has_cluster", [True, False])
+@virtual
+async def test_result_without_an_explanation_is_shown_but_not_marked_even_if_no_button_was_pressed(has_cluster):
+    question = Predict("Who leads?", ["a", "b"], explain={"a": "Its timer expires first."})
+    with captured_output() as printed:
+        Experiment(Cluster(3) if has_cluster else None).reveal(question, "b", measured="`b` won term 1.")
+    assert printed.getvalue().splitlines() == [
+        "In this run: b won term 1.",
+        "Nothing is marked, because the lesson describes a run with a different result.",
+        "To get a mark, undo any changes and rerun this cell.",
+    ]
 
 
 @pytest.mark.parametrize("mark", ["Right", "Not yet"])

@@ -22,7 +22,7 @@ from tests.notebooks.lesson_cells import HERE, LESSONS
 from tests.notebooks.slow_reader import no_wall_time_and_no_pictures  # noqa: F401
 
 TIMEOUT = 180  # seconds; the slowest cell needs a few
-ADVICE = re.compile(r"rerun this section|Start again|Restart or thaw")
+ADVICE = re.compile(r"rerun this section|To get a mark|Start again|Restart or thaw")
 
 
 class Notebook:

@@ -47,7 +47,7 @@ async def test_lesson_03_confirmed_tea_is_only_at_the_isolated_leader_and_is_rep
         assert [peer.node.log[0][1].key for peer in cluster] == ["bread", "bread", "tea"]
 
         reader.reads("which is now struck through in the log of `c`")
-        await reader.run("guess_orders.reveal")
+        await reader.run("reveal_orders")
         assert change_at_c.result() == cluster.leader()
         tea = cluster.timeline.entries().query("command.str.contains('tea')")
         assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]

@@ -1,0 +1,135 @@
+"""Runs a lesson in a simulated notebook, for a student who predicts correctly and presses the dashboard's buttons.
+
+Unlike in the other readers of this folder, the clocks have their real pace and autopause. A click can therefore come
+while a cell is awaiting, or while the clock is paused at a decisive state.
+"""
+
+import re
+from contextlib import contextmanager, suppress
+from unittest.mock import patch
+
+import matplotlib.pyplot as plt
+
+from groupkit.cluster.network import run_of
+from groupkit_lessons import base
+from groupkit_widgets import predict
+from groupkit_widgets.dashboard.actions import Actions
+from groupkit_widgets.dashboard.clock_actions import seconds_to_run
+from groupkit_widgets.dashboard.forms.offers import form_as_json
+from groupkit_widgets.dashboard.frame_facts import is_broken
+from groupkit_widgets.dashboard.machines import has_example_command
+from tests.notebooks.definitions import cells_of
+from tests.notebooks.lesson_cells import HERE, LESSONS, REVEAL, is_a
+from tests.notebooks.reading import captured_output
+from tests.simulated_notebook import simulated_notebook
+
+QUESTION = re.compile(r"lesson\.guess_\w+")
+
+
+class ClickingStudent:
+    """``sources`` lists the lesson's code cells, and ``shown`` is the cluster in the latest dashboard."""
+
+    def __init__(self, number, notebook):
+        self.notebook, self.shown = notebook, None
+        cells = [cell for cell in cells_of(number) if cell.cell_type == "code"]
+        # The checks take most of the time, so only define the unsolved tasks. Lesson 11 reads its ``grade`` later.
+        self.sources = [cell.source.rpartition("\n\n\n")[0] if is_a("check", cell) else cell.source for cell in cells]
+        self.sections = sections_of_code_cells(cells_of(number))
+        notebook.shell.user_ns.update(display=lambda *outputs: None, grade=None, press=self._on_press)
+
+        claims = (HERE / "claims" / f"{LESSONS[number - 1].stem}.txt").read_text(encoding="utf-8")
+        reveals = [position for position, source in enumerate(self.sources) if REVEAL.search(source)]
+        answers = [re.findall("“(.*?)”", line) for line in claims.splitlines() if line.startswith("= ")]
+        self.answers = dict(zip(reveals, answers, strict=True))  # by the position of the cell that reveals them
+        self._actions = Actions()
+
+    def show(self, cluster, **options):
+        """Stands in for ``Dashboard``."""
+        self.shown, self._actions = cluster, Actions()
+
+    def run(self, position):
+        """Runs a code cell, and answers its question if it has one. Returns what it printed, and its wall seconds."""
+        source, shell = self.sources[position], self.notebook.shell
+        shell.execution_count = getattr(shell, "execution_count", 0) + 1
+        with captured_output() as printed:
+            seconds = self.notebook.run(source, cell_id=f"cell {position}")
+        plt.close("all")
+        if QUESTION.fullmatch(source):
+            self._choose(self.notebook.peek(source), self.answers[position + 1])
+        return printed.getvalue(), seconds
+
+    def _choose(self, question, answer):
+        question._repr_mimebundle_()  # Displaying a question again unlocks it.
+        for button in question.children[1].children:
+            if button.description[2:] in answer and button.button_style != "primary":
+                button.click()
+
+    def position_of(self, code):
+        """Returns the position of the first cell that contains this code."""
+        return next(position for position, source in enumerate(self.sources) if code in source)
+
+    def read(self):
+        self.notebook.read(60)
+
+    def press(self, button):
+        self.notebook.click(f"press({button!r})")
+
+    def press_during_next_cell(self, seconds, button):
+        self.notebook.click_during_next_cell(seconds, f"press({button!r})")
+
+    def can_press(self, button):
+        """Whether the dashboard offers a button now. *Play* includes *Run 5 s*, which replaces it."""
+        if self.shown is None or run_of(self.shown).ended:
+            return False
+        if button == "Play":
+            return self.shown.clock.paused or run_of(self.shown).pump.autopause.is_idle
+        return button != "Recover" or is_broken(self.shown)
+
+    def _on_press(self, button):
+        """Does what the kernel does after a click on a button."""
+        cluster = self.shown
+        if not self.can_press(button):
+            return
+        if button == "Recover":
+            self._actions.do(cluster, {"do": "recover"})
+        elif button == "Pause":
+            self._actions.do(cluster, {"do": "pause"})
+        elif button == "Write":
+            with suppress(LookupError):  # The form has nothing to send, or no running peer accepts requests.
+                self._actions.do(cluster, write_request(cluster))
+        elif cluster.clock.paused:
+            self._actions.do(cluster, {"do": "resume"})
+        else:
+            run_of(cluster).pump.autopause.play_out(seconds_to_run(cluster))
+
+
+def sections_of_code_cells(cells):
+    """Returns, for each code cell, the number in the nearest heading above it."""
+    sections, section = [], None
+    for cell in cells:
+        if cell.cell_type == "code":
+            sections.append(section)
+        elif heading := re.match(r"## (\d)\.", cell.source):
+            section = int(heading[1])
+    return sections
+
+
+def write_request(cluster):
+    """Returns what the page sends for *Write*. If the button opens a form, the student takes its suggestions."""
+    if has_example_command(cluster):
+        return {"do": "write", "peer": None}
+    template = form_as_json(cluster, "write")["templates"][0]
+    texts = {field["name"]: [*field["suggestions"], "1"][0] for field in template["fields"]}
+    return {"do": "send", "mode": "write", "peer": None, "template": template["key"], "texts": texts}
+
+
+@contextmanager
+def clicking_student(number):
+    with simulated_notebook() as notebook:
+        student = ClickingStudent(number, notebook)
+        with (
+            patch.object(base, "Dashboard", student.show),
+            patch("groupkit_widgets.Dashboard", student.show),
+            patch.object(predict, "_guesses", {}),
+        ):
+            yield student

@@ -1,0 +1,184 @@
+"""Presses *Play*, *Recover* and *Write* before and during each cell of each experiment that a dashboard shows.
+
+The experiments are found by running the lesson without clicks. The student always chooses the answer that ``claims/``
+lists. No cell may hang or raise, and a reveal must either mark that answer as right, or name the button and a cell.
+Rerunning the lesson from that cell must then lead to the mark.
+"""
+
+import ast
+import re
+from itertools import product
+from typing import NamedTuple
+
+import pytest
+
+from tests.notebooks.clicking_student import clicking_student
+from tests.notebooks.lesson_cells import LESSONS
+
+BUTTONS = ("Play", "Recover", "Write")
+SHARES_OF_A_CELL = (0.3, 0.7)  # when a click comes while a cell is awaiting
+MIN_CLICKABLE_SECONDS = 0.5
+# How many experiments of each lesson a click can reach. This keeps the test from passing because it finds none.
+EXPERIMENTS = {1: 1, 2: 5, 3: 2, 7: 2, 9: 2, 10: 3, 11: 1, 12: 1, 13: 1, 16: 1}
+ADVICE = re.compile(r"To get a mark, rerun (?:this cell|from the first cell of section (\d))\.$")
+
+
+class Click(NamedTuple):
+    button: str
+    position: int  # of a code cell
+    seconds: float | None  # how long after the start of that cell, or None if the click comes before it
+
+
+class Experiment(NamedTuple):
+    cells: list[int]  # from the cell that creates the cluster to the last reveal that uses it
+    clicks: list[Click]
+
+
+def variables_in(source):
+    nodes = list(ast.walk(ast.parse(source)))
+    parameters = {node.arg for node in nodes if isinstance(node, ast.arg)}
+    return {node.id for node in nodes if isinstance(node, ast.Name)} - parameters
+
+
+def find_experiments(student):
+    """Runs a lesson without clicks, and returns its experiments."""
+    first_cells, last_reveals, clicks = {}, {}, {}  # by cluster
+    for position in range(max(student.answers) + 1):
+        source, before = student.sources[position], student.shown
+        offered = [Click(button, position, None) for button in BUTTONS if student.can_press(button)]
+        printed, seconds = student.run(position)
+        assert is_marked_right(printed) or position not in student.answers, printed
+
+        cluster, names = student.shown, student.notebook.shell.user_ns
+        first_cells.setdefault(cluster, position)
+        if cluster is not None and any(names.get(name) is cluster for name in variables_in(source)):
+            possible = clicks.setdefault(cluster, [])
+            possible += offered if cluster is before else []
+            if seconds >= MIN_CLICKABLE_SECONDS:  # While the clock runs, the button *Play* says *Pause*.
+                possible += [Click(one, position, share * seconds) for one in BUTTONS[1:] for share in SHARES_OF_A_CELL]
+            if position in student.answers:
+                last_reveals[cluster] = position
+        student.read()
+    return [
+        Experiment([*range(first_cells[cluster], last + 1)], [one for one in clicks[cluster] if one.position <= last])
+        for cluster, last in last_reveals.items()
+    ]
+
+
+def is_marked_right(printed):
+    return "✓ You chose" in printed and "Nothing is marked" not in printed and "To start again" not in printed
+
+
+def run_cells(student, positions, click=None):
+    """Runs cells, and yields the position and the output of each that reveals an answer."""
+    for position in positions:
+        if click is not None and click.position == position:
+            if click.seconds is None:
+                student.press(click.button)
+                student.read()
+            else:
+                student.press_during_next_cell(click.seconds, click.button)
+        printed, _ = student.run(position)
+        student.read()
+        if position in student.answers:
+            yield position, printed
+
+
+def advised_cells(student, position, printed):
+    """Returns the cells from the one that a reveal names to that reveal."""
+    section = ADVICE.search(printed)[1]
+    first = position if section is None else student.sections.index(int(section))
+    return range(first, position + 1)
+
+
+def problems_after(student, experiment, click, follows_advice):
+    """Yields what goes wrong in an experiment with this click."""
+    for position, printed in run_cells(student, experiment.cells, click):
+        if is_marked_right(printed):
+            continue
+        if "You chose" in printed or click.button not in printed or not ADVICE.search(printed):
+            yield f"cell {position} prints {printed!r}"
+        elif follows_advice:
+            for again, output in run_cells(student, advised_cells(student, position, printed)):
+                if not is_marked_right(output):
+                    yield f"after the advice of cell {position}, cell {again} prints {output!r}"
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("number", range(1, len(LESSONS) + 1), ids="lesson_{:02}".format)
+def test_after_a_button_a_right_prediction_is_marked_right_or_the_advice_leads_to_that_mark(number):
+    problems = []
+    with clicking_student(number) as student:
+        experiments = [experiment for experiment in find_experiments(student) if experiment.clicks]
+        assert len(experiments) == EXPERIMENTS.get(number, 0)
+        for experiment in experiments:
+            for click, follows_advice in product(experiment.clicks, [True, False]):
+                try:
+                    found = list(problems_after(student, experiment, click, follows_advice))
+                except Exception as error:
+                    found = [repr(error)]
+                problems += [f"{click}: {problem}" for problem in found]
+    if problems:
+        pytest.fail("\n".join(dict.fromkeys(problems)), pytrace=False)
+
+
+def marks_after(number, button, before):
+    """Returns whether each answer of a lesson is marked right, after a click before the cell with this code."""
+    with clicking_student(number) as student:
+        click = Click(button, student.position_of(before), None)
+        return [is_marked_right(printed) for _, printed in run_cells(student, range(max(student.answers) + 1), click)]
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize(
+    "number, button, before",
+    [
+        (1, "Write", "cluster.client("),  # The text invites the clicks of lessons 1, 2 and 7.
+        (1, "Play", "await write"),
+        (1, "Play", "cluster.kill(leader)  # in case"),  # The button says *Run 5 s* here.
+        (2, "Play", "Increment(1000)"),
+        (7, "Recover", "class Patient"),
+        (3, "Recover", "KeyValue.Items()"),  # The cell would do the same.
+        (9, "Recover", "reveal_copy"),
+        (3, "Write", "KeyValue.Items()"),
+        (13, "Play", "fence = "),
+    ],
+)
+def test_each_prediction_is_marked_after_a_click_that_does_not_affect_it(number, button, before):
+    assert all(marks_after(number, button, before))
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize(
+    "number, button, before, marks",
+    [
+        (1, "Play", "reveal_leader", [False, True, True, True]),  # There is no election left to watch.
+        (1, "Play", "reveal_return", [True, True, True, False]),
+        (2, "Recover", "reveal_cut", [False, True, True, True, True]),  # No pre-vote is refused.
+        (3, "Play", "reveal_response", [False, False, False, True]),  # There is no tea to lose.
+        (13, "Recover", "reveal_stale", [True, False, True]),
+    ],
+)
+def test_nothing_is_marked_if_the_result_is_as_usual_but_the_text_describes_another_run(number, button, before, marks):
+    assert marks_after(number, button, before) == marks
+
+
+def test_lesson_01_marks_the_prediction_after_pause_and_play_during_the_election():
+    with clicking_student(1) as student:
+        election = student.position_of("reveal_leader")
+        for position in range(election):
+            student.run(position)
+        student.press_during_next_cell(1, "Pause")
+        student.press_during_next_cell(20, "Play")
+        printed, seconds = student.run(election)
+    assert is_marked_right(printed) and seconds > 20
+
+
+@pytest.mark.further
+def test_lesson_01_does_not_wait_for_ever_if_the_old_leader_wins_again_after_recover():
+    with clicking_student(1) as student:
+        student.sources = [source.replace("seed=98", "seed=49") for source in student.sources]
+        crash = student.position_of("reveal_outage")
+        printed = dict(run_cells(student, range(crash + 1), Click("Recover", crash, 0.01)))[crash]
+        assert student.shown.timeline.leadership()["leader"].nunique() == 1
+    assert "The wait has timed out" in printed and "Nothing is marked, because Recover" in printed
