@@ -35,7 +35,7 @@ class Experiment:
         The virtual time at which the experiment began. Pass this if earlier experiments have used the same cluster.
     down : collection of str
         The peers that may be down at the end.
-    harmless : collection of str
+    harmless : tuple of str
         The buttons that matter only if the result is not one that the question explains.
     """
 
@@ -43,7 +43,7 @@ class Experiment:
     section: int | None = None
     since: float = 0
     down: Collection[str] = ()
-    harmless: Collection[Button] = ("Write",)
+    harmless: tuple[Button, ...] = ("Write",)
 
     def reveal(self, question: Predict, result: object, *, measured: str) -> None:
         """Marks the student's choice, or else says what has changed and which cells to rerun."""
