@@ -10,6 +10,7 @@ import nbformat
 import pytest
 from playwright.sync_api import TimeoutError as PageTimeout
 
+from tests.browser.dashboards import x_of
 from tests.browser.notebook import PANEL, SCREENS
 from tests.browser.shown_errors import ERRORS_IN_WIDGETS
 from tests.notebooks.definitions import cells_of
@@ -144,6 +145,31 @@ def test_lesson_02_link_with_a_message_on_it_can_be_cut_as_the_text_says(noteboo
 
     nb.page.mouse.click(*centre_of(link))  # near the peer c
     link.and_(nb.page.locator("[data-state=cut]")).wait_for()
+
+
+@pytest.mark.browser
+@pytest.mark.further
+def test_lesson_04_outage_is_on_the_screen_and_a_click_on_it_opens_the_card_as_the_text_says(notebook):
+    says(4, "Click the grey outage in the dashboard's timeline, at about 6 seconds", "Click the first step")
+    sources = [cell.source for cell in cells_of(4) if cell.cell_type == "code"]
+    needed = ("# Set-up", "def bad_day", "bad_cluster = ", "Dashboard(copy")
+    nb = notebook([source for source in sources if any(code in source for code in needed)])
+    nb.lab.resize(LAPTOP)
+    nb.page.evaluate("() => localStorage.clear()")
+    nb.run_all()
+    dashboard = nb.page.locator(".gk-side > .gk")
+    chart = dashboard.locator("div.gk-chart[data-window]")
+
+    start, end = map(float, chart.get_attribute("data-window").split())
+    assert start < 5.9 and end > 7, "the outage is not in the plot"
+    box, lane_top = chart.bounding_box(), float(chart.get_attribute("data-lane").split()[0])
+    x, y = x_of(box, (6.4 - start) / (end - start)), box["y"] + lane_top + 10
+    assert y < LAPTOP["height"]
+    nb.page.mouse.click(x, y)
+
+    dashboard.locator(".gk-card", has_text="d was killed").wait_for()
+    dashboard.locator(".gk-card-steps > button").first.click()
+    dashboard.locator(".gk-leader", has_text="No leader").wait_for()
 
 
 def centre_of(element):
