@@ -50,6 +50,13 @@ async def test_lesson_10_new_leader_replicates_its_log_but_commits_only_after_a_
     assert [peer.node.committed for peer in student.shown] == [4, 4, 4]
 
 
+@pytest.mark.further
+def test_lesson_10_suggested_seeds_have_three_different_last_safe_entries():
+    says(10, "try the seeds 9, 10 and 24")
+    entries = [Situation.random(seed=seed, trap="majority").entries() for seed in (9, 10, 24)]
+    assert [rows.query("fate == 'safe'")["index"].max() for rows in entries] == [2, 1, 3]
+
+
 @pytest.mark.slow(ci=2)
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
