@@ -112,6 +112,13 @@ class Lesson(BaseLesson):
         split.clock.pace = 1
         show_dashboard(split, show=("ring", "logs"))
 
+    def show_end(self, played: schedules.Played) -> None:
+        """Shows the end of a scripted run, paused. The run was as fast as possible, but continues in real time."""
+        clock = played.cluster.clock
+        clock.pause(until="await")
+        clock.pace, clock.autopause = 1, True
+        show_dashboard(played.cluster, show=("ring", "logs"))
+
     async def check_replace(self, replace: Replace) -> None:
         """Prints whether a function replaces a dead voter with a spare peer."""
         show_verdict(await async_verdict_of(judge_replace, replace))
@@ -193,7 +200,7 @@ async def judge_update(update: Update) -> str:
         await trial.when().converged()
         await trial["a"].group.transfer_leadership("a")
         await trial.when().converged()
-        began = trial.clock.now
+        began, earlier_calls = trial.clock.now, len(trial.recorder.inputs)
         for name in "abcde":
             await update(trial, name)
         leaders = trial.timeline.leadership()
@@ -208,12 +215,19 @@ async def judge_update(update: Update) -> str:
         return f"Right: {result}"
     if max(gaps) > 0.5:
         stopped = leaders["leader"].iloc[gaps.index(max(gaps))]
-        return (
-            f"Not yet: {result}.\n{stopped} was still the leader when it was stopped. "
-            "First await a transfer to another peer.\n"
-            f"A transfer from {stopped} to itself changes nothing"
-        )
+        hint = f"{stopped} was still the leader when it was stopped. First await a transfer to another peer."
+        if any(is_transfer_to_itself(call, stopped) for call in trial.recorder.inputs[earlier_calls:]):
+            hint += f"\nA transfer from {stopped} to itself changes nothing"
+        return f"Not yet: {result}.\n{hint}"
     return f"Not yet: {result}.\nTransfer the leadership less often"
+
+
+def is_transfer_to_itself(call: Sequence[Any], peer: str) -> bool:
+    """Whether a recorded call asks this peer to transfer the leadership to itself."""
+    match call:
+        case (_, _, "administer", asked, _, _, target, *_):
+            return bool(asked == target == peer)
+    return False
 
 
 def judge_majorities(first: Iterable[Any], second: Iterable[Any]) -> str:

@@ -6,6 +6,7 @@ import pytest
 
 from groupkit import Counter, schedules
 from tests.helpers import INC, led, others, virtual
+from tests.notebooks.clicking_student import clicking_student
 from tests.notebooks.student import Student, lesson, says
 
 
@@ -210,3 +211,23 @@ async def test_lesson_14_dashboard_shows_the_lists_of_voters_of_two_successive_l
     await student.run("show_two_changes()")
     assert ["".join(peer.group.voters()) for peer in student.shown] == ["abcde", "bcd", "abcd", "abcd", "abcde"]
     assert student.shown.clock.paused and not student.shown.violations
+
+
+@pytest.mark.further
+def test_lesson_14_committed_command_stays_in_the_logs_until_recover_and_play_discard_it():
+    says(14, "Press *Recover* and then *Play*", "Their `+100` is crossed out, although it was committed")
+
+    def holders():
+        return [peer.id for peer in student.shown if INC(100) in [command for _, command in peer.node.log]]
+
+    with clicking_student(14) as student:
+        student.run(0)
+        student.run(student.position_of("schedule.play()"))
+        end = student.shown.clock.now
+        student.read()
+        assert holders() == ["b", "c"] and student.shown.clock.now == end
+
+        student.press("Recover")
+        student.press("Play")
+        student.notebook.read(3)
+        assert holders() == [] and student.shown.clock.now == pytest.approx(end + 3, abs=0.1)
