@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from html import escape
 from itertools import combinations
 from typing import Any, Final
 
@@ -12,7 +13,7 @@ import IPython.display
 from IPython.utils.capture import capture_output
 
 import groupkit_widgets
-from groupkit import Cluster, CommandError, Node, QueryError
+from groupkit import Cluster, CommandError, Node, QueryError, Timeline
 from groupkit_widgets import Dashboard
 from groupkit_widgets.exports import in_document_cell
 
@@ -46,6 +47,15 @@ class Predict(groupkit_widgets.Predict):
         """Shows the cell's figures and then the result, and marks the student's choice."""
         self.display()
         super().reveal(result, measured=measured)
+
+
+class Mystery(Timeline):
+    """A recording with a fault for the student to find. It is displayed without its plot, which names the fault."""
+
+    def _repr_html_(self) -> str:
+        return (
+            f"<div>{escape(repr(self))}</div><div>Its plot is not shown, because it would give away the answer.</div>"
+        )
 
 
 class BaseLesson:

@@ -14,7 +14,7 @@ from groupkit import (
     Counter,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed
+from groupkit_lessons.base import BaseLesson, Mystery, Predict, list_attempts, listed
 from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
@@ -68,13 +68,13 @@ class Lesson(BaseLesson):
         )
         self.guess_jitter = Predict(
             "What happens to the total downtime with the new jitter?",
-            ["it falls", "it hardly changes", "it rises a little", "it more than doubles"],
+            ["it falls", "it hardly changes", "it rises, but at most doubles", "it more than doubles"],
             why={
                 "it falls": "With less jitter, the first timer does expire sooner, but so do all the others. With "
                 "more jitter, it expires later.",
             },
             explain=dict.fromkeys(
-                ["it falls", "it hardly changes", "it rises a little", "it more than doubles"],
+                ["it falls", "it hardly changes", "it rises, but at most doubles", "it more than doubles"],
                 "The jitter is a trade-off. If it is too small, the timers expire almost simultaneously, so **the "
                 "votes split**, and the cluster has to wait for another timeout. If it is too large, even the first "
                 "timer expires late.",
@@ -98,7 +98,7 @@ class Lesson(BaseLesson):
         """Marks the prediction about the jitter. Pass the ``downtime()`` of both runs."""
         old, new = before["duration"].sum(), after["duration"].sum()
         if new > 1.05 * old:
-            result = "it more than doubles" if new > 2 * old else "it rises a little"
+            result = "it more than doubles" if new > 2 * old else "it rises, but at most doubles"
         else:
             result = "it falls" if new < 0.95 * old else "it hardly changes"
         failed = after.query("phase == 'failed_election'")["duration"].sum()
@@ -125,7 +125,7 @@ class Lesson(BaseLesson):
             for client in cluster.clients:
                 client.stop()
             await cluster.clock.sleep(1)
-        return cluster.timeline
+        return Mystery(cluster.recorder)
 
     def check_second_day(self, second: Timeline, slow_peer: object, since: object, cause: object) -> None:
         """Prints whether you have found the hidden fault, and plots the run if you have."""

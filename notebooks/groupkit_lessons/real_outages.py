@@ -13,7 +13,7 @@ from groupkit import (
     Rules,
     Timeline,
 )
-from groupkit_lessons.base import BaseLesson, Predict, listed, show_figures
+from groupkit_lessons.base import BaseLesson, Mystery, Predict, listed, show_figures
 from groupkit_lessons.checks import async_verdict_of, is_right, show_verdict, verdict_of
 
 __all__ = ["Lesson"]
@@ -85,7 +85,7 @@ class Lesson(BaseLesson):
             for fault in faults:
                 cluster.at(*fault)
             await cluster.clock.advance(faults[-1][0] + 20)
-        return cluster.timeline
+        return Mystery(cluster.recorder)
 
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""

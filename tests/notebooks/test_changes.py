@@ -50,7 +50,7 @@ CHANGES = [
         4,
         "jitter = 0.02",
         "jitter = 3",
-        ["it rises a little"],
+        ["it rises, but at most doubles"],
         r"failed elections took 0\.0 s",
         "first timer expires late",
     ),

@@ -6,10 +6,20 @@ from types import SimpleNamespace
 import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
+from IPython.core.formatters import DisplayFormatter
 from matplotlib.figure import Figure
 
-from groupkit import Cluster, ConsensusConfig, Counter
-from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
+from groupkit import Cluster, ConsensusConfig, Counter, Timeline
+from groupkit_lessons import (
+    break_it,
+    changing_the_members,
+    first_group,
+    paxos,
+    read_a_run,
+    real_outages,
+    wait_for_a_change,
+    what_if,
+)
 from groupkit_lessons.base import NOTEBOOK_BACKENDS, RERUN, BaseLesson, Predict, list_attempts, listed, subsets
 from groupkit_lessons.checks import show_verdict
 from groupkit_lessons.experiment import Experiment
@@ -199,6 +209,35 @@ async def test_lesson_01_explains_an_unusable_number_of_servers(size, capsys):
     assert f"Choose 4 to 25 servers, not {size!r}" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize("case", ["second day", "cloudflare", "etcd"])
+@virtual
+async def test_displaying_a_recording_with_a_hidden_fault_shows_no_plot(case):
+    run = await (read_a_run.Lesson().second_day() if case == "second day" else real_outages.Lesson().record(case))
+    output, _ = DisplayFormatter().format(run)
+    assert isinstance(run, Timeline) and "<svg" in Timeline(run.recorder)._repr_html_()
+    assert "<svg" not in str(output) and "would give away the answer" in output["text/html"]
+    assert output["text/plain"] in output["text/html"]
+
+
+@pytest.mark.parametrize("target", [None, "itself", "b and back"])
+@virtual
+async def test_lesson_14_hint_mentions_a_transfer_to_itself_only_if_the_student_has_tried_one(target):
+    async def update(cluster, peer):
+        if target == "itself" and cluster.leader() == peer:
+            await cluster[peer].group.transfer_leadership(peer)
+        elif target == "b and back" and peer == "a":
+            await cluster["a"].group.transfer_leadership("b")
+            await cluster["b"].group.transfer_leadership("a")
+        cluster.kill(peer)
+        await cluster.clock.sleep(1.0)
+        cluster.restart(peer)
+        await cluster.when().converged()
+
+    verdict = await changing_the_members.judge_update(update)
+    assert "was still the leader when it was stopped" in verdict
+    assert ("to itself" in verdict) == (target == "itself")
+
+
 def downtime(seconds):
     return pd.DataFrame({"phase": ["timeout"], "duration": [seconds]})
 
@@ -208,7 +247,7 @@ def downtime(seconds):
     [
         (read_a_run, "jitter", (downtime(10), downtime(9)), "it falls"),
         (read_a_run, "jitter", (downtime(10), downtime(10)), "it hardly changes"),
-        (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises a little"),
+        (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises, but at most doubles"),
         (read_a_run, "jitter", (downtime(10), downtime(21)), "it more than doubles"),
         (what_if, "partition", (17, 24), "fewer"),
         (what_if, "partition", (18, 24), "about as many"),
