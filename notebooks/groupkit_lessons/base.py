@@ -19,6 +19,7 @@ from groupkit_widgets.exports import in_document_cell
 
 RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
 FOLDED_OUTPUT: Final = "The experiment's output (it gives away the answer)"
+HIDDEN_PLOT: Final = "Its plot is not shown, because it would give away the answer."
 NOTEBOOK_BACKENDS: Final = ("matplotlib_inline.backend_inline", "ipympl.backend_nbagg")
 
 
@@ -53,9 +54,7 @@ class Mystery(Timeline):
     """A recording with a fault for the student to find. It is displayed without its plot, which names the fault."""
 
     def _repr_html_(self) -> str:
-        return (
-            f"<div>{escape(repr(self))}</div><div>Its plot is not shown, because it would give away the answer.</div>"
-        )
+        return f"<div>{escape(repr(self))}</div><div>{HIDDEN_PLOT}</div>"
 
 
 class BaseLesson:

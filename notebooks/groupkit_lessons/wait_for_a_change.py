@@ -136,9 +136,8 @@ class Lesson(BaseLesson):
     def reveal_response(self, cluster: Cluster, response: str) -> None:
         """Marks the prediction of the shop's response, and names the peers that have the order."""
         holders = listed(f"`{peer.id}`" for peer in cluster if peer.node.log)
-        Experiment(cluster, section=3).reveal(
-            self.guess_response, response, measured=f"an order is stored by {holders}."
-        )
+        measured = f"an order is stored by {holders}."
+        Experiment(cluster, section=3).reveal(self.guess_response, response, measured=measured)
 
     def reveal_duration(self, cluster: Cluster) -> None:
         """Marks the prediction of how long c remained the leader after it was cut off."""

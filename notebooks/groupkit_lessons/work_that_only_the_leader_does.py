@@ -118,9 +118,8 @@ class Lesson(BaseLesson):
     def reveal_early(self, writes: Sequence[Write], old: str) -> None:
         """Marks the prediction about the old leader's write. Pass the writes that were kept after the election."""
         result = "it is kept" if old in dict(writes) else "it is refused"
-        self._latest_freeze().reveal(
-            self.guess_early, result, measured=f"after the election, {describe_writes(writes)}"
-        )
+        measured = f"after the election, {describe_writes(writes)}"
+        self._latest_freeze().reveal(self.guess_early, result, measured=measured)
 
     def _latest_freeze(self, section: int | None = None) -> Experiment:
         """Returns the experiment that began when a leader was last frozen. All experiments use the same cluster."""
