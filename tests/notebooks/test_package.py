@@ -85,6 +85,13 @@ async def test_result_without_an_explanation_is_shown_but_not_marked_even_if_no_
     ]
 
 
+def test_figures_precede_the_advice_of_an_experiment_that_is_not_marked(monkeypatch):
+    monkeypatch.setattr("groupkit_lessons.base.show_figures", lambda: print("figures"))
+    with captured_output() as printed:
+        Experiment(None).reveal(Predict("Who?", ["a", "b"]), "a", measured="`a` won.")
+    assert printed.getvalue().startswith("figures\nIn this run")
+
+
 @pytest.mark.parametrize("mark", ["Right", "Not yet"])
 def test_only_a_verdict_of_more_than_three_lines_is_repeated_at_its_end(mark, capsys):
     short, long = f"{mark}: one\ntwo\nthree", f"{mark}: one\ntwo\nthree\nfour"
@@ -247,6 +254,7 @@ def downtime(seconds):
     [
         (read_a_run, "jitter", (downtime(10), downtime(9)), "it falls"),
         (read_a_run, "jitter", (downtime(10), downtime(10)), "it hardly changes"),
+        (read_a_run, "jitter", (downtime(10), downtime(16)), "it rises, but at most doubles"),
         (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises, but at most doubles"),
         (read_a_run, "jitter", (downtime(10), downtime(21)), "it more than doubles"),
         (what_if, "partition", (17, 24), "fewer"),
