@@ -45,7 +45,8 @@ def stop_at_fault(on):
     """If ``on`` is true, simulates the stop button right after a cell next injects a fault at a finite pace."""
 
     def do(run, verb, *arguments):
-        if run.clock.pace < math.inf and undo(verb, "a"):
+        is_in_cell = asyncio.current_task() is not None  # A fork repeats its recorded faults outside any task.
+        if is_in_cell and run.clock.pace < math.inf and undo(verb, "a"):
             stop_at_fault(False)
             asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)  # as ipykernel does
         return DO(run, verb, *arguments)
