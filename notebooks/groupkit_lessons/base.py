@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from html import escape
 from itertools import combinations
 from typing import Any, Final
 
@@ -12,12 +13,13 @@ import IPython.display
 from IPython.utils.capture import capture_output
 
 import groupkit_widgets
-from groupkit import Cluster, CommandError, Node, QueryError
+from groupkit import Cluster, CommandError, Node, QueryError, Timeline
 from groupkit_widgets import Dashboard
 from groupkit_widgets.exports import in_document_cell
 
 RERUN: Final = "To see the run that the text describes, rerun this section from its first cell."
 FOLDED_OUTPUT: Final = "The experiment's output (it gives away the answer)"
+HIDDEN_PLOT: Final = "Its plot is not shown, because it would give away the answer."
 NOTEBOOK_BACKENDS: Final = ("matplotlib_inline.backend_inline", "ipympl.backend_nbagg")
 
 
@@ -28,6 +30,10 @@ class Predict(groupkit_widgets.Predict):
     def is_skipped(self) -> bool:
         """Whether the student can still choose an answer, but has not done so, as with *Run All*."""
         return self._guess.chosen is None and not in_document_cell()
+
+    def explains(self, result: object) -> bool:
+        """Whether the question has an explanation for this result."""
+        return self._labels(result) in self._explanations
 
     def display(self, *outputs: object) -> None:
         """Shows the cell's figures and these outputs. Like the result, they are folded if the question was skipped."""
@@ -42,6 +48,13 @@ class Predict(groupkit_widgets.Predict):
         """Shows the cell's figures and then the result, and marks the student's choice."""
         self.display()
         super().reveal(result, measured=measured)
+
+
+class Mystery(Timeline):
+    """A recording with a fault for the student to find. It is displayed without its plot, which names the fault."""
+
+    def _repr_html_(self) -> str:
+        return f"<div>{escape(repr(self))}</div><div>{HIDDEN_PLOT}</div>"
 
 
 class BaseLesson:
@@ -66,11 +79,13 @@ class BaseLesson:
 
     @contextmanager
     def catch_failure(self) -> Iterator[None]:
-        """Prints advice instead of a traceback if a request fails, as it can after you have stopped a peer."""
+        """Prints advice instead of a traceback if a request fails or a wait times out, as they can after a click."""
         try:
             yield
         except (CommandError, QueryError) as error:
             print(f"The request ended with {type(error).__name__}.\n{RERUN}")
+        except TimeoutError:
+            print(f"The wait has timed out.\n{RERUN}")
 
     async def _replace(self, cluster: Cluster, **options: Any) -> None:
         """Shows a cluster in a dashboard with these options, and closes the one that this method showed before."""
@@ -122,17 +137,7 @@ def folded(output: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**output, "text/html": f"<details>{summary}{content}</details>"}
 
 
-def report_stopped(cluster: Cluster, but: Collection[str] = ()) -> bool:
-    """Says so if a click has stopped a peer that is not in ``but``, and returns whether that has happened.
-
-    The explanations are written for an undisturbed run, so a reveal must not mark a prediction in that case.
-    """
-    if stopped := stopped_peers(cluster, but):
-        print(f"Nothing is marked, because {listed(stopped)} {'is' if len(stopped) == 1 else 'are'} down.\n{RERUN}")
-    return bool(stopped)
-
-
-def stopped_peers(cluster: Cluster, but: Collection[str]) -> list[str]:
+def stopped_peers(cluster: Cluster, but: Collection[str] = ()) -> list[str]:
     return [peer.id for peer in cluster if not peer.alive and peer.id not in but]
 
 

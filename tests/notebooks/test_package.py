@@ -6,12 +6,23 @@ from types import SimpleNamespace
 import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
+from IPython.core.formatters import DisplayFormatter
 from matplotlib.figure import Figure
 
-from groupkit import Cluster, ConsensusConfig, Counter
-from groupkit_lessons import break_it, first_group, paxos, read_a_run, real_outages, wait_for_a_change, what_if
+from groupkit import Cluster, ConsensusConfig, Counter, Timeline
+from groupkit_lessons import (
+    break_it,
+    changing_the_members,
+    first_group,
+    paxos,
+    read_a_run,
+    real_outages,
+    wait_for_a_change,
+    what_if,
+)
 from groupkit_lessons.base import NOTEBOOK_BACKENDS, RERUN, BaseLesson, Predict, list_attempts, listed, subsets
 from groupkit_lessons.checks import show_verdict
+from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import perform
 from tests.front_end import front_end, with_packages
 from tests.helpers import virtual
@@ -38,25 +49,47 @@ async def test_revive_restarts_only_the_peers_that_should_run_and_says_so_once(c
 
 
 @pytest.mark.parametrize(
-    "module, name, arguments",
+    "module, name, arguments, section",
     [
-        (first_group, "leader", ()),
-        (first_group, "return", ("e",)),
-        (break_it, "cut", ()),
-        (break_it, "reads", (0, 10)),
-        (break_it, "winner", ()),
-        (break_it, "deposed", ()),
-        (wait_for_a_change, "response", ("closed",)),
+        (first_group, "leader", (), 1),
+        (first_group, "return", ("e",), 3),
+        (break_it, "cut", (), 1),
+        (break_it, "reads", (0, 10), 3),
+        (break_it, "winner", (), 4),
+        (break_it, "deposed", (), 6),
+        (wait_for_a_change, "response", ("closed",), 3),
     ],
 )
 @pytest.mark.parametrize("stopped, words", [("a", "a is"), ("ab", "a and b are")])
 @virtual
-async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, stopped, words):
+async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, section, stopped, words):
     cluster = Cluster(5, machine=Counter)
+    await cluster.when().leader_elected()
     cluster.kill(*stopped)
     with captured_output() as printed:
         getattr(module.Lesson(), f"reveal_{name}")(cluster, *arguments)
-    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{RERUN}\n"
+    advice = f"To get a mark, rerun from the first cell of section {section}."
+    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{advice}\n"
+
+
+@pytest.mark.parametrize("has_cluster", [True, False])
+@virtual
+async def test_result_without_an_explanation_is_shown_but_not_marked_even_if_no_button_was_pressed(has_cluster):
+    question = Predict("Who leads?", ["a", "b"], explain={"a": "Its timer expires first."})
+    with captured_output() as printed:
+        Experiment(Cluster(3) if has_cluster else None).reveal(question, "b", measured="`b` won term 1.")
+    assert printed.getvalue().splitlines() == [
+        "In this run: b won term 1.",
+        "Nothing is marked, because the lesson describes a run with a different result.",
+        "To get a mark, undo any changes and rerun this cell.",
+    ]
+
+
+def test_figures_precede_the_advice_of_an_experiment_that_is_not_marked(monkeypatch):
+    monkeypatch.setattr("groupkit_lessons.base.show_figures", lambda: print("figures"))
+    with captured_output() as printed:
+        Experiment(None).reveal(Predict("Who?", ["a", "b"]), "a", measured="`a` won.")
+    assert printed.getvalue().startswith("figures\nIn this run")
 
 
 @pytest.mark.parametrize("mark", ["Right", "Not yet"])
@@ -183,6 +216,35 @@ async def test_lesson_01_explains_an_unusable_number_of_servers(size, capsys):
     assert f"Choose 4 to 25 servers, not {size!r}" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize("case", ["second day", "cloudflare", "etcd"])
+@virtual
+async def test_displaying_a_recording_with_a_hidden_fault_shows_no_plot(case):
+    run = await (read_a_run.Lesson().second_day() if case == "second day" else real_outages.Lesson().record(case))
+    output, _ = DisplayFormatter().format(run)
+    assert isinstance(run, Timeline) and "<svg" in Timeline(run.recorder)._repr_html_()
+    assert "<svg" not in str(output) and "would give away the answer" in output["text/html"]
+    assert output["text/plain"] in output["text/html"]
+
+
+@pytest.mark.parametrize("target", [None, "itself", "b and back"])
+@virtual
+async def test_lesson_14_hint_mentions_a_transfer_to_itself_only_if_the_student_has_tried_one(target):
+    async def update(cluster, peer):
+        if target == "itself" and cluster.leader() == peer:
+            await cluster[peer].group.transfer_leadership(peer)
+        elif target == "b and back" and peer == "a":
+            await cluster["a"].group.transfer_leadership("b")
+            await cluster["b"].group.transfer_leadership("a")
+        cluster.kill(peer)
+        await cluster.clock.sleep(1.0)
+        cluster.restart(peer)
+        await cluster.when().converged()
+
+    verdict = await changing_the_members.judge_update(update)
+    assert "was still the leader when it was stopped" in verdict
+    assert ("to itself" in verdict) == (target == "itself")
+
+
 def downtime(seconds):
     return pd.DataFrame({"phase": ["timeout"], "duration": [seconds]})
 
@@ -192,7 +254,8 @@ def downtime(seconds):
     [
         (read_a_run, "jitter", (downtime(10), downtime(9)), "it falls"),
         (read_a_run, "jitter", (downtime(10), downtime(10)), "it hardly changes"),
-        (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises a little"),
+        (read_a_run, "jitter", (downtime(10), downtime(16)), "it rises, but at most doubles"),
+        (read_a_run, "jitter", (downtime(10), downtime(20)), "it rises, but at most doubles"),
         (read_a_run, "jitter", (downtime(10), downtime(21)), "it more than doubles"),
         (what_if, "partition", (17, 24), "fewer"),
         (what_if, "partition", (18, 24), "about as many"),
