@@ -364,6 +364,15 @@ async def test_modes_depend_on_what_the_peers_can_answer():
     assert modes_of(Cluster(1, node=Bystander)) == []
 
 
+@virtual
+async def test_form_names_the_peers_to_restart_if_the_running_ones_accept_no_requests():
+    viewer = await Viewer().start({"a": Bystander, "b": Halver, "c": Halver})
+    viewer.cluster.kill("b")
+    viewer.cluster.kill("c")
+    texts = dict.fromkeys(await viewer.fields("value"), "4")
+    assert "every peer that accepts requests is down: restart b or c first" in (await viewer.send(texts))["text"]
+
+
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
 @virtual
 async def test_form_reports_that_every_peer_is_down(protocol):
