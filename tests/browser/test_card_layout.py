@@ -45,7 +45,7 @@ NOTE_HIDDEN_RING = """() => {
 
 @pytest.mark.slow
 def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_visible_after_a_replay(notebook):
-    nb = notebook([POWER_CUT, "print('\\n' * 60)"], shared=True)
+    nb = notebook([POWER_CUT, "print('\\n' * 60)"])  # It is not shared, because a notebook keeps its panel's width.
     page = nb.page
     page.evaluate("() => localStorage.removeItem('groupkit.side')")
     size = page.viewport_size
@@ -86,4 +86,5 @@ def test_outage_explanation_steps_fit_in_320_pixels_and_the_peer_diagram_stays_v
         assert not page.evaluate("window.wasRingHidden")
     finally:
         page.evaluate("() => localStorage.removeItem('groupkit.side')")
+        page.evaluate("() => localStorage.removeItem('groupkit.side-width')")
         nb.lab.resize(size)
