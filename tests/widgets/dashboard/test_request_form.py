@@ -367,10 +367,11 @@ async def test_modes_depend_on_what_the_peers_can_answer():
 @virtual
 async def test_form_names_the_peers_to_restart_if_the_running_ones_accept_no_requests():
     viewer = await Viewer().start({"a": Bystander, "b": Halver, "c": Halver})
+    await viewer.cluster["c"].request(2)
     viewer.cluster.kill("b")
     viewer.cluster.kill("c")
-    texts = dict.fromkeys(await viewer.fields("value"), "4")
-    assert "every peer that accepts requests is down: restart b or c first" in (await viewer.send(texts))["text"]
+    response = await viewer.send({"request": "8"})
+    assert "every peer that accepts requests is down: restart b or c first" in response["text"]
 
 
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
