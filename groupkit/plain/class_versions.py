@@ -18,11 +18,13 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from itertools import islice
 from types import FunctionType
-from typing import Any
+from typing import Any, Final
 
 from groupkit.plain.copies import FIXED
 from groupkit.plain.pickles import Packed
 from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
+
+_removed_classes: Final[set[tuple[str, str]]] = set()  # The module and the qualified name of each.
 
 
 class ClassVersions:
@@ -132,19 +134,27 @@ def newer_version(value: Any) -> Any:
         found = getattr(found, "__dict__", {}).get(name)  # ``getattr`` could trigger a lazy import.
     if found is value or not is_definition(found):
         return None
-    has_same_name = found.__qualname__ == value.__qualname__ and can_replace(found, module_of(value))
+    has_same_name = found.__qualname__ == value.__qualname__ and can_replace(found, value)
     # A class can have the name of its base class, as in ``class Pay(namedtuple("Pay", "amount"))``.
     are_related = value in getattr(found, "__mro__", ()) or found in getattr(value, "__mro__", ())
     return found if has_same_name and not are_related else None
 
 
-def can_replace(definition: Any, module: str) -> bool:
-    """Whether ``definition``, which was found in ``module``, can be the new version of something defined there."""
-    home = module_of(definition)
-    if home == module:
+def note_removed(module: str, class_names: Iterable[str]) -> None:
+    """Records that a module has run again without defining these classes, which may therefore have moved."""
+    _removed_classes.update((module, name) for name in class_names)
+
+
+def can_replace(found: Any, earlier: Any) -> bool:
+    """Whether ``found``, which was found under the name of ``earlier``, can be its new version.
+
+    A class from another of the user's files counts only after ``note_removed``, because it could be a test's mock.
+    """
+    home, earlier_home = module_of(found), module_of(earlier)
+    if home == earlier_home:
         return True
-    are_users_files = not any(name in MAIN_MODULES or is_library(name) for name in (home, module))
-    return isinstance(definition, type) and are_users_files
+    is_users_class = isinstance(found, type) and home not in MAIN_MODULES and not is_library(home)
+    return is_users_class and (earlier_home, earlier.__qualname__) in _removed_classes
 
 
 def is_definition(value: Any) -> bool:

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import ast
 import importlib.util
-from contextlib import suppress
 from functools import lru_cache
-from typing import Any
+from typing import Any, Final
+
+COMPUTED: Final = object()  # Stands for an assigned value that is not a literal.
 
 
 def parsed(source: bytes) -> ast.Module:
@@ -78,15 +79,38 @@ def used_variables(source: bytes) -> frozenset[str]:
     return frozenset(names)
 
 
-def literal_settings(source: bytes) -> dict[str, Any]:
-    """Returns the global variables to which ``source`` assigns a literal, as in ``FEE = 1``."""
-    settings = {}
-    for statement in parsed(source).body:
+def defined_names(source: bytes) -> set[str]:
+    """Returns the names of the classes and functions that ``source`` defines outside other classes and functions."""
+    names = set()
+    nodes: list[ast.AST] = [parsed(source)]
+    for node in nodes:  # The list grows during the iteration.
+        if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
+            names.add(node.name)
+        else:
+            nodes += ast.iter_child_nodes(node)
+    return names
+
+
+def global_assignments(source: bytes) -> dict[str, Any]:
+    """Returns what ``source`` assigns to each global variable: a literal, as in ``FEE = 1``, or else ``COMPUTED``."""
+    return _assignments(parsed(source).body)
+
+
+def class_assignments(source: bytes) -> dict[str, dict[str, Any]]:
+    """Like ``global_assignments``, for the attributes in the body of each class."""
+    return {node.name: _assignments(node.body) for node in parsed(source).body if isinstance(node, ast.ClassDef)}
+
+
+def _assignments(statements: list[ast.stmt]) -> dict[str, Any]:
+    values = {}
+    for statement in statements:
         match statement:
             case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(ast.Name(name), _, ast.expr() as value):
-                with suppress(ValueError, TypeError):  # The value is computed.
-                    settings[name] = ast.literal_eval(value)
-    return settings
+                try:
+                    values[name] = ast.literal_eval(value)
+                except (ValueError, TypeError):
+                    values[name] = COMPUTED
+    return values
 
 
 def initial_attributes(source: bytes, class_name: str) -> set[str]:

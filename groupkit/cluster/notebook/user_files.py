@@ -21,8 +21,8 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 from weakref import WeakSet
 
-from groupkit.cluster.notebook.sources import imported_names
-from groupkit.plain.class_versions import is_definition, newer_version
+from groupkit.cluster.notebook.sources import defined_names, imported_names
+from groupkit.plain.class_versions import is_definition, newer_version, note_removed
 from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
 
 
@@ -143,12 +143,15 @@ def note_imports() -> None:
         else:
             age = latest_age() + 1 if earlier else latest_age()
             _imports[name] = _describe(name, _source_of(spec) or b"", age)
+            note_removed(name, _imports[name].removed_classes)
 
 
 def note_reimport(sources: dict[str, bytes], undo: ExitStack) -> None:
     """Remembers that these modules have run again together. Closing ``undo`` reverses this."""
     age = latest_age() + 1
     _replace_imports({name: _describe(name, source, age) for name, source in sources.items()}, undo)
+    for name in sources:
+        note_removed(name, _imports[name].removed_classes)
 
 
 def note_up_to_date(names: Iterable[str], undo: ExitStack) -> None:
@@ -166,7 +169,12 @@ def _describe(name: str, source: bytes, age: int) -> Import:
     """Describes a module that has just run. After ``importlib.reload``, it still contains the removed classes."""
     module, earlier = sys.modules[name], _imports.get(name)
     earlier_classes = {} if earlier is None else earlier.removed_classes | earlier.classes
-    classes = {path: kind for path, kind in _classes_of(module).items() if kind is not earlier_classes.get(path)}
+    in_source = defined_names(source) if earlier_classes else set()  # A file may skip a definition when it runs again.
+    classes = {
+        path: kind
+        for path, kind in _classes_of(module).items()
+        if kind is not earlier_classes.get(path) or path.partition(".")[0] in in_source
+    }
     removed_classes = {path: kind for path, kind in earlier_classes.items() if path not in classes}
     return Import(vars(module)["__spec__"], source, age, _functions_of(module), classes, removed_classes)
 

@@ -91,7 +91,7 @@ class OutcomeCheck:
             return f"The past has changed. {change}"
         if visible := _earliest([one for one in found if one.subject != STATE]):
             return f"The past has changed. {visible.subject} first differs at {visible.time:.4g} s."
-        if added := [f"`{name}`" for name in sorted(new_attributes - old_attributes)]:
+        if added := [f"`{name}`" for name in sorted(new_attributes - old_attributes, key=str)]:
             return f"No result has changed. The machine now also has {listed(added)}."
         if old_attributes != new_attributes:  # The states differ from the start, so the time would mean nothing.
             return "No result has changed."

@@ -61,7 +61,7 @@ def latest_definition(factory: Any) -> Any:
         found: Any = sys.modules.get(factory.__module__)
         for part in name.split("."):
             found = getattr(found, part, None)
-        if isinstance(found, type | FunctionType) and can_replace(found, factory.__module__):
+        if isinstance(found, type | FunctionType) and can_replace(found, factory):
             return found
     # A lambda looks up the class's name in each call, so it creates the new class with the same arguments.
     return factory if isinstance(factory, FunctionType) else None

@@ -13,6 +13,7 @@ from unittest.mock import patch
 from IPython.extensions.autoreload import AutoreloadMagics
 
 from groupkit.cluster.notebook import reruns, user_files
+from groupkit.plain import class_versions
 from tests.cluster.notebook.rerun_cells import notebook_as_main, remaining_notes
 
 EDITS = {"none": 1, "comment": 1, "method": 10, "constant": 3, "field": 100, "member": 1}  # with the resulting factor
@@ -154,5 +155,6 @@ def simulated_workspace(folder):
         finally:
             reruns._watchers.clear()  # A cluster that a cell has replaced may still be running.
             user_files._in_use.clear()
+            class_versions._removed_classes.clear()
             for name in [name for name in sys.modules if name.startswith("shop")]:
                 del sys.modules[name]

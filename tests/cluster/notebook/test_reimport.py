@@ -188,6 +188,56 @@ def test_registry_keeps_what_a_cell_has_added(workspace, cell):
     assert total(workspace) == 102
 
 
+@pytest.mark.parametrize(
+    ("definition", "setting"),
+    [
+        ("class Config:\n    fee = 0", "Config.fee"),
+        ("class Config:\n    fees = {}", "Config.fees['card']"),
+        ("class Config:\n    def __init__(self): self.fee = 0\nCONFIG = Config()", "CONFIG.fee"),
+        ("FEES = dict(card=0)", "FEES['card']"),
+        ("FEES: list = [int()]", "FEES[0]"),
+    ],
+)
+@pytest.mark.parametrize("home", ["shop_registry", "shop_other"])
+def test_setting_in_a_registry_or_in_an_unedited_plugin_is_kept(workspace, definition, setting, home):
+    files = with_registry(DICT_REGISTRY, "", shop_other=plugin("other", 10))
+    files["shop"] = machine("import shop_registry, shop_base, shop_other", f"{SUM} + {home}.{setting}")
+    files[home] += definition
+    start(workspace, files, f"from shop import Shop; import {home}; {home}.{setting} = 100")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 112
+
+
+def test_registry_keeps_a_rule_from_a_library(workspace):
+    cell = "import functools, shop_registry; shop_registry.RULES['tip'] = functools.partial(int, 100)"
+    start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop; {cell}")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 102
+
+
+def test_rules_that_the_notebook_has_imported_are_still_those_of_the_machine(workspace):
+    start(workspace, with_registry(DICT_REGISTRY, SUM), "from shop import Shop; from shop_registry import RULES")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    workspace.run("RULES['promotion'] = lambda: 100")
+    assert send(workspace, "1") == [] and total(workspace) == 104
+
+
+def test_registry_with_unchanged_data_runs_again(workspace):
+    data = """import dataclasses, enum, typing
+class Size(enum.Enum): BIG = 1
+class Pair(typing.NamedTuple): first: int = 0
+@dataclasses.dataclass(slots=True)
+class Item: price: int = 0
+class Config: names, fee = None, None; title = "shop"
+LIMIT, ITEM = 3, Item()
+MOST = 9
+"""
+    cell = "from shop import Shop; from shop_registry import MOST, Size, rule; _ = sys.modules['shop_registry'].RULES"
+    start(workspace, with_registry(data + LIST_REGISTRY, DIGITS), cell)
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 2
+
+
 @pytest.mark.parametrize("has_autoreload", [False, True])
 @pytest.mark.parametrize(
     "edit",
@@ -270,6 +320,13 @@ def test_registry_that_defines_a_recorded_command_is_left_alone(workspace):
     assert total(workspace) == 4
 
 
+def test_registry_that_defines_a_command_that_has_yet_to_be_sent_is_left_alone(workspace):
+    files = with_registry(ADD + DICT_REGISTRY, f"{SUM} * isinstance(command, shop_registry.Add)")
+    start(workspace, files, "from shop import Shop; from shop_registry import Add; kept = Add(1)")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}) + send(workspace, "kept"))
+    assert total(workspace) == 2
+
+
 def test_module_that_has_only_stored_a_command_does_not_run_again(workspace):
     text = machine(f"import shop_log\n{ADD}", "shop_log.SEEN.append(command) or command.n")
     start(workspace, {"shop": text, "shop_log": "SEEN = []"}, "from shop import Add, Shop", "Add(5)")
@@ -311,6 +368,22 @@ def test_importer_that_has_read_from_a_helper_runs_again_after_a_reload_by_hand(
     assert total(workspace) == 2
 
 
+@pytest.mark.parametrize(
+    "head",
+    [
+        "import functools\n@functools.cache\ndef fee(): return shop_rates.FEE",
+        "from functools import lru_cache\n@lru_cache(9)\ndef fee(): return shop_rates.FEE",
+        "MEMO = {}\ndef fee(): return MEMO.setdefault('fee', shop_rates.FEE)",
+    ],
+    ids=["cache", "lru_cache", "dict"],
+)
+def test_importer_with_a_cache_runs_again_after_a_reload_by_hand(workspace, head):
+    start(workspace, {"shop": machine(f"import shop_rates\n{head}", "fee()"), "shop_rates": "FEE = 1"})
+    workspace.save({"shop_rates": "FEE = 2"})
+    workspace.run("importlib.reload(sys.modules['shop_rates']); cluster.reload()")
+    assert total(workspace) == 2
+
+
 def test_helper_without_functions_that_has_failed_to_reload_by_hand_is_tried_again(workspace):
     rates = "class Rates:\n    FEE = {}".format
     start(workspace, {"shop": machine("import shop_rates", "shop_rates.Rates.FEE"), "shop_rates": rates(1)})
@@ -336,6 +409,37 @@ def test_circular_import_begins_at_the_same_module_as_at_first(workspace, by_han
     if by_hand:
         workspace.run("importlib.reload(sys.modules['shop_fees'])")
     assert not has_warning(reload(workspace, {})) and total(workspace) == 2
+
+
+def test_package_that_only_exports_the_edited_class_keeps_its_settings_and_repeats_no_side_effect(workspace):
+    package = "from .till import Shop\nfrom .fees import FEES\nFEES.append(100)\nURL = None"
+    till = machine("from .fees import FEES", "{} + sum(FEES)").format
+    files = {"shop/__init__": package, "shop/fees": "FEES = []", "shop/till": till(1)}
+    start(workspace, files, "import shop; from shop import Shop; shop.URL = 'here'")
+    for fee in (2, 3):
+        assert reload(workspace, {"shop/till": till(fee)})[0].startswith("Imported till.py again")
+        assert total(workspace) == 100 + fee
+    assert workspace.value("shop.URL, shop.Shop is Shop") == ("here", True)
+    assert reload(workspace, {}) == ["No edited Python file was found."]
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "from .till import FEE",
+        "from .till import *",
+        "from .till import fee as renamed\ndef __getattr__(name): return renamed()",
+        "from .till import fee\nFEE = fee()",
+        "from .till import fee\ndef read(): return fee()\nFEE = read()",
+        "import shop.till as module\nFEE = module.FEE",
+    ],
+    ids=["constant", "star", "other name", "call", "indirect call", "attribute"],
+)
+def test_package_that_has_taken_a_value_from_the_edited_file_runs_again(workspace, use):
+    till = machine("FEE = {0}\ndef fee(): return {0}", "1").format
+    start(workspace, {"shop/__init__": use, "shop/till": till(1)}, "import shop; from shop.till import Shop")
+    reload(workspace, {"shop/till": till(2)})
+    assert workspace.value("shop.FEE") == 2
 
 
 def test_constant_of_a_package_is_followed_after_a_dotted_import(workspace):
@@ -473,6 +577,25 @@ def test_call_of_a_removed_function_fails_as_in_a_new_process(workspace, call):
     start(workspace, files)
     edits = {name: text.replace("def fee", "def charge") for name, text in files.items()}
     assert "'fee'" in str(failed_reload(workspace, edits, (NameError, AttributeError)))
+
+
+def test_class_that_a_cell_has_put_into_the_module_is_not_taken_for_a_moved_class(workspace):
+    start(workspace, {"shop": machine("", "1"), "shop_model": machine("", "100")})
+    workspace.run("import shop, shop_model; shop.Shop = shop_model.Shop; cluster.reload()")
+    assert total(workspace) == 1 and workspace.value("Shop.__module__") == "shop"
+
+
+def test_definitions_that_a_file_guards_against_reloads_are_kept(workspace):
+    head = """import typing
+if 'IS_READY' not in globals():
+    IS_READY = True
+    class Add(typing.NamedTuple): n: int
+    def fee(): return 1
+"""
+    text = machine(head, "{} * fee() * isinstance(command, Add)").format
+    start(workspace, {"shop": text(1)}, "from shop import Add, Shop; kept = Add(1)", "kept")
+    assert not has_warning(reload(workspace, {"shop": text(2)}) + send(workspace, "kept"))
+    assert total(workspace) == 4
 
 
 def test_removed_handler_is_not_found_by_its_name(workspace):

@@ -496,9 +496,7 @@ def test_package_is_imported_in_the_order_of_its_dependencies(workspace):
 
     start(workspace, files=package("none"))
     workspace.save(package("constant"))
-    assert workspace.run("cluster.reload()")[0].startswith(
-        "Imported commands.py, machine.py and shop/__init__.py again"
-    )
+    assert workspace.run("cluster.reload()")[0].startswith("Imported commands.py and machine.py again")
     assert total_after_writing_7(workspace) == 36 and workspace.value("shop.Add is Add is shop.commands.Add")
 
 

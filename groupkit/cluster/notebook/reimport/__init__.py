@@ -10,7 +10,7 @@ Unlike ``%autoreload``, this code never changes an existing class or object. A r
 - ``choosing.py``: chooses the modules that have to run again.
 - ``registries.py``: examines the modules that hold the functions or classes of other modules. ``settings.py``
   protects what a cell has set in them.
-- ``import_time.py``: decides whether a module runs any of the user's code while it is imported.
+- ``import_time.py``: decides whether an unedited module may have kept something from the modules that it imports.
 - ``running.py``: runs the chosen modules.
 - ``names.py``: updates the names of the classes and functions that were replaced, moved or removed.
 

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from groupkit.cluster.notebook.reimport.import_time import only_exports
 from groupkit.cluster.notebook.reimport.registries import can_be_refilled, contributors
-from groupkit.cluster.notebook.reimport.settings import has_changed_literal
+from groupkit.cluster.notebook.reimport.settings import may_lose_settings, shares_objects
 from groupkit.cluster.notebook.sources import mentioned_names
 from groupkit.cluster.notebook.user_files import (
     UsedFiles,
@@ -36,22 +37,24 @@ class Choice(NamedTuple):
     follows_subclasses: bool  # See ``registries.held_code``.
 
 
-def choose_modules(files: UsedFiles, command_classes: Iterable[type], notebook_classes: Iterable[type]) -> Choice:
+def choose_modules(files: UsedFiles, command_classes: Iterable[type], notebook_values: list[Any]) -> Choice:
     """Chooses the modules for a cluster with these ``files``.
 
-    The classes are those of the commands that the cluster has received, and those in the notebook's variables.
+    ``command_classes`` are those of the commands that the cluster has received, and ``notebook_values`` are the values
+    of the notebook's variables.
     """
     project = _Project(files)
     command_modules = set(map(module_of, command_classes))
     changed = project.with_importers(filter(_has_changed, project.candidates))
-    outdated, kept_registries = _add_registries(project, changed, command_modules)
+    changed -= {name for name in changed if project.is_exporting_package(name, changed)}
+    outdated, kept_registries = _add_registries(project, changed, command_modules, notebook_values)
 
     ordered = [name for name in user_imports() if name in outdated]
     sources = {name: saved_source(name) for name in ordered}
     needed = _entry_points_first([name for name in ordered if name in project.followed])
 
     # The cluster no longer imports a module whose classes have all moved. Running that module reveals their removal.
-    homes_of_classes = command_modules.union(map(module_of, notebook_classes))
+    homes_of_classes = command_modules | {module_of(one) for one in notebook_values if issubclass(type(one), type)}
     former_homes = project.dropped & homes_of_classes & files.imports.keys()
     if changed:  # The file of the machine itself may have been renamed.
         former_homes.update(name for name in files.roots if project.is_orphan(name))
@@ -64,15 +67,19 @@ def choose_modules(files: UsedFiles, command_classes: Iterable[type], notebook_c
     return Choice(sources, needed, emptied_registries, kept_registries, project.follows_subclasses)
 
 
-def _add_registries(project: _Project, outdated: set[str], command_modules: set[str]) -> tuple[set[str], list[str]]:
+def _add_registries(
+    project: _Project, outdated: set[str], command_modules: set[str], notebook_values: list[Any]
+) -> tuple[set[str], list[str]]:
     """Returns ``outdated`` with the registries that can run again and their importers, and the other registries."""
+    homes_of_objects = command_modules | {module_of(type(value)) for value in notebook_values}
     kept: list[str] = []
     while registries := project.stale_registries(outdated, ignored=kept):
         registry = registries[0]
         with_registry = project.with_importers([*outdated, registry])
+        added = with_registry - outdated
         # A command that the notebook has kept would no longer match its class.
-        replaces_commands = not command_modules.isdisjoint(with_registry - outdated)
-        resets_settings = any(map(has_changed_literal, with_registry - outdated))
+        replaces_commands = not homes_of_objects.isdisjoint(added)
+        resets_settings = any(may_lose_settings(name) or shares_objects(name, notebook_values) for name in added)
         loses_code = not can_be_refilled(registry, project.contributors.keys(), project.follows_subclasses)
         if replaces_commands or resets_settings or loses_code:
             kept.append(registry)
@@ -97,7 +104,7 @@ class _Project:
     """
 
     def __init__(self, files: UsedFiles) -> None:
-        self._imports = user_imports()
+        self._imports, self._roots = user_imports(), files.roots
         self._dependencies = cache(dependencies)
         imported, dropped = with_dependencies(files.roots), dropped_modules(files)
         sources = [*map(saved_source, imported), *(first.source for first in files.imports.values())]
@@ -119,6 +126,17 @@ class _Project:
         while more := {name for name in self.candidates - found if not found.isdisjoint(self._dependencies(name))}:
             found |= more
         return found
+
+    def is_exporting_package(self, name: str, changed: set[str]) -> bool:
+        """Whether this is an unedited package that no file imports, and that only exports the ``changed`` code.
+
+        It need not repeat its side effects, because ``names.update_variables`` updates its classes and functions.
+        """
+        is_package = self._imports[name].spec.submodule_search_locations is not None
+        is_imported = any(name in self._dependencies(other) for other in self.candidates - {name})
+        if not is_package or is_imported or name in self._roots or is_edited(name):
+            return False
+        return only_exports(name, changed.union(newer_dependencies(name)))
 
     def is_orphan(self, name: str) -> bool:
         """Whether this followed module's file is missing, and no other followed module imports it."""

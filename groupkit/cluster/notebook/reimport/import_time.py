@@ -1,4 +1,4 @@
-"""Decides whether a module runs or reads any of the user's code while it is imported.
+"""Decides whether a module may have kept something from the earlier version of a module that it imports.
 
 Suppose that a module imports a helper, ``rules``, and reads ``rules.FEE`` only inside its functions. It then need not
 run again after the user has called ``importlib.reload(rules)``. In case of doubt, the module counts as using the code.
@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import ast
 import sys
+from collections.abc import Collection
 from types import FunctionType, ModuleType
 from typing import Any
 
-from groupkit.cluster.notebook.sources import module_in, parsed
+from groupkit.cluster.notebook.sources import global_assignments, module_in, parsed
 from groupkit.cluster.notebook.user_files import newer_dependencies, user_imports
+from groupkit.plain.class_versions import is_definition
 from groupkit.plain.user_code import module_of
+from groupkit.raft.fingerprints import same
 
 
 def uses_users_code(name: str) -> bool:
@@ -32,6 +35,27 @@ def uses_users_code(name: str) -> bool:
         for expression in _called_by(node):
             used += _values(list(ast.walk(expression)), variables)
     return any(module_of(value) in imports for value in used)
+
+
+def has_cache(name: str) -> bool:
+    """Whether this module has a function with ``functools.cache``, or a dict that was empty at first and has grown."""
+    variables = vars(sys.modules[name])
+    if any(hasattr(type(value), "cache_info") for value in variables.values()):
+        return True
+    assignments = global_assignments(user_imports()[name].source)
+    return any(assigned == {} and not same(variables.get(one), {}) for one, assigned in assignments.items())
+
+
+def only_exports(name: str, outdated: Collection[str]) -> bool:
+    """Whether this module imports only classes and functions from the ``outdated`` modules, and uses none of them."""
+    latest, variables = user_imports()[name], vars(sys.modules[name])
+    nodes = _nodes_outside_functions(latest.source)
+    for node in nodes:
+        if not isinstance(node, ast.ImportFrom) or module_in(node, latest.spec.parent) not in outdated:
+            continue
+        if any(alias.asname or not is_definition(variables.get(alias.name)) for alias in node.names):
+            return False
+    return not any(module_of(value) in outdated for value in _values(nodes, variables))
 
 
 def _nodes_outside_functions(source: bytes) -> list[ast.AST]:

@@ -14,6 +14,7 @@ from importlib.machinery import ModuleSpec
 from types import CodeType, ModuleType
 from typing import Any
 
+from groupkit.cluster.notebook.sources import defined_names
 from groupkit.cluster.notebook.user_files import own_definitions
 
 
@@ -79,7 +80,7 @@ class _Importer(MetaPathFinder, Loader):
     def exec_module(self, module: ModuleType) -> None:
         name = module.__name__
         module.__spec__ = self._specs[name]  # Libraries find the module's file and resources through its own spec.
-        for variable in own_definitions(module):  # The file may no longer define it. See ``names.py``.
+        for variable in own_definitions(module).keys() - defined_names(self._sources[name]):  # See ``names.py``.
             del vars(module)[variable]
         exec(self._compiled.get(name) or self._compile(name), vars(module))
         self.have_run.append(name)

@@ -11,12 +11,11 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.notebook import user_files
 from groupkit.cluster.notebook.reimport import names
 from groupkit.cluster.notebook.reimport.choosing import Choice, choose_modules, dropped_modules
-from groupkit.cluster.notebook.reimport.import_time import uses_users_code
+from groupkit.cluster.notebook.reimport.import_time import has_cache, uses_users_code
 from groupkit.cluster.notebook.reimport.registries import held_code, holds_earlier_code
 from groupkit.cluster.notebook.reimport.running import run_again
 from groupkit.cluster.notebook.reimport.settings import restore_settings
 from groupkit.cluster.notebook.user_files import UsedFiles
-from groupkit.plain.class_versions import current_classes
 from groupkit.plain.user_code import module_of
 
 AUTORELOAD: Final = "IPython.extensions.autoreload"
@@ -42,7 +41,8 @@ def import_again(files: UsedFiles, command_classes: Iterable[type], shell: Any, 
     importlib.invalidate_caches()  # An edited file may import a new one.
     undo.callback(user_files.note_imports)  # A new file stays imported after a failure, and may be edited next.
 
-    choice = choose_modules(files, command_classes, current_classes().values())
+    notebook_values = [value for name, value in shell.user_ns.items() if not name.startswith("_")]  # Not the outputs.
+    choice = choose_modules(files, command_classes, notebook_values)
     held_before = {registry: held_code(registry, choice.follows_subclasses) for registry in choice.kept_registries}
     if hooks or not _are_up_to_date(choice.needed):
         modules = _run(choice, undo)
@@ -75,7 +75,7 @@ def _are_up_to_date(modules: list[str]) -> bool:
     Running them anyway would replace the classes of the notebook's commands, and reset its settings.
     """
     has_edits = any(user_files.is_edited(name) or user_files.is_missing(name) for name in modules)
-    return not has_edits and not any(map(uses_users_code, modules))
+    return not has_edits and not any(uses_users_code(name) or has_cache(name) for name in modules)
 
 
 def _run(choice: Choice, undo: ExitStack) -> list[str]:
