@@ -152,7 +152,7 @@ class Lesson(BaseLesson):
         Experiment(cluster, section=3).reveal(self.guess_duration, result, measured=measured)
 
     def reveal_orders(self, cluster: Cluster, orders: Mapping[str, int]) -> None:
-        """Marks the prediction of the orders that survive. Those that *Write* has added are not part of it."""
+        """Marks the prediction of the orders that survive, ignoring any orders that *Write* has added."""
         survivors = [order for order in orders if order in ("tea", "bread")]
         experiment = Experiment(cluster, section=3, harmless=("Recover", "Write"))  # The cell repairs the links too.
         experiment.reveal(self.guess_orders, survivors, measured=f"`c` has {orders}.")

@@ -33,8 +33,8 @@ class Import(NamedTuple):
     source: bytes
     age: int  # Higher for a later import. It stays 0 until some module is imported for the second time.
     functions: dict[FunctionType, CodeType]
-    classes: dict[str, type]  # Those that this import has defined, by qualified name.
-    removed_classes: dict[str, type]  # Those that only an earlier import has defined.
+    classes: dict[str, type]  # The classes that this import has defined, by qualified name.
+    removed_classes: dict[str, type]  # The classes that only an earlier import has defined.
 
     @property
     def file_name(self) -> str:

@@ -75,7 +75,8 @@ def _are_up_to_date(modules: list[str]) -> bool:
     Running them anyway would replace the classes of the notebook's commands, and reset its settings.
     """
     has_edits = any(user_files.is_edited(name) or user_files.is_missing(name) for name in modules)
-    return not has_edits and not any(uses_users_code(name) or has_cache(name) for name in modules)
+    has_earlier_values = any(uses_users_code(name) or has_cache(name) for name in modules)
+    return not has_edits and not has_earlier_values
 
 
 def _run(choice: Choice, undo: ExitStack) -> list[str]:
