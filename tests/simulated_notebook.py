@@ -165,6 +165,10 @@ class SimulatedNotebook:
                 value.close()
         self.read(0.01)
 
+        # The first plot connects pyplot to the current shell. A later test must not find it connected to this one.
+        if pyplot := sys.modules.get("matplotlib.pyplot"):
+            pyplot.uninstall_repl_displayhook()
+
 
 @contextmanager
 def simulated_notebook(*, is_adapted=True):
