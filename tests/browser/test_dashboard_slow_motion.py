@@ -147,6 +147,8 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
         nb.page.evaluate("said = ''")
 
     def at(peer, item):
+        # A leader's menu grows when a bond expires. At the bottom of the screen, that moves its items during the click.
+        nb.wait_text(".gk-badge", r"Clock is\swaiting")
         nb.locator(f"[data-peer={peer}]").click(button="right")
         nb.locator(".gk-menu").get_by_role("menuitem", name=item, exact=True).click()
 
