@@ -442,6 +442,17 @@ def test_package_that_has_taken_a_value_from_the_edited_file_runs_again(workspac
     assert workspace.value("shop.FEE") == 2
 
 
+@pytest.mark.parametrize("deleted", ["till", "tools", "till, tools"])
+def test_package_may_delete_the_names_of_its_submodules(workspace, deleted):
+    package = f"from .tools import *\nfrom .till import *\ndel {deleted}"
+    till = machine("FEE = {}", "FEE").format
+    files = {"shop/__init__": package, "shop/tools": "TAX = 5", "shop/till": till(1)}
+    start(workspace, files, "import shop; from shop import Shop")
+    for fee in (2, 3):
+        assert not has_warning(reload(workspace, {"shop/till": till(fee)}))
+        assert total(workspace) == workspace.value("shop.FEE") == fee
+
+
 def test_constant_of_a_package_is_followed_after_a_dotted_import(workspace):
     files = {"shop/__init__": "FEE = 1", "shop/tools": "", "shop/till": machine("import shop.tools\nN = shop.FEE", "N")}
     start(workspace, files, "from shop.till import Shop")

@@ -82,6 +82,7 @@ class _Importer(MetaPathFinder, Loader):
         module.__spec__ = self._specs[name]  # Libraries find the module's file and resources through its own spec.
         for variable in own_definitions(module).keys() - defined_names(self._sources[name]):  # See ``names.py``.
             del vars(module)[variable]
+        _bind_submodules(module)
         exec(self._compiled.get(name) or self._compile(name), vars(module))
         self.have_run.append(name)
 
@@ -92,6 +93,16 @@ class _Importer(MetaPathFinder, Loader):
 
     def _compile(self, name: str) -> CodeType:
         return compile(self._sources[name], str(self.modules[name].__file__), "exec", dont_inherit=True)
+
+
+def _bind_submodules(package: ModuleType) -> None:
+    """Gives a package a variable for each loaded submodule, which its ``__init__.py`` may use or delete.
+
+    Python sets that variable only when the submodule runs, and an unedited submodule does not run again.
+    """
+    for name, submodule in list(sys.modules.items()):
+        if _package_of(name) == package.__name__:
+            vars(package).setdefault(_short_name(name), submodule)
 
 
 def _restore(module: ModuleType, variables: dict[str, Any]) -> None:
