@@ -35,6 +35,7 @@ class Import(NamedTuple):
     functions: dict[FunctionType, CodeType]
     classes: dict[str, type]  # The classes that this import has defined, by qualified name.
     removed_classes: dict[str, type]  # The classes that only an earlier import has defined.
+    container_sizes: dict[str, int]  # The length of each global list, dict or set after this import.
 
     @property
     def file_name(self) -> str:
@@ -176,7 +177,8 @@ def _describe(name: str, source: bytes, age: int) -> Import:
         if kind is not earlier_classes.get(path) or path.partition(".")[0] in in_source
     }
     removed_classes = {path: kind for path, kind in earlier_classes.items() if path not in classes}
-    return Import(vars(module)["__spec__"], source, age, _functions_of(module), classes, removed_classes)
+    spec = vars(module)["__spec__"]
+    return Import(spec, source, age, _functions_of(module), classes, removed_classes, container_sizes(module))
 
 
 def _has_replaced_nothing(module: ModuleType, earlier: Import) -> bool:
@@ -196,6 +198,11 @@ def own_definitions(module: ModuleType) -> dict[str, Any]:
     """Returns the variables of ``module`` that hold its own classes and functions, rather than imported ones."""
     variables = vars(module).items()
     return {name: value for name, value in variables if is_definition(value) and module_of(value) == module.__name__}
+
+
+def container_sizes(module: ModuleType) -> dict[str, int]:
+    """Returns the length of each list, dict or set among the variables of ``module``."""
+    return {name: len(value) for name, value in vars(module).items() if type(value) in (list, dict, set)}
 
 
 def _functions_of(module: ModuleType) -> dict[FunctionType, CodeType]:

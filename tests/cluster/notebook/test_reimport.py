@@ -208,6 +208,28 @@ def test_setting_in_a_registry_or_in_an_unedited_plugin_is_kept(workspace, defin
     assert total(workspace) == 112
 
 
+def with_two_plugins(registry, amount):
+    shop = machine("import shop_registry, shop_base, shop_other", amount)
+    return with_registry(registry, amount, shop=shop, shop_other=plugin("other", 7))
+
+
+@pytest.mark.parametrize("reloads_before", [0, 1])
+def test_rule_that_a_later_cell_has_removed_stays_removed(workspace, reloads_before):
+    start(workspace, with_two_plugins(DICT_REGISTRY, SUM))
+    for _ in range(reloads_before):
+        reload(workspace, {"shop_base": plugin("base", 3)})
+    workspace.run("import shop_registry; del shop_registry.RULES['other']")
+    for value in (2, 4):
+        assert not has_warning(reload(workspace, {"shop_base": plugin("base", value)}))
+        assert total(workspace) == value
+
+
+def test_list_from_which_a_later_cell_has_removed_a_rule_is_reported_if_it_holds_earlier_code(workspace):
+    start(workspace, with_two_plugins(LIST_REGISTRY, DIGITS))
+    workspace.run("import shop_registry; shop_registry.RULES.pop()")
+    assert STALE in reload(workspace, {"shop_base": plugin("base", 2)})
+
+
 def test_registry_keeps_a_rule_from_a_library(workspace):
     cell = "import functools, shop_registry; shop_registry.RULES['tip'] = functools.partial(int, 100)"
     start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop; {cell}")

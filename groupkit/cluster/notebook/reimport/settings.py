@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from groupkit.cluster.notebook.reimport.registries import code_in
 from groupkit.cluster.notebook.sources import COMPUTED, class_assignments, global_assignments
-from groupkit.cluster.notebook.user_files import user_imports
+from groupkit.cluster.notebook.user_files import container_sizes, user_imports
 from groupkit.plain.class_versions import is_definition
 from groupkit.plain.copies import FIXED
 from groupkit.plain.user_code import is_library, module_of
@@ -24,6 +24,8 @@ EMPTY: Final[tuple[object, ...]] = ([], {}, ())  # A registry begins as one of t
 
 def may_lose_settings(name: str) -> bool:
     """Whether running this module again could reset something that a cell has set."""
+    if _has_lost_items(name):
+        return True
     variables, source = vars(sys.modules[name]), user_imports()[name].source
     for variable, assigned in global_assignments(source).items():
         if _may_be_setting(variables.get(variable), assigned, name):
@@ -39,6 +41,14 @@ def shares_objects(name: str, notebook_values: Iterable[Any]) -> bool:
     held = {id(value) for value in notebook_values if type(value) not in FIXED and not is_definition(value)}
     variables = vars(sys.modules[name])
     return any(id(variables.get(variable)) in held for variable in global_assignments(user_imports()[name].source))
+
+
+def _has_lost_items(name: str) -> bool:
+    """Whether a container has shrunk since this module was imported, as after ``del registry.RULES["tax"]``."""
+    earlier_sizes = user_imports()[name].container_sizes
+    sizes = container_sizes(sys.modules[name])
+    variables = [variable for variable in sizes if not variable.startswith("__")]
+    return any(sizes[variable] < earlier_sizes.get(variable, 0) for variable in variables)
 
 
 def _may_be_setting(value: Any, assigned: Any, module: str) -> bool:
