@@ -230,6 +230,13 @@ def test_list_from_which_a_later_cell_has_removed_a_rule_is_reported_if_it_holds
     assert STALE in reload(workspace, {"shop_base": plugin("base", 2)})
 
 
+def test_list_to_which_a_later_import_has_added_a_rule_runs_again(workspace):
+    start(workspace, with_registry(LIST_REGISTRY, DIGITS, shop_other=plugin("other", 7)))
+    workspace.run("import shop_other")
+    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
+    assert total(workspace) == 27
+
+
 def test_registry_keeps_a_rule_from_a_library(workspace):
     cell = "import functools, shop_registry; shop_registry.RULES['tip'] = functools.partial(int, 100)"
     start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop; {cell}")
@@ -473,6 +480,8 @@ def test_package_may_delete_the_names_of_its_submodules(workspace, deleted):
     for fee in (2, 3):
         assert not has_warning(reload(workspace, {"shop/till": till(fee)}))
         assert total(workspace) == workspace.value("shop.FEE") == fee
+    names = set(workspace.value("[name for name in vars(shop) if not name.startswith('__')]"))
+    assert names - {"till", "tools"} == {"FEE", "Shop", "StateMachine", "TAX"}
 
 
 def test_constant_of_a_package_is_followed_after_a_dotted_import(workspace):
