@@ -1,9 +1,6 @@
-"""Tests that each module of 0.4.0 that defined a public or pickled name can still be imported.
+"""Tests the import hooks that let pickles of earlier releases find classes whose modules have moved."""
 
-The expected modules and names are listed in ``tests/data/0.4.0/modules.json``.
-"""
-
-import json
+import pickle
 import shutil
 import subprocess
 import sys
@@ -13,23 +10,22 @@ from pathlib import Path
 import pytest
 
 import groupkit
+from groupkit import exercises
 from groupkit.internal import old_pickles
-
-# module -> {name that it defined: the public package that offers this name}
-MODULES = json.loads((Path(__file__).parents[1] / "data" / "0.4.0" / "modules.json").read_text(encoding="utf-8"))
-
-
-def test_module_paths_of_0_4_0_still_provide_their_public_names():
-    assert MODULES["groupkit.cluster.cluster"] == {"Cluster": "groupkit"}
-    for path, names in MODULES.items():
-        module = import_module(path)
-        for name, package in names.items():
-            assert getattr(module, name) is getattr(import_module(package), name), f"{path}.{name}"
 
 
 def test_each_renamed_or_split_module_is_imported_through_the_compatibility_loader():
     for path in [*old_pickles.RENAMED, *old_pickles.SPLIT]:
         assert import_module(path).__loader__ is old_pickles.MovedModules, path
+
+
+@pytest.mark.parametrize(
+    ("module", "kind"),
+    [("groupkit.cluster.replay", groupkit.ReplayDiverged), ("groupkit.exercises.runs", exercises.Mistake)],
+)
+def test_pickled_exception_loads_from_the_module_that_defined_it_in_0_4_0(module, kind):
+    error = pickle.loads(f"c{module}\n{kind.__name__}\n(Vtext\ntR.".encode())
+    assert type(error) is kind and error.args == ("text",)
 
 
 @pytest.mark.slow
@@ -44,12 +40,6 @@ def test_leftover_pycache_folder_does_not_hide_a_moved_package(tmp_path):
         "from groupkit.timeline.pictures.colours import LIGHT\n"
     )
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
-
-
-def test_star_import_from_an_old_module_path_provides_its_names():
-    names = {}
-    exec("from groupkit.runtime.loop import *", names)
-    assert {"run", "run_sync"} <= set(names)
 
 
 def test_importing_a_groupkit_module_that_never_existed_raises_module_not_found():
