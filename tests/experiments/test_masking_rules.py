@@ -113,6 +113,38 @@ def test_name_of_a_user_is_not_collected_as_a_secret(value, secrets):
     assert secret_strings([repr(value)]) == secrets
 
 
+SECRET_NAMES = [
+    "pwd",
+    "db_pwd",
+    "passphrase",
+    "access_token",
+    "refreshToken",
+    "private_key",
+    "Authorization",
+    "credentials",
+    "login",
+]
+PUBLIC_NAMES = [
+    "token",
+    "fencing_token",
+    "key",
+    "secretary",
+    "last_login",
+    "logindex",
+    "log_index",
+    "signing",
+    "author",
+]
+
+
+@pytest.mark.parametrize("form", ["{{{!r}: {!r}}}", "Call({}={!r})", "('put', {!r}, {!r})", "({!r}, 'ann', {!r})"])
+def test_value_is_masked_only_under_a_name_that_suggests_a_secret(form):
+    for name in [*SECRET_NAMES, *PUBLIC_NAMES]:
+        text = form.format(name, "hunter2")
+        assert ("hunter2" not in masked(text)) == (name in SECRET_NAMES), text
+        assert secret_strings([text]) == ({"hunter2"} if name in SECRET_NAMES else set()), text
+
+
 @pytest.mark.parametrize("account", ["user", "username", "account"])
 def test_all_strings_of_a_secret_operation_are_masked_except_the_account(account):
     random = Random(account)

@@ -10,8 +10,9 @@ import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.internal.secrets import HIDDEN, Secrets, is_secret, masked, result_text, secret_strings
+from groupkit.internal.secrets import HIDDEN, Secrets, is_secret, masked, secret_strings
 from groupkit.plain import cut, opened, short_repr
+from groupkit.plain.secret_values import result_text
 from groupkit.timeline.analysis.derived_rows import entries_of
 from groupkit.timeline.command_labels import MAX_LABEL_LENGTH, command_label, instead_of_text
 from groupkit.timeline.schema import rows_of_kind

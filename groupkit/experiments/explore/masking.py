@@ -9,6 +9,7 @@ from groupkit.experiments.explore.sequence.differences import Value
 from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Words
 from groupkit.experiments.explore.sequence.values import Values
 from groupkit.internal import secrets
+from groupkit.plain.secret_values import result_text
 
 
 class Mask:
@@ -46,7 +47,7 @@ class Mask:
 
 def masked_result(request: Any, result: str) -> str:
     """The ``ShowResult`` that masks the result of a request with a secret key."""
-    return secrets.result_text(request, result)
+    return result_text(request, result)
 
 
 def _texts_in(diagram: Diagram) -> Iterator[str]:

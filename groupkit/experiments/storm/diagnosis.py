@@ -14,8 +14,9 @@ from groupkit.cluster.network import raft_of, run_of
 from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.runs import Failure, NodeRun, RaftRun
 from groupkit.history.operation import Operation
-from groupkit.internal.secrets import Secrets, has_secret_key, is_secret, masked, only_key_text
+from groupkit.internal.secrets import Secrets, has_secret_key, is_secret, masked
 from groupkit.plain import short_repr
+from groupkit.plain.secret_values import only_key_text
 from groupkit.plain.text import cut
 from groupkit.raft.machine import ApplyError
 from groupkit.sim.recorder import CLOSER_LOOK
