@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.cluster.run import Run, timeout_mark
 from groupkit.timeline.compare import WALL_TIME_KINDS
-from groupkit.timeline.content.comparison import keep_experiments
+from groupkit.timeline.content.experiments import keep_experiments
 from groupkit.timeline.schema import KIND, TIME
 
 if TYPE_CHECKING:

@@ -9,30 +9,16 @@ a fork that is loaded from a file shows the warning.
 from __future__ import annotations
 
 from typing import Final
-from weakref import WeakSet
 
-from groupkit.sim.recorder import Recorder
+from groupkit.timeline.content.experiments import experiments_of
 from groupkit.timeline.recording import Recording
 
 MILD_CAVEAT: Final = "Your requests keep their recorded times."
 
-_WITH_FEW_REQUESTS: Final[WeakSet[Recorder]] = WeakSet()
-
-
-def note_few_requests(fork: Recorder) -> None:
-    """Notes that ``fork`` repeats only a few requests. If it ever gets a caveat, that one is mild."""
-    _WITH_FEW_REQUESTS.add(fork)
-
-
-def copy_few_requests(source: Recorder, copy: Recorder) -> None:
-    """Passes the mark of ``note_few_requests`` on to ``copy``, which is a replay or an excerpt of ``source``."""
-    if source in _WITH_FEW_REQUESTS:
-        _WITH_FEW_REQUESTS.add(copy)
-
 
 def has_warning(run: Recording) -> bool:
     """Whether the user should be warned that the counts of this fork can be wrong."""
-    return bool(run.caveat) and run.recorder not in _WITH_FEW_REQUESTS
+    return bool(run.caveat) and not experiments_of(run.recorder).has_few_requests
 
 
 def mild_caveat(run: Recording) -> str:
