@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 
 from groupkit.sim.disks import with_cause
-from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty
+from groupkit.sim.recorder import BrokenProperty
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
@@ -66,10 +66,7 @@ class Violations:
 
         host.record("violation", property, reason, peers, index, int(term))
         if self._report is not None:
-            broken = BrokenProperty(property, peers, index, term, host.world.now, reason)
-            if closer_look:
-                vars(broken)[CLOSER_LOOK] = closer_look
-            self._report(broken)
+            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason, _closer_look=closer_look))
 
     def close(self) -> None:
         """Stop reporting."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
-from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty, Recorder, Row
+from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.analysis.reloaded_logs import sentence_in
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
@@ -68,7 +68,7 @@ class Violation(BrokenProperty):
         """A sentence that describes the violation."""
         match self.reason:
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
-                place, ours, theirs = vars(self).get(CLOSER_LOOK, (place, ours, theirs))
+                place, ours, theirs = self._closer_look or (place, ours, theirs)
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
                 if ours == theirs:
                     difference = f"{place} differs between {peer} and {other}"
@@ -104,9 +104,7 @@ class Violation(BrokenProperty):
     def of(cls, broken: BrokenProperty, recorder: Recorder | None) -> Violation:
         """Converts a ``BrokenProperty`` to a ``Violation`` that refers to the recorder of its run."""
         arguments = {attribute.name: getattr(broken, attribute.name) for attribute in fields(broken)}
-        violation = cls(**arguments, recorder=recorder)
-        vars(violation).update(vars(broken))  # This copies the ``CLOSER_LOOK`` attribute, if there is one.
-        return violation
+        return cls(**arguments, recorder=recorder)
 
     @property
     def events(self) -> tuple[Event, ...]:
@@ -189,10 +187,8 @@ class Violation(BrokenProperty):
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles the violation without its recorder."""
-        arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty)]
-        # Other attributes are omitted, because a cached property of a subclass could refer to the whole run.
-        state = {name: value for name, value in vars(self).items() if name == CLOSER_LOOK}
-        return Violation, tuple(arguments), state
+        arguments = self.property, self.peers, self.index, self.term, self.time, self.reason
+        return Violation, arguments, {"_closer_look": self._closer_look}
 
     def __repr__(self) -> str:
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"

@@ -19,7 +19,6 @@ from groupkit.plain import short_repr
 from groupkit.plain.secret_values import only_key_text
 from groupkit.plain.text import cut
 from groupkit.raft.machine import ApplyError
-from groupkit.sim.recorder import CLOSER_LOOK
 from groupkit.timeline import violation_report
 from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.sentences import reason_code
@@ -77,7 +76,7 @@ def _of_violation(played: RaftRun | NodeRun, violation: Violation, secrets: Secr
     expected = "" if values else violation_report.EXPECTED.get(violation.property, "")
     match violation.reason:
         case ("machines_differ", _, _, _, _, *difference) if difference:
-            path, *_ = vars(violation).get(CLOSER_LOOK, difference)
+            path, *_ = violation._closer_look or difference
             if is_secret(path):  # such as Users.passwords['ann']
                 summary, values = f"The state machines differ in {path}.", ()
     seen = f"{summary}\nExpected: {expected}" if expected else summary

@@ -92,8 +92,7 @@ def test_grader_hint_about_election_timer_restarts_does_not_depend_on_the_timer_
 def test_grader_hint_about_election_timer_restarts_is_displayed_but_not_exported():
     right, wrong = [quick_grade(with_timeouts(protocol, 0.15, 0.3)) for protocol in (Raft, RestartsForEachNewTerm)]
     assert REMARK in wrong._repr_html_()
-    assert wrong.warnings == () and vars(wrong).keys() == vars(right).keys()
-    assert "_feedback" not in vars(wrong)
+    assert wrong.warnings == right.warnings == ()
     assert as_result(wrong, "mine.py").grade["notes"] == []
     assert "election timer" in as_result(wrong, "mine.py").printed
 
