@@ -14,7 +14,7 @@ await cluster.when().leader_elected()
 cluster.kill(cluster.leader())
 cluster.align_timers()
 await cluster.clock.advance(20)
-Dashboard(cluster, show=("leadership", "feed"))
+Dashboard(cluster, show=("timeline", "feed"))
 """
 REPLAY = "Replay(cluster.timeline)"
 PEERS = (  # without the value of the machine, which a replay does not have

@@ -23,6 +23,7 @@ from groupkit.pictures.static import still
 from groupkit.timeline.content.headline import headline_of, summary_of
 from tests import page
 from tests.helpers import virtual
+from tests.pictures.halves import half_image
 from tests.seeds import seeds
 from tests.widgets.dashboard.audience import Audience
 
@@ -133,7 +134,7 @@ def accounts_of(timeline):
 
 def labels_of(timeline):
     """Returns the text in the static images of a run."""
-    images = [still(timeline, ring=True), still(timeline, chart="tall"), still(timeline, chart="roles")]
+    images = [still(timeline, ring=True), *(half_image(timeline, half) for half in ("commits", "leadership"))]
     return re.findall(">([^<>]+)</text>", "".join(images))
 
 

@@ -3,10 +3,11 @@
 import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/panel.js";
 import { roleTexts } from "../../groupkit/pictures/js/run/peer_roles.js";
 import { stuckSince } from "../../groupkit/pictures/js/chart/client_lanes.js";
-import { commitChart, leadershipChart } from "../../groupkit/pictures/js/chart/commit_and_leadership_charts.js";
 import { nothingSeen } from "../../groupkit/pictures/js/chart/layout.js";
-import { commitSummary, leadershipSummary, timelineSummary } from "../../groupkit/pictures/js/chart/summary.js";
+import { timelineSummary } from "../../groupkit/pictures/js/chart/summary.js";
 import { timelineChart } from "../../groupkit/pictures/js/chart/timeline_chart.js";
+
+const HEIGHT = 380; // About what the heading leaves of a plot's default height.
 
 export const measure = (text, size) => 0.6 * size * text.length;
 
@@ -34,11 +35,12 @@ export const plotShapesOf = (store, [low, high, width, crowdedFrom = null, isZoo
   const seen = store.seenByChart ?? nothingSeen();
   const combined = options && chartOfTimeline({ ...setting, seen }, { rows, shownTime: Infinity, ...options });
   store.seenByChart = combined?.seen;
+  const half = (chartOf, show) => chartOf(setting, { rows, show, height: HEIGHT, shownTime: Infinity }).shapes();
   return {
     rows,
     combined: combined && factsOf(combined),
-    commit_plot: commitChart(setting, Infinity).shapes(),
-    leadership: leadershipChart(setting, rows).shapes(),
-    summaries: crowdedFrom === low ? [commitSummary(setting).shapes(), leadershipSummary(setting).shapes()] : [],
+    commit_plot: half(timelineChart, "commits"),
+    leadership: half(timelineChart, "leadership"),
+    summaries: crowdedFrom === low ? [half(timelineSummary, "commits"), half(timelineSummary, "leadership")] : [],
   };
 };

@@ -12,7 +12,6 @@ import pytest
 
 from groupkit import run
 from groupkit.pictures.page.json_data import whole_run
-from groupkit.pictures.static import still
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import LEADS
 from groupkit.timeline.content.chart import content_of
@@ -20,6 +19,7 @@ from groupkit.timeline.content.role_rows import rows_of
 from groupkit.timeline.content.roles import roles_of
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
+from tests.pictures.halves import half_image
 from tests.pictures.random_runs import RandomRun
 from tests.seeds import seeds
 
@@ -192,8 +192,8 @@ class Pictures:
             assert spells == [(spell.start, spell.role.kind, spell.cause) for spell in saved.spells]
 
         longest = self.outages.loc[self.outages.duration.idxmax()]
-        for since, chart in (0, "roles"), (longest.end + 0.1, "roles"), (0, "tall"):
-            for text in ElementTree.fromstring(still(self.timeline, since=since, chart=chart)).itertext():
+        for since, half in (0, "leadership"), (longest.end + 0.1, "leadership"), (0, "commits"):
+            for text in ElementTree.fromstring(half_image(self.timeline, half, since)).itertext():
                 if said := re.match(r"longest outage ([\d.]+ m?s)", text):
                     assert seconds_in(said[1]) == pytest.approx(longest.duration, abs=0.06)
                 if said := re.fullmatch(r"(\w) down ([\d.]+ m?s)", text):

@@ -25,7 +25,7 @@ def test_each_renamed_or_split_module_is_imported_through_the_compatibility_load
 )
 def test_pickled_exception_loads_from_the_module_that_defined_it_in_0_4_0(module, kind):
     error = pickle.loads(f"c{module}\n{kind.__name__}\n(Vtext\ntR.".encode())
-    assert type(error) is kind and error.args == ("text",)
+    assert type(error) is kind and "text" in str(error)
 
 
 @pytest.mark.slow

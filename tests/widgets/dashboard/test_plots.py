@@ -4,6 +4,7 @@ The expected values come from the live cluster and the timeline's DataFrames. Th
 """
 
 import json
+import math
 import random
 import re
 from xml.etree import ElementTree
@@ -18,6 +19,8 @@ from groupkit.timeline.content.role_rows import role_texts, rows_of
 from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard import past, static_image, updates
+from groupkit_widgets.dashboard.view_traits import WHOLE_RUN
+from groupkit_widgets.dashboard.window_image import WindowStill
 from tests.page import Page
 from tests.widgets.dashboard.plot_shapes import (
     Restless,
@@ -31,8 +34,9 @@ from tests.widgets.dashboard.plot_shapes import (
 )
 
 
-def static_image_texts(cluster, part):
-    return list(ElementTree.fromstring(static_image.picture(cluster, (part,))).itertext())
+def static_image_texts(cluster, half):
+    _, image = WindowStill([half]).draw(cluster, WHOLE_RUN, math.inf, "", "whole")
+    return list(ElementTree.fromstring(image).itertext())
 
 
 def check_roles(roles, view, voters, frozen):
@@ -463,7 +467,7 @@ def test_each_plot_says_so_if_it_omits_the_start_of_the_run(monkeypatch):
                 if not is_cut:
                     longest = cluster.timeline.outages()["duration"].max()
                     assert f"longest outage, {longest:.1f} s" in texts_of(summaries[0])
-                for part in "timeline", "leadership":
+                for part in "commits", "leadership":
                     assert any("leaves out" in text for text in static_image_texts(cluster, part)) == is_cut
 
     run(main, seed=1)

@@ -5,7 +5,6 @@ import { clientLanes } from "./client_lanes.js";
 import { clamp } from "../base/drawing.js";
 import { leaderLanes, originalLanes } from "./leader_lanes.js";
 import { layOutRows, rowShapes } from "./peer_rows.js";
-import { SPACING } from "./layout.js";
 import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults } from "./fault_lanes.js";
 import { chosenCurve } from "./value_curve.js";
 
@@ -22,14 +21,12 @@ import { chosenCurve } from "./value_curve.js";
  * it.
  * @typedef {object} Body
  * @property {number} leastHeight
- * @property {number} usualHeight the height to use if the chart does not have to fit a given height
  * @property {Lane[]} lanes lanes for the information that the body does not show itself
  * @property {Sign[]} signs its entries in the legend
  * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip}} draw
  */
 
 const LEAST_CURVE = 100;
-const USUAL_CURVE = 224;
 const GAP = 6; // The gap between the rows and the curve.
 // The rows' share of the chart's height. If it were a share of the body, the rows would move whenever a lane appeared.
 const ROWS_SHARE = 0.25;
@@ -53,7 +50,6 @@ export function rowsAboveCurve(view, options) {
 
   return {
     leastHeight: rows.leastHeight + GAP + LEAST_CURVE,
-    usualHeight: rows.usualHeight + GAP + USUAL_CURVE,
     lanes: [...originalLanes(view), ...lanesOfOtherFaults(view, rows), ...clientLanes(view), ...eventsBelowCurve(view)],
     signs: rows.signs,
     draw,
@@ -65,7 +61,6 @@ export function rowsAlone(view, peerRows) {
   const rows = layOutRows(view, peerRows);
   return {
     leastHeight: rows.leastHeight,
-    usualHeight: rows.usualHeight,
     lanes: lanesBelowRows(view, rows),
     signs: rows.signs,
     draw: ({ top, bottom }) => ({
@@ -83,7 +78,6 @@ export function rowsAlone(view, peerRows) {
 export function curveAlone(view, shownTime, mostLanes = Infinity) {
   return {
     leastHeight: LEAST_CURVE,
-    usualHeight: view.content.commits || view.content.values ? USUAL_CURVE : SPACING.lane,
     lanes: lanesBelowCurve(view, mostLanes),
     signs: [],
     draw: (strip) => chosenCurve(view, strip, shownTime),

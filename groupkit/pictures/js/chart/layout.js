@@ -8,7 +8,7 @@
 // All charts follow the same rules at every zoom level: label the exceptions, state each fact once, and give the
 // remaining height to the curve.
 //
-// Each chart is built by one function, such as `commitChart`, in three steps:
+// Each chart is built by one function, such as `timelineChart`, in three steps:
 // 1. Find what is in the time window: create the view (view.js) and the lanes.
 // 2. Lay it out: give the body a strip, and `stack` the other parts around it.
 // 3. Draw: each part takes the view and its strip, and returns its shapes and its entries for the legend.

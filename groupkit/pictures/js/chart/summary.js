@@ -21,26 +21,14 @@ import { View } from "./view.js";
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {Setting} from "./view.js" */
 /** @import {Show} from "./timeline_chart.js" */
-/** @typedef {{usualHeight: number, leastHeight: number, signs: Sign[], draw: (strip: Strip) => Iterable<Shape>}} Body */
+/** @typedef {{leastHeight: number, signs: Sign[], draw: (strip: Strip) => Iterable<Shape>}} Body */
 
 const LINE = 16;
 const [ROW, LEAST_ROW] = [28, 14];
-const [CURVE, LEAST_CURVE] = [200, 64];
+const LEAST_CURVE = 64;
 const [LANES_TITLE, LANE] = [26, 16];
 const TWO_LINE_LABEL = 32; // The label of the longest outage has a second line for its cause.
 const NOTE_GAP = 16;
-
-/** @param {Setting} setting */
-export function commitSummary(setting) {
-  const view = new View(setting);
-  return summaryOf(view, setting, curveBody(view), null);
-}
-
-/** @param {Setting} setting */
-export function leadershipSummary(setting) {
-  const view = new View(setting);
-  return summaryOf(view, setting, rowsBody(view), null);
-}
 
 /**
  * Returns the summary for a TimelinePlot. It exceeds `height` only if it cannot fit.
@@ -55,13 +43,12 @@ export function timelineSummary(setting, { show, height }) {
 
 /** @type {(view: View) => Body} */
 const curveBody = (view) => ({
-  usualHeight: CURVE,
   leastHeight: LEAST_CURVE,
   signs: [],
   draw: (strip) => [indexTitle(view, strip.top), ...summaryCurve(view, strip)],
 });
 
-/** @type {(view: View) => Body} */
+/** @type {(view: View) => Body & {usualHeight: number}} */
 function rowsBody(view) {
   const rows = leadersIn(view.content, view.time);
   return {
@@ -82,12 +69,12 @@ function rowsAboveCurve(view) {
     const curve = { top: border + SPACE, bottom };
     return [...rows.draw({ top, bottom: border }), indexTitle(view, curve.top), ...summaryCurve(view, curve)];
   }
-  return { usualHeight: rows.usualHeight + CURVE, leastHeight, signs: rows.signs, draw };
+  return { leastHeight, signs: rows.signs, draw };
 }
 
 /**
- * Lays out and draws a summary. If `height` is null, the body gets its usual height.
- * @type {(view: View, setting: Setting, body: Body, height: number | null) => Chart}
+ * Lays out and draws a summary.
+ * @type {(view: View, setting: Setting, body: Body, height: number) => Chart}
  */
 function summaryOf(view, { seen }, body, height) {
   const lines = wrapped(view, summarySentences(view));
@@ -102,7 +89,7 @@ function summaryOf(view, { seen }, body, height) {
     return { ...above, lanes, row: LANE, axis: above.axis + lanesHeight };
   }
   const withoutBody = keyBelow(view, placesFor(0), signs, seen).bottom;
-  const places = placesFor(height === null ? body.usualHeight : Math.max(body.leastHeight, height - withoutBody));
+  const places = placesFor(Math.max(body.leastHeight, height - withoutBody));
 
   const key = keyBelow(view, places, signs, seen);
   const shapes = [

@@ -16,7 +16,7 @@ import { AXIS } from "./geometry.js";
 import { bandsIn, laterText, stretchText } from "./window_words.js";
 import { healthOf } from "../parts/health_line.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
-import { LeadershipPanel } from "./widget_panels.js";
+import { PeerRowsPanel } from "./widget_panels.js";
 import { timelineSummary } from "./summary.js";
 import { timelineChart } from "./timeline_chart.js";
 import { moved, roundedIn, timeInside, windowFrom, zoomed } from "./window_moves.js";
@@ -35,7 +35,7 @@ const LEAST_SELECTION = 8; // A drag over fewer pixels than this counts as a cli
 const MIN_ZOOM = 1.1; // A click on an outage changes a window only if that enlarges the outage by this factor.
 const KEY_MOVE = 0.25; // The fraction of its length by which a key press pans the window.
 
-export class TimelinePanel extends LeadershipPanel {
+export class TimelinePanel extends PeerRowsPanel {
   static kind = "plot";
   static subject = "The role of each peer, commits";
   static keys =

@@ -1,8 +1,8 @@
-// The panels of the dashboard's chart, and of the CommitPlot and Leadership widgets. They inherit the headline, zooming
-// and rewinding from panel.js, and get their shapes from dashboard_chart.js and commit_and_leadership_charts.js.
+// The panel of the dashboard's chart, and the base classes of the TimelinePlot's panel (timeline_panel.js). They inherit
+// the headline, zooming and rewinding from panel.js.
 //
-// The two widgets show the whole of a crowded run (see crowded_runs.js) as a summary (summary.js), in which a
-// click zooms in.
+// A TimelinePlot shows the whole of a crowded run (see crowded_runs.js) as a summary (summary.js), in which a click
+// zooms in.
 
 import { ChartPanel, timeAt } from "./panel.js";
 import { stuckSince } from "./client_lanes.js";
@@ -11,9 +11,7 @@ import { formatTime, h, listNames, setAttribute } from "../base/drawing.js";
 import { roleTexts } from "../run/peer_roles.js";
 import { withValueLabels } from "../run/value_labels.js";
 import { dashboardChart } from "./dashboard_chart.js";
-import { commitChart, leadershipChart } from "./commit_and_leadership_charts.js";
 import { nothingSeen } from "./layout.js";
-import { commitSummary, leadershipSummary } from "./summary.js";
 
 /** @import {Store} from "../run/store.js" */
 /** @import {Band, Content} from "./geometry.js" */
@@ -75,10 +73,6 @@ export class StandalonePanel extends ChartPanel {
   // Whether the run has the data that this panel's summary shows.
   get canSumUp() {
     return true;
-  }
-
-  get offersValues() {
-    return !this.isSummary;
   }
 
   get isSummary() {
@@ -169,38 +163,9 @@ export class StandalonePanel extends ChartPanel {
   }
 }
 
-export class CommitPanel extends StandalonePanel {
-  get canSumUp() {
-    return this.store.history.steps.size > 0 && this.selector.position < 0;
-  }
-
-  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
-  layOut(content, low, high, measure) {
-    const setting = this.setting(content, low, high, measure);
-    return this.isSummary ? commitSummary(setting) : commitChart(setting, this.store.viewTime ?? Infinity);
-  }
-}
-
-export class LeadershipPanel extends StandalonePanel {
-  static kind = "leadership";
-  static subject = "The role of each peer";
-
+// A chart that can have a row for each peer.
+export class PeerRowsPanel extends StandalonePanel {
   roles = this.store.history.roles; // as they were last drawn
-
-  get offersValues() {
-    return false;
-  }
-
-  get canSumUp() {
-    return this.store.history.leaderships.length > 0;
-  }
-
-  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
-  layOut(content, low, high, measure) {
-    const setting = this.setting(content, low, high, measure);
-    if (this.isSummary) return leadershipSummary(setting);
-    return leadershipChart(setting, this.updateRows(content, low, high));
-  }
 
   /** @type {(content: Content, low: number, high: number) => PeerRow[]} Returns the rows of the peers. */
   updateRows(content, low, high) {
