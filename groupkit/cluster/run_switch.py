@@ -110,7 +110,7 @@ def switch_run(
 
 
 def _has_waiting_tasks(pump: Pump) -> bool:
-    if pump.waiters.awaited:
+    if pump.waiters.awaited or pump.halt_has_ended_tasks:
         return True
     # The futures of ``latest()`` do not make time pass, so the pump does not list them.
     tasks = asyncio.all_tasks(pump.loop) if pump.loop is not None else ()

@@ -61,7 +61,7 @@ def definitions(kind="dataclass", dispatch="isinstance", shows=True, edit="uncha
         "isinstance": f"if isinstance(command, {name}): self.add({amount})",
         "match": f"match command:\n            case {pattern}: self.add({matched})",
         "attribute": f"self.add({amount})",
-        "dict by type": f"if type(command) in self.handlers: self.handlers[type(command)](self, {amount})",
+        "dict by type": f"if type(command) in self.HANDLERS: self.HANDLERS[type(command)](self, {amount})",
     }[dispatch]
     outside, inside = ("", command.replace("\n", "\n    ")) if kind == "nested" else (command, "")
     return f"""
@@ -71,7 +71,7 @@ class Bank(StateMachine):
     shows = {("total",) if shows else ()}
     def __init__(self, total=0): self.count, self.total = 0, total
     def add(self, amount): self.total += 100 // {"(amount or 1)" if edit == "apply fixed" else "amount"}
-    handlers = {"{Pay: add}" if dispatch == "dict by type" else None}
+    HANDLERS = {"{Pay: add}" if dispatch == "dict by type" else None}
     def apply(self, command, ctx):
         self.count += 1
         {statement}

@@ -1,4 +1,4 @@
-"""Tests the rule for a cell that is run again: the values are right, or a note says that they may be wrong.
+"""Tests the rule for a cell that is run again: the values are right, or the call is refused.
 
 The cells are generated. The expected totals follow from the number of commands that each peer has applied.
 """
@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from groupkit import ApplyFailed, ReplayDiverged
+from groupkit import ApplyFailed, GroupTerminated, ReplayDiverged
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.reload_notice import HOW_TO_RELOAD
 from tests.cluster.notebook.rerun_cells import (
@@ -56,6 +56,19 @@ class Bank(Node):
         if isinstance(payment, Pay): self.total += 100 // payment.amount
 pay = Pay
 """
+STOP_NOTE = (
+    "Pay was defined again, so `cluster` has stopped: it holds commands of the earlier class. "
+    "To continue, run `cluster.reload()`, which repeats the run."
+)
+# With numbers as commands, a rerun does not stop the cluster.
+PLAIN_BANK = """
+RATE = 100
+class Bank(StateMachine):
+    shows = ("total",)
+    def __init__(self): self.count = self.total = 0
+    def apply(self, amount, ctx): self.count += 1; self.total += RATE // amount
+pay = int
+"""
 
 
 @pytest.fixture
@@ -79,7 +92,7 @@ def note_after_bad_command(notebook):
 
 @pytest.mark.slow(main=40)
 @pytest.mark.parametrize(("kind", "dispatch", "shows", "edit", "sequel"), MATRIX)
-def test_values_are_right_or_a_note_says_why_they_may_be_wrong(notebook, kind, dispatch, shows, edit, sequel):
+def test_values_are_right_or_the_call_is_refused(notebook, kind, dispatch, shows, edit, sequel):
     assert notes_of(notebook, definitions(kind, dispatch, shows), START) == [] and has_right_totals(notebook)
     cell = SEQUELS[sequel] or code_in(note_after_bad_command(notebook))
     assert notes_of(notebook, definitions(kind, dispatch, shows, edit)) == []
@@ -89,27 +102,34 @@ def test_values_are_right_or_a_note_says_why_they_may_be_wrong(notebook, kind, d
         return
     try:
         notes = " ".join(notes_of(notebook, cell))
-    except (ApplyFailed, ReplayDiverged, AttributeError, TypeError):
-        # The commands no longer fit the machine, or they must be pickled although their class has been replaced.
-        assert edit not in ("unchanged", "apply fixed") or kind == "with a list"
+    except GroupTerminated as error:
+        assert "has stopped" in str(error) and "with machine" not in sequel
+    except ValueError as error:
+        assert "was not converted" in str(error) if "with machine" in sequel else "pass machine=" in str(error)
+    except (ApplyFailed, ReplayDiverged, AttributeError, TypeError):  # The commands no longer fit the machine.
+        assert edit not in CONVERTIBLE_EDITS or kind == "with a list"
     else:
-        names_cause = "defined again" in notes or "new class" in notes
-        assert has_right_totals(notebook) or (names_cause and "be wrong" in notes)
+        assert has_right_totals(notebook) or "new class" in notes
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_one_note_offers_code_that_restores_the_values_and_gets_no_note_itself(notebook, kind):
     cell = definitions(kind)
-    (note,) = notes_of(notebook, cell, START, cell, ADVANCE, "cluster.leader()", cell, ADVANCE)
-    assert note == (
-        "Bank was defined again, but `cluster` runs the earlier code, so its values may be wrong. "
-        "To use the new code, run `cluster.reload()`, which repeats the run."
-    )
+    (note,) = notes_of(notebook, cell, START, cell, "cluster.leader()", "cluster.leader()", cell, "cluster.leader()")
+    assert note.removeprefix("Bank.") == STOP_NOTE
     assert notebook.peek("cluster.timeline.origin") == ""
 
     now = notebook.peek("cluster.clock.now")
     assert notes_of(notebook, code_in(note), ADVANCE) == []
     assert has_right_totals(notebook) and notebook.peek("cluster.clock.now") == pytest.approx(now + 2)
+
+
+def test_cluster_with_plain_commands_continues_with_one_note_about_its_machine(notebook):
+    assert notes_of(notebook, PLAIN_BANK, START, PLAIN_BANK, ADVANCE, ADVANCE) == [
+        "Bank was defined again, but `cluster` runs the earlier code, so its values may be wrong. "
+        "To use the new code, run `cluster.reload()`, which repeats the run."
+    ]
+    assert has_right_totals(notebook)
 
 
 @pytest.mark.parametrize("command", ["Pay(1)", "('pay', Pay(1))", "{'x': [Pay(1)]}", "Box(Pay(1))", "Tip(1)"])
@@ -119,8 +139,10 @@ def test_class_of_a_command_is_followed_even_if_it_is_younger_than_the_cluster(n
     write = f"await cluster['a'].group.execute({command})"
     start = "cluster = Cluster(1, machine=Bank, pace=math.inf)"
     assert notes_of(notebook, machine, start, PAY + others, "class Row: pass", write, ADVANCE) == []
-    (note,) = notes_of(notebook, PAY + ADVANCE)
-    assert note.startswith("Pay was defined again") and "rerun the definition of Bank too" in note
+    (note,) = notes_of(notebook, PAY + "cluster.leader()")
+    assert note == STOP_NOTE.replace(
+        "run `", "rerun the definition of Tip too. Then run `" if "Tip" in command else "run `"
+    )
 
 
 @pytest.mark.parametrize("use", ["cluster._repr_html_()", "cluster.timeline", "cluster['b'].node", "client.stop()"])
@@ -146,12 +168,19 @@ def test_note_advises_a_new_cluster_if_no_reload_is_possible(notebook, obstacle)
         "drop rule": START + "cluster.drop(lambda message: False)",
     }[obstacle]
     (note,) = notes_of(notebook, definitions(), start, definitions(), "client.stop()")
-    assert note.endswith("may be wrong. To use the new code, make a new cluster.")
+    assert note.endswith("earlier class. To continue, make a new cluster.")
+
+
+@pytest.mark.parametrize("call", ["replay", "fork"])
+def test_replay_of_replaced_commands_with_the_recorded_machine_is_refused(notebook, call):
+    notes_of(notebook, definitions(), START, definitions())
+    with pytest.raises(ValueError, match=rf"^Pay .* the recorded Pay\(amount=\d.* pass machine= to {call}\(\)"):
+        notebook.run(SEQUELS[call])
 
 
 @pytest.mark.parametrize("call", ["replay", "fork"])
 def test_replay_with_the_recorded_machine_gets_one_note_that_says_what_to_pass(notebook, call):
-    (note,) = notes_of(notebook, definitions(), START, definitions(), SEQUELS[call], ADVANCE)
+    (note,) = notes_of(notebook, PLAIN_BANK, START, PLAIN_BANK.replace("100", "200"), SEQUELS[call], ADVANCE)
     assert note.startswith("The value of total differs") and f"pass `machine=` to `{call}`" in note
 
 
@@ -190,19 +219,18 @@ def test_way_back_keeps_the_arguments_of_the_machine_and_uses_its_fix(notebook, 
         notebook.run("await cluster['a'].group.execute(pay(0))")
 
 
-@pytest.mark.parametrize("use", ["reads", "fails"])
-def test_stopped_cluster_whose_machine_was_fixed_gets_the_way_back_once_more(notebook, use):
+def test_stopped_cluster_whose_machine_was_fixed_gets_the_way_back_once_more(notebook):
     notes_of(notebook, definitions(), START, "client.stop()")
     code = code_in(note_after_bad_command(notebook))
     notebook.run(definitions(edit="apply fixed"))
-    (note,) = notes_of(notebook, "cluster.leader()") if use == "reads" else [note_after_bad_command(notebook)]
-    assert "Bank was defined again" in note and " back to " in note and code_in(note) == code
+    (note,) = notes_of(notebook, "cluster.leader()")
+    assert "Pay was defined again" in note and " back to " in note and code_in(note) == code
 
 
 def test_variables_for_clients_groups_and_peers_stay_valid_even_if_a_client_has_stopped_since_the_note(notebook):
     handles = "second = cluster.client(commands=[pay(5)]); peer = cluster['b']; group = cluster['c'].group"
     foreign = "other = Cluster(1, machine=Counter); p = other['a']; g = p.group; c = other.client(); kept = [p, g, c]"
-    (note,) = notes_of(notebook, definitions(), START, handles, foreign, definitions(), ADVANCE)
+    (note,) = notes_of(notebook, definitions(), START, handles, foreign, definitions(), "cluster.leader()")
     notes_of(notebook, "client.stop()", code_in(note))
     assert notebook.peek("cluster.clients == [second] and not client.running and kept == [p, g, c]")
     assert notebook.peek("peer is cluster['b'] and group is cluster['c'].group")
@@ -220,8 +248,7 @@ def test_way_back_skips_a_peer_that_was_added_after_the_command(notebook):
 def test_code_continues_with_nodes_that_now_send_other_messages(notebook, peers):
     start = START.replace("3, machine=Bank", peers).replace("group.execute", "request")
     edited = NODE.replace('"pay"', '"credit"').replace("on_pay", "on_credit")
-    (note,) = notes_of(notebook, NODE, start, edited, ADVANCE + "; last = cluster.client(commands=[pay(5)])")
-    assert not has_right_totals(notebook, initial=9)
+    (note,) = notes_of(notebook, NODE, start, "last = cluster.client(commands=[pay(5)])", edited, "cluster.timeline")
 
     now = notebook.peek("cluster.clock.now")
     (outcome,) = notes_of(notebook, code_in(note))
@@ -267,6 +294,7 @@ def test_dashboard_agrees_with_the_notes(notebook):
     on_dashboard = note.replace("run `cluster.reload()`", HOW_TO_RELOAD).replace("`cluster`", "this cluster")
     assert advice == {"text": on_dashboard, "has_button": True, "is_about_bug": False}
 
+    notebook.run("cluster.reload()")
     note = note_after_bad_command(notebook)
     advice = page_of(notebook, dashboard)["advice"]
     assert advice["is_about_bug"] and note.replace("run `cluster.reload()`", HOW_TO_RELOAD).endswith(advice["text"])
@@ -287,13 +315,14 @@ def displayed_causes(notebook):
 
 
 def test_machines_that_differ_after_a_rerun_blame_the_rerun(notebook, caplog):
-    notes_of(notebook, definitions(), START, "cluster.kill('b')" + ADVANCE, definitions())
+    notes_of(notebook, PLAIN_BANK, START, "cluster.kill('b')" + ADVANCE, PLAIN_BANK.replace("100", "200"))
     notes_of(notebook, "cluster.restart('b')" + ADVANCE * 5)
     for text in [*displayed_causes(notebook), *caplog.messages]:
         assert "probably because Bank was defined again" in text and "Bank.apply" not in text
     assert "Bank.apply" in notebook.peek("cluster.violations[0].text")  # Programs may depend on this text.
 
-    assert notes_of(notebook, "cluster.reload()") == [] and notebook.peek("cluster.violations") == []
+    notebook.run("cluster.reload()")
+    assert notebook.peek("cluster.violations") == []
 
 
 def test_machines_that_differed_before_a_rerun_still_blame_the_machine(notebook):
@@ -313,16 +342,7 @@ def test_no_note_if_all_cells_are_run_twice_and_the_commands_are_defined_below_t
     cells = [machine, start, *below.split("# next cell\n"), ADVANCE, "again = replay(cluster.timeline)"]
     assert notes_of(notebook, *cells, *cells) == []
 
-    (note,) = notes_of(notebook, PAY, ADVANCE)
-    assert note.startswith("Pay was defined again")
-
-
-@pytest.mark.parametrize("command", ["Pay(1)", "[Pay(1)]"])
-def test_first_redefinition_after_a_command_was_sent_gets_the_note(notebook, command):
-    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
-    write = f"await cluster['a'].group.execute({command})"
-    assert notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf)", write) == []
-    (note,) = notes_of(notebook, PAY, ADVANCE)
+    (note,) = notes_of(notebook, PAY, "cluster.leader()")
     assert note.startswith("Pay was defined again")
 
 
@@ -330,38 +350,39 @@ def test_command_class_that_was_defined_twice_before_its_first_use_gets_one_note
     machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
     start, write = "cluster = Cluster(1, machine=Bank, pace=math.inf)", "await cluster['a'].group.execute([Pay(1)])"
     assert notes_of(notebook, PAY, machine, start, PAY, ADVANCE, write, ADVANCE, ADVANCE) == []
-    (note,) = notes_of(notebook, PAY, ADVANCE)
-    assert note.startswith("Pay was defined again")
+    assert notes_of(notebook, PAY, "cluster.leader()") == [STOP_NOTE]
 
 
-def test_old_command_object_that_is_first_sent_after_a_rerun_gets_the_note(notebook):
-    machine = "class Bank(StateMachine):\n    def apply(self, command, ctx): pass"
-    notes_of(notebook, PAY, machine, "cluster = Cluster(1, machine=Bank, pace=math.inf); old = Pay(1)", PAY)
-    (note,) = notes_of(notebook, "await cluster['a'].group.execute(old)")
-    assert note.startswith("Pay was defined again")
+def test_machine_with_a_table_of_the_earlier_class_has_to_be_defined_again(notebook):
+    cell = definitions(dispatch="dict by type")
+    commands, keyword, rest = cell.partition("class Bank")
+    (note,) = notes_of(notebook, cell, START, commands, "cluster.leader()")
+    assert "To continue, rerun the definition of Bank too. Then run `cluster.reload()`" in note
 
-
-def test_reload_says_so_if_the_machine_still_has_to_be_defined_again(notebook):
-    notes_of(notebook, definitions(dispatch="dict by type"), START, definitions().partition("class Bank")[0])
-    (note,) = notes_of(notebook, "cluster.reload()", ADVANCE)
-    assert "rerun the definition of Bank too. Then run `cluster.reload()`" in note
+    notes_of(notebook, "cluster.reload()", ADVANCE)  # It keeps the earlier commands, which the table recognises.
+    with pytest.raises(
+        TypeError, match=r"knows only the earlier class. .* rerun the definition of Bank too. Then call"
+    ):
+        notebook.run("cluster['a'].group.execute(pay(5))")
+    notes_of(notebook, keyword + rest, "cluster.reload()", "await cluster['a'].group.execute(pay(5))")
+    assert has_right_totals(notebook)
 
 
 @pytest.mark.parametrize("call", ["cluster['a'].group.execute({})", "cluster.client(command={})"])
 def test_refusal_of_a_namesake_says_whether_to_reload_or_to_create_the_command_again(notebook, call):
     cell = definitions().replace("    shows =", "    commands = Pay\n    shows =")
-    notes_of(notebook, cell, START, "old = pay(5)", cell)
+    notes_of(notebook, cell, "cluster = Cluster(3, machine=Bank); old = pay(5)", cell)
     with pytest.raises(TypeError, match=r"same name\. To use the new code, call the cluster's reload\(\)$"):
         notebook.run(call.format("pay(5)"))
 
     notebook.run("cluster.reload()")
-    with pytest.raises(TypeError, match=r"same name\. This .* only need to create the command again$"):
+    with pytest.raises(TypeError, match=r"has the earlier class\. Create the command again$"):
         notebook.run(call.format("old"))
     with pytest.raises(TypeError, match=r"it takes Pay$"):
         notebook.run(call.format("3"))
 
 
-def test_watching_a_cluster_adds_no_calls_to_a_command(notebook):
+def test_watching_a_cluster_adds_no_calls_to_a_number_as_a_command(notebook):
     def calls_for(commands):
         files = []
         sys.setprofile(lambda frame, event, argument: files.append(frame.f_code.co_filename))
@@ -369,7 +390,10 @@ def test_watching_a_cluster_adds_no_calls_to_a_command(notebook):
             notebook.run(f"for _ in range({commands}): await cluster['a'].group.execute(pay(5))")
         finally:
             sys.setprofile(None)
-        return sum(file.endswith(("reruns.py", "class_versions.py")) for file in files)
+        return sum(
+            file.endswith(("reruns.py", "class_versions.py", "command_classes.py", "replaced_commands.py"))
+            for file in files
+        )
 
-    notes_of(notebook, definitions(), START, "_ = 0")
+    notes_of(notebook, PLAIN_BANK, START, "_ = 0")
     assert 0 < calls_for(1) >= calls_for(20)

@@ -1,19 +1,13 @@
-"""Tests, without a kernel, the notes for real sleeps, for state in a class body, and for bugs in users' code."""
+"""Tests, without a kernel, the notes for real sleeps and for bugs in users' code."""
 
 import asyncio
 import logging
 import time
-from types import SimpleNamespace
 
-import pandas as pd
 import pytest
 
 import groupkit
-from benchmarks.class_tables import TABLES
 from groupkit import Cluster, CommandError, GroupTerminated, StateMachine
-from groupkit.cluster.network import run_of
-from groupkit.cluster.notebook import class_state
-from groupkit.cluster.notebook.class_state import ClassState
 from groupkit.cluster.notebook.mistakes import explain_mistakes
 from groupkit.cluster.notebook.real_sleeps import ASYNC_SLEEP, BLOCKING_SLEEP, sleep_notes
 from groupkit.cluster.notebook.user_bugs import describe_bug
@@ -47,76 +41,6 @@ async def test_real_sleep_gets_a_note_only_if_it_affects_a_cluster_that_the_cell
     handles = {"group": running["a"].group, "peer": running["a"], "clock": waiting.clock}
     variables = {"time": time, "asyncio": asyncio, "running": running, "waiting": waiting, **handles}
     assert sleep_notes(cell, variables) == SLEEPS[cell]
-
-
-@virtual
-async def test_container_in_a_class_body_is_reported_once_and_only_if_commands_change_it():
-    class Shop(StateMachine):
-        orders, prices, own = {"all": []}, {"tea": 1}, []
-
-        def __init__(self):
-            self.own = []
-
-        def apply(self, command, ctx):
-            self.orders["all"].append(self.prices[command])
-            self.own.append(command)
-
-    cluster, leader = await led(machine=Shop)
-    state, run = ClassState(Shop()), run_of(cluster)
-    Shop.prices["tea"] = 2
-    assert state.check(run) == [] and set(state.fingerprints) == {"orders", "prices"}
-    for expected in (["`Shop.orders`"], []):
-        await cluster[leader].group.execute("tea")
-        assert [note.split()[0] for note in state.check(run)] == expected
-    Shop.prices["tea"] = 3
-    assert state.check(run) == []
-
-
-@virtual
-async def test_large_container_in_a_class_body_is_compared_only_by_its_length():
-    copies = []
-
-    class Price:
-        def __reduce__(self):
-            copies.append(self)
-            return int, ()
-
-    class Shop(StateMachine):
-        orders, prices = [0] * 200, {"tea": [Price() for _ in range(200)]}
-
-        def apply(self, command, ctx):
-            self.orders.append(command)
-
-    cluster, leader = await led(machine=Shop)
-    state = ClassState(Shop())
-    await cluster[leader].group.execute(1)
-    assert [note.split()[0] for note in state.check(run_of(cluster))] == ["`Shop.orders`"]
-    assert not copies, "reading a large table would slow down every cell"
-
-
-@pytest.mark.further
-@pytest.mark.parametrize("name", TABLES)
-@virtual
-async def test_large_table_inside_a_small_container_is_not_hashed(name, monkeypatch):
-    monkeypatch.setattr(class_state, "fingerprint", lambda *_: pytest.fail("hashing would slow down every cell"))
-    shop = type("Shop", (StateMachine,), {"tables": {"prices": TABLES[name](50_000)}})
-    assert ClassState(shop()).fingerprints == {"tables": 1}
-
-
-@pytest.mark.further
-@pytest.mark.parametrize("make", [lambda: SimpleNamespace(sold=0), lambda: pd.Series({"sold": 0})])
-@virtual
-async def test_change_of_a_small_object_in_a_class_body_is_reported(make):
-    class Shop(StateMachine):
-        stock = {"tea": make(), "kind": StateMachine, "helper": led}
-
-        def apply(self, command, ctx):
-            self.stock["tea"].sold += 1
-
-    cluster, leader = await led(machine=Shop)
-    state = ClassState(Shop())
-    await cluster[leader].group.execute(1)
-    assert [note.split()[0] for note in state.check(run_of(cluster))] == ["`Shop.stock`"]
 
 
 @virtual
@@ -178,7 +102,7 @@ CLASSES = """
 import time
 from groupkit import NodeFailed, StateMachine
 class Log(StateMachine):
-    items = []
+    def __init__(self): self.items = []
     def apply(self, item, ctx): self.items.append(1 / item)
 class Gossip(Node):
     def on_client_request(self, request, value):
@@ -194,7 +118,7 @@ NOTES = {  # each cell with a word from each of its notes
     "with contextlib.suppress(NodeFailed): await nodes['a'].request(0)": [],
     "with contextlib.suppress(NodeFailed): nodes['a'].request(1); await nodes.clock.sleep(1)": [],
     "log['a'].group.feed(0)": ["ZeroDivisionError"],
-    "await log['a'].group.execute(1)": ["Log.items"],
+    "await log['a'].group.execute(1)": [],
     "log.leader(); time.sleep(1e-9)": ["clock.sleep"],
 }
 

@@ -1,4 +1,4 @@
-"""Tests the rule of ``replay`` and ``fork`` for a command whose class has changed: keep, convert, or keep and log.
+"""Tests the rule of ``replay`` and ``fork`` for a command whose class has changed: keep, convert, or refuse.
 
 The pairs of classes are generated from lists of fields. The expected commands are computed from those lists.
 """
@@ -31,11 +31,11 @@ class Bank(StateMachine):
 USES = {  # how the machine refers to the classes -> whether it uses the recorded one
     "    def knows(self, command): return isinstance(command, Pay)": False,
     "    known = Pay | int": False,
-    "    known = {Pay: 1}": False,
+    "    KNOWN = {Pay: 1}": False,
     "    last: OldPay\n    known = (Pay,)": False,
     "    known = (Pay, Wrapper)": False,
     "    def knows(self, command): return isinstance(command, (OldPay, Pay))": True,
-    "    known = {OldPay: 1, Pay: 2}": True,
+    "    KNOWN = {OldPay: 1, Pay: 2}": True,
     "    known = OldPay | Pay": True,
     "    known = (OldPay,)": True,
 }
@@ -106,7 +106,10 @@ async def test_command_keeps_a_class_that_is_used_and_is_otherwise_converted_if_
         if USES[use]:
             expected, named = notebook.OldPay(**values), set()
         elif missing := set(required) - set(old):
-            expected, named = notebook.OldPay(**values), missing
+            with pytest.raises(ValueError, match="has no default") as refusal:
+                await seen_again(how, timeline, notebook)
+            assert fields_in(str(refusal.value)) == missing and "secret" not in str(refusal.value)
+            continue
         else:
             expected, named = notebook.Pay(*[values.get(name, "default") for name in new]), set(old) - set(new)
         caplog.clear()
@@ -140,7 +143,7 @@ async def test_recorded_class_without_a_variable_is_kept_only_if_an_attribute_na
     [
         ("_", "commands = (Pay,)", "commands = (Pay,)", False),
         ("kind", "commands = (Pay,)", "commands = (Pay,)", False),
-        ("kind", "handlers = {Pay: 1}", "handlers = {Pay: 1}", False),
+        ("kind", "HANDLERS = {Pay: 1}", "HANDLERS = {Pay: 1}", False),
         ("_12", "earlier = (Pay,)", "commands = (Pay,)", False),
         ("_Old", "earlier = (Pay,)", "known = (Pay,)", True),
         ("Old", "commands = (Pay,)", "commands = (*Bank.commands, Pay)", True),
@@ -158,17 +161,15 @@ async def test_overridden_attribute_or_output_of_a_cell_is_no_use_of_the_recorde
     assert isinstance(seen, notebook.Pay) != is_kept
 
 
-@pytest.mark.parametrize(("new", "is_kept"), [(["cents: int", "note: str = ''"], False), (["euros: int = 0"], True)])
 @virtual
-async def test_machine_that_names_no_class_gets_the_new_class_unless_a_field_would_be_lost(
-    notebook, caplog, new, is_kept
-):
+async def test_machine_that_names_no_class_gets_the_new_class_unless_a_field_would_be_lost(notebook):
     notebook.run(pay("cents: int") + BANK)
     timeline = await recorded(notebook, notebook.Pay(2))
-    notebook.run(pay(*new) + BANK)
-    (seen,) = await seen_again("replay", timeline, notebook)
-    assert seen.cents == 2 and isinstance(seen, notebook.Pay) != is_kept
-    assert ("lacks the field `cents`, which the machine may still read" in caplog.text) == is_kept
+    notebook.run(pay("cents: int", "note: str = ''") + BANK)
+    assert await seen_again("replay", timeline, notebook) == [notebook.Pay(2)]
+    notebook.run(pay("euros: int = 0") + BANK)
+    with pytest.raises(ValueError, match="lacks the field `cents`, which the machine may still read"):
+        await seen_again("replay", timeline, notebook)
 
 
 @virtual
@@ -199,14 +200,14 @@ async def test_command_with_a_list_gets_the_new_default_and_keeps_its_earlier_at
     ids=["constructor", "not frozen", "plain class"],
 )
 @virtual
-async def test_command_that_the_new_class_rejects_is_kept_and_logged_without_its_value(notebook, caplog, new, reason):
+async def test_command_that_the_new_class_rejects_is_refused_without_its_value(notebook, new, reason):
     notebook.run(pay("pin: str") + BANK)
     commands = [notebook.Pay("secret"), notebook.Pay("secret too")]
     timeline = await recorded(notebook, *commands)
     notebook.run(f"{new}{BANK}    known = (Pay,)")
-    assert await seen_again("replay", timeline, notebook) == commands
-    (message,) = caplog.messages
-    assert reason in message and "secret" not in message
+    with pytest.raises(ValueError, match=reason) as refusal:
+        await seen_again("replay", timeline, notebook)
+    assert "secret" not in str(refusal.value)
 
 
 @pytest.mark.parametrize("payers", [("ann",), ["ann"]], ids=["immutable", "mutable"])
@@ -266,11 +267,6 @@ async def test_members_of_a_reordered_enum_keep_their_names(notebook, caplog, ba
         assert await seen_again(how, timeline, notebook) == commands()
     assert not lines_about_conversion(caplog)
 
-    caplog.clear()
     notebook.run(cell(NAMES[1:]))
-    first, second, *_ = await seen_again("replay", timeline, notebook)
-    assert (first.name, second) == (NAMES[0], notebook.Pay[NAMES[1]])
-    assert lines_about_conversion(caplog) == [
-        "A recorded `Pay` was not converted to the new class, because that class has no member of the same name. "
-        "The values may therefore be wrong; if in doubt, make a new cluster."
-    ]
+    with pytest.raises(ValueError, match=r"`Pay` was not converted .* has no member of the same name"):
+        await seen_again("replay", timeline, notebook)

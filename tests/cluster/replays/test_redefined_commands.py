@@ -139,7 +139,7 @@ class Fees(StateMachine):
     "members, old, new, total",
     [
         ("", "return 1", "return 5", 5),
-        ("", "    cents: int", "    cents: int\n    note: str", 1),
+        ("", "    cents: int", "    cents: int\n    note: str = ''", 1),
         ("    commands = Pay | Box", "return 1", "return 5", 5),
     ],
     ids=["edited method", "new field", "union"],
@@ -154,7 +154,7 @@ async def test_machine_that_names_no_command_class_gets_the_new_class_if_it_has_
     assert replay(timeline, machine=notebook.Fees)["a"].node.machine.total == total
 
 
-@pytest.mark.parametrize("members", ["commands = (Pay,)", "commands = Pay | Box", "handlers = {Pay: 1}"])
+@pytest.mark.parametrize("members", ["commands = (Pay,)", "commands = Pay | Box", "HANDLERS = {Pay: 1}"])
 @virtual
 async def test_machine_from_the_earlier_cell_still_gets_the_recorded_commands(notebook, members):
     notebook.run(f"{FEES}    {members}")
@@ -180,11 +180,12 @@ async def test_run_from_a_file_can_be_forked_but_not_replayed_after_a_field_was_
 
 @pytest.mark.parametrize("line", ["    BLUE = 2\n", "    WRITE = 2\n"])
 @virtual
-async def test_removed_member_of_an_enum_stays_as_it_was_recorded(notebook, line):
+async def test_replay_is_refused_if_a_recorded_member_of_an_enum_was_removed(notebook, line):
     notebook.run(FEES.replace("fee()", "value") + "    known = (Colour, Access)")
     timeline = (await run_of(notebook.Fees, [notebook.Colour.BLUE, notebook.Access.WRITE])).timeline
     notebook.run(COMMANDS.replace(line, "") + FEES.replace("fee()", "value") + "    known = (Colour, Access)")
-    assert replay(timeline, machine=notebook.Fees)["a"].node.machine.total == 4
+    with pytest.raises(ValueError, match="has no member of the same name"):
+        replay(timeline, machine=notebook.Fees)
 
 
 ORDER = """

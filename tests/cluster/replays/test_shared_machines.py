@@ -1,4 +1,4 @@
-"""A fork or a replay logs a line exactly if it writes to the state machines of the original."""
+"""A fork or a replay is refused exactly if it would write to the state machines of the original."""
 
 from itertools import cycle
 
@@ -19,12 +19,15 @@ class Diary(StateMachine):
 @pytest.mark.parametrize("repeat", [fork, replay])
 @pytest.mark.parametrize("machine_count", [3, 6])
 @virtual
-async def test_repeating_a_run_logs_a_line_if_it_changes_the_original_machines(repeat, machine_count, caplog):
+async def test_repeating_a_run_is_refused_if_it_would_change_the_original_machines(repeat, machine_count):
     machines = [Diary() for _ in range(machine_count)]
     supply = cycle(machines)
     async with Cluster(3, machine=lambda: next(supply)) as cluster:
         await cluster["a"].group.execute("x")
         await cluster.clock.advance(1)
-        repeat(cluster.timeline).close()
-    has_changed = machines[0].lines != ["x"]
-    assert caplog.text.count(f"This {repeat.__name__} shares state machines") == has_changed == (machine_count == 3)
+        if machine_count == 3:
+            with pytest.raises(ValueError, match=f"<lambda>.* so this {repeat.__name__} would change .* a new machine"):
+                repeat(cluster.timeline)
+        else:
+            repeat(cluster.timeline).close()
+    assert [machine.lines for machine in machines] == [["x"]] * machine_count

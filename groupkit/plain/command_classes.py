@@ -1,0 +1,104 @@
+"""Follows the classes of the commands that a cluster holds, to notice when one of them is defined again.
+
+A state machine looks up ``Pay`` by its global name. Once a cell or an import has replaced that class,
+``isinstance(command, Pay)`` is false for each earlier command, so the machine would silently skip it.
+``cluster/replaced_commands.py`` therefore refuses such a command, and stops a cluster that already holds one.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+from groupkit.plain.class_versions import is_earlier_member, names_in_main, newer_version
+from groupkit.plain.used_classes import UsedClasses
+from groupkit.plain.user_code import OWN_PACKAGES, package_of
+
+
+class Replaced(NamedTuple):
+    """The name of ``earlier`` now refers to ``current``. ``command`` is ``earlier`` or one of its subclasses."""
+
+    command: type
+    earlier: type
+    current: type
+
+
+class CommandClasses:
+    """The classes of one run's commands, and of the values inside these commands."""
+
+    def __init__(self) -> None:
+        self._code: dict[type, type] = {}  # the classes of the machines or nodes, in a form that ``UsedClasses`` takes
+        self._is_in_main = False  # Code in a file cannot look up the names of ``__main__``.
+        self.held: dict[type, list[type]] = {}  # Each class, with those in its MRO that the user can replace.
+        # The earlier classes that the code still expects, each with the replacement that existed when this was decided.
+        self._kept: dict[type, type] = {}
+
+    def add_code(self, kind: type) -> None:
+        """Notes that a peer runs a state machine or a node of this class."""
+        self._code[kind] = kind
+        self._is_in_main = self._is_in_main or bool(names_in_main(kind))
+
+    def used(self) -> UsedClasses:
+        """Returns the classes to which the machines or nodes refer now. This is slow, as it traverses their code."""
+        return UsedClasses(self._code, None)
+
+    def hold(self, kinds: Iterable[type]) -> None:
+        """Notes that the run has accepted commands of these classes."""
+        for kind in kinds:
+            if kind not in self.held and (bases := _replaceable_bases(kind)):
+                self.held[kind] = bases
+
+    def keep(self, kinds: Iterable[type]) -> None:
+        """Accepts those of ``kinds`` that have been replaced, until they are replaced once more."""
+        for kind in kinds:
+            if self._replacement(kind) is not None:
+                replacements = {base: self._replacement(base) for base in _replaceable_bases(kind)}
+                self._kept.update({base: current for base, current in replacements.items() if current is not None})
+
+    def replaced_since_accepted(self) -> Replaced | None:
+        """Returns a class that was replaced after the run had accepted a command of that class, or None."""
+        for kind, bases in self.held.items():
+            for base in bases:
+                current = self._replacement(base)
+                if current is not None and current is not self._kept.get(base):
+                    return Replaced(kind, base, current)
+        return None
+
+    def replaced_class_of(self, value: Any) -> Replaced | None:
+        """Says why the code may not recognise ``value``, or returns None if its class is current or still expected."""
+        kind = type(value)
+        if is_earlier_member(value):
+            return Replaced(kind, kind, kind)
+        for base in self.held.get(kind) or _replaceable_bases(kind):
+            current = self._replacement(base)
+            if current is not None and current is not self._kept.get(base):
+                if not self.used().expects(base, current):
+                    return Replaced(kind, base, current)
+                self.keep([base])
+        return None
+
+    def _replacement(self, kind: type) -> type | None:
+        """Returns the class to which the name of ``kind`` now refers, or None if that is not a new version of it."""
+        if kind.__module__ != "__main__":
+            found = newer_version(kind)
+            return found if isinstance(found, type) else None
+        found = sys.modules["__main__"]
+        for name in kind.__qualname__.split("."):
+            found = getattr(found, "__dict__", {}).get(name)
+        if found is kind or not self._is_in_main or not issubclass(type(found), type):
+            return None
+        # A class can have the name of its base class, as in ``class Pay(namedtuple("Pay", "amount"))``.
+        is_new_version = found.__qualname__ == kind.__qualname__ and kind not in found.__mro__
+        return found if is_new_version else None
+
+
+def _replaceable_bases(kind: type) -> list[type]:
+    """Returns ``kind`` and its base classes, apart from those of Python and groupkit."""
+    return [base for base in kind.__mro__ if not is_built_in(base)]
+
+
+def is_built_in(kind: type) -> bool:
+    """Whether a class belongs to Python or to groupkit."""
+    package = package_of(kind)
+    return package in OWN_PACKAGES or package in sys.stdlib_module_names
