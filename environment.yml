@@ -17,10 +17,13 @@ dependencies:
   - matplotlib-base >=3.9
   - nest-asyncio >=1.6
   - nest-asyncio2 >=1.7.3
+  - openpyxl >=3.1.2
   - pandas >=2.2.1
   - psutil >=5.9
+  - python-tzdata >=2024.1
   - rich >=13.7
   - tqdm >=4.66
+  - webencodings >=0.5.1
   - pip:
       - resvg-py>=0.3.3
       - -e .

@@ -35,7 +35,7 @@ PYODIDE_FILES = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_s
 KERNEL = ["comm", "ipykernel", "ipython", "jedi", "micropip", "piplite", "pyodide-kernel"]
 # Packages that Pyodide does not have, and what they need.
 ADDED = {
-    "groupkit": ["anywidget", "cloudpickle", "matplotlib", "pandas", "tqdm"],
+    "groupkit": ["anywidget", "cloudpickle", "matplotlib", "pandas", "tqdm", "webencodings"],
     "anywidget": ["ipywidgets", "psygnal", "typing-extensions"],
     "ipywidgets": ["comm", "traitlets", "widgetsnbextension"],
     "pyodide-kernel": ["comm", "ipykernel", "ipython"],

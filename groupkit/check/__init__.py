@@ -10,7 +10,7 @@ results are correct. In this example, a read returns None although a write has a
 >>> print(check.linearizable([write, stale], check.RegisterModel()))
 Not linearizable: 2 operations, RegisterModel...
 
-Use ``linearizable`` to check a history, and ``read_history`` to load one from a CSV file, a DataFrame or a Jepsen log.
+Use ``linearizable`` to check a history, and ``read_history`` to load one from a table or a Jepsen log.
 ``plot_history`` draws a history. To check a running cluster, a storm or a search, add ``Linearizable(model)`` to its
 invariants.
 
@@ -26,15 +26,16 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 #   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
 #   conflict.py        finds the requests that contradict the failed response
 #   failed_calls.py    leaves out the calls that are logged as failed, and finds one whose value was read
-#   rounded_starts.py  the hint that starts in whole seconds may have affected the verdict
+#   file_doubts.py     what the reader could not rule out in a file, such as rounded times
+#   rounding.py        the loosest and the strictest reading of rounded times
 #   witness.py         checks a growing history incrementally
 #   result.py          ``LinearizabilityResult`` and its HTML
 #   report.py          the printed report
-#   explanation.py     the text of the attribute ``explanation``
+#   masking.py         hides passwords in reports and plots
 #   picture.py         the plot of a result, and ``plot_history``
 #   svg.py             renders that plot as SVG
 #   label_layout.py    positions its rows and labels
-#   bar_label.py       a label that matplotlib draws only if its bar is wide enough
+#   bar_label.py       labels that matplotlib draws only if their bars are large enough
 #   clock_text.py      formats times of day and dates
 #   clock_axis.py      the ticks of a plot with such times
 #   history_warnings.py          warnings about histories that pass the check but prove little

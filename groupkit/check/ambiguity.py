@@ -17,7 +17,7 @@ class Ambiguity(NamedTuple):
     """The error messages for the first finding of each kind in a file. Each is "" if there is none."""
 
     key: str = ""  # a key with two spellings
-    value: str = ""  # a value with two spellings
+    value: str = ""  # a value with two spellings, or a Jepsen write with two values
     transaction: str = ""
 
     def check(self, operations: Iterable[Operation], model: Model, verdict: bool | None) -> None:

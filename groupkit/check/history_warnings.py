@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 import warnings
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from contextlib import suppress
 from math import inf
@@ -25,7 +25,7 @@ MANY: Final = 10  # calls; a shorter history was probably written by hand, and m
 
 
 class HistoryWarning(RuntimeWarning, GroupkitWarning):
-    """A history lacks information, such as reads or precise times, so checking it may prove little."""
+    """A history lacks information, such as reads, so checking it may prove little."""
 
 
 class ModelWarning(RuntimeWarning, GroupkitWarning):
@@ -130,18 +130,6 @@ def _tried(model: Model, state: Any, operation: Operation) -> tuple[bool, Any]:
             fits, after = answer
             return bool(fits), after
     return False, state
-
-
-def coarse_times(history: Sequence[Operation]) -> str:
-    """Returns a warning message if the times seem to have been rounded, for example by a spreadsheet, or else ""."""
-    returned = [operation for operation in history if operation.ret is not None]
-    instants = Counter(operation.call for operation in returned if operation.call == operation.ret)
-    if 2 * sum(count for count in instants.values() if count > 1) > len(returned):
-        return (
-            "Most calls start and end at the same time as another call, so their order is not checked: use more "
-            "precise times."
-        )
-    return ""
 
 
 def similar_keys(keys: Iterable[Any]) -> str:

@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from copy import deepcopy
-from dataclasses import InitVar, dataclass, field, replace
+from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check.clock_text import Clock
 from groupkit.check.conflict import conflicting_positions
-from groupkit.check.explanation import explanation, headline
 from groupkit.check.history_warnings import doubt, warn_user
 from groupkit.check.models import CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
 from groupkit.check.picture import Drawing, lay_out, plot
 from groupkit.check.report import (
     failed_number,
+    headline,
     notes,
     report,
     request_rows,
     seen_and_expected,
+    show_of,
     shown_numbers,
     table_title,
     time_limit_hint,
@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 BARS_SHOWN = 30  # how many operations the HTML output shows
-# The ``Findings`` that a pickle stores if they are set.
-_HINTS = ("failed_write", "similar_keys", "is_out_of_time", "clock", "rounded_starts")
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -82,10 +80,30 @@ class Findings:
     model: Model | None = None  # None once ``conflict`` is known
     conflict: tuple[int, ...] = ()  # the positions in the prefix of the requests that contradict the failed one
     failed_write: str = ""  # a hint, if the failed request has read the value of a write that is logged as failed
-    similar_keys: str = ""  # a hint, if two keys differ only in letter case
+    remarks: tuple[str, ...] = ()  # sentences that end the report
     is_out_of_time: bool = False  # whether ``seconds`` has ended a search before it was finished
     clock: Clock | None = None  # None if times are displayed as numbers
-    rounded_starts: str = ""  # a hint, if the rounding of a table's starts may have affected the verdict
+
+    def __getstate__(self) -> dict[str, Any]:
+        # The search for the conflict can take seconds, so it waits until the result is displayed. A user's model is
+        # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
+        is_built_in = type(self.model) in (RegisterModel, KeyValueModel, CounterModel)
+        is_storable = is_built_in and not any(map(callable, vars(self.model).values()))
+        return {**vars(self), "model": self.model if is_storable else None}
+
+
+def _findings_of_old_pickle(state: dict[str, Any]) -> Findings:
+    """Removes the findings from the state of a result that was pickled before 2.0. Any of them may be missing."""
+    has_clock_times = state.pop("has_clock_times", False)  # 1.2.0 stores this instead of ``clock``
+    return Findings(
+        expected=state.pop("_expected", Expected()),
+        model=state.pop("_model", None),
+        conflict=state.pop("_conflict", ()),
+        failed_write=state.pop("failed_write", ""),
+        remarks=(state.pop("similar_keys", ""), state.pop("rounded_starts", "")),
+        is_out_of_time=state.pop("is_out_of_time", False),
+        clock=state.pop("clock", Clock() if has_clock_times else None),
+    )
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -113,14 +131,9 @@ class LinearizabilityResult:
     - ``failure``: the details of the failure, or None.
     - ``memory``: a message if the search reached the memory limit, and "" otherwise.
 
-    A pickle does not contain your own model. To keep the report's marks on the conflicting requests in that case, call
-    ``str(result)`` before you pickle the result.
+    A pickle or a deep copy does not contain your own model. To keep the report's marks on the conflicting requests in
+    that case, call ``str(result)`` first. Reports and plots mask passwords, but the attributes do not.
     """
-
-    # Users build DataFrames from ``vars(result)`` and ``asdict(result)``. A slot appears in neither.
-    __slots__ = ("__dict__", "__weakref__", "_findings")
-    if TYPE_CHECKING:
-        _findings: Findings = field(init=False)
 
     linearizable: bool | None
     history: tuple[Operation, ...]
@@ -132,51 +145,16 @@ class LinearizabilityResult:
     order: tuple[Operation, ...]
     failure: Failure | None = None
     memory: str = ""  # a message, if the search reached the memory limit
-    incomplete: str = ""  # a message, if the beginning of the history is missing
+    incomplete: str = ""  # a message, if the history lacks its beginning, or its times leave the verdict open
     unread: bool = False  # whether the history has writes, but no response shows their effect
     other_start: tuple[Any, ...] = ()  # at most one initial value with which ``prefix`` would be linearizable
-    _expected: InitVar[Expected] = Expected()  # stored in ``_findings``; see the property below this class
-    _unlisted = ("incomplete", "other_start", "unread")  # used for the explanation, and hidden from ``dir()``
-
-    def __post_init__(self, expected: Expected) -> None:
-        self._set_findings(Findings(expected))
-
-    def _set_findings(self, findings: Findings) -> None:
-        object.__setattr__(self, "_findings", findings)  # the class is frozen
-
-    def __getstate__(self) -> dict[str, Any]:
-        # The search for the conflict can take seconds, so it waits until the result is displayed. A user's model is
-        # not stored for that, because it may not be picklable, or may not exist where the pickle is loaded.
-        findings = self._findings
-        state = {**vars(self), "_expected": findings.expected, "_conflict": findings.conflict}
-        state.update({name: value for name in _HINTS if (value := getattr(findings, name))})
-        is_built_in = type(findings.model) in (RegisterModel, KeyValueModel, CounterModel)
-        if is_built_in and not any(map(callable, vars(findings.model).values())):
-            state["_model"] = findings.model
-        return state
-
-    def __copy__(self) -> LinearizabilityResult:
-        return self._with_attributes(vars(self))
-
-    def __deepcopy__(self, memo: dict[int, Any]) -> LinearizabilityResult:
-        return self._with_attributes(deepcopy(vars(self), memo))
-
-    def _with_attributes(self, attributes: dict[str, Any]) -> LinearizabilityResult:
-        """Returns a copy that, unlike a pickle, keeps any model."""
-        result = object.__new__(type(self))
-        vars(result).update(attributes)
-        result._set_findings(replace(self._findings))
-        return result
+    _findings: Findings = field(default_factory=Findings)
+    _unlisted = ("incomplete", "other_start", "unread")  # used for the report, and hidden from ``dir()``
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        fields = dict(state)
-        # Pickles up to 0.16.0 have none of these entries, and those of 0.17.0 have only the first.
-        expected, conflict = fields.pop("_expected", Expected()), fields.pop("_conflict", ())
-        hints = {name: fields.pop(name) for name in _HINTS if name in fields}
-        if fields.pop("has_clock_times", False):  # 1.2.0 stores this instead of ``clock``
-            hints["clock"] = Clock()
-        self._set_findings(Findings(expected, fields.pop("_model", None), conflict, **hints))
-        vars(self).update(fields)
+        vars(self).update(state)
+        if "_findings" not in state:
+            vars(self)["_findings"] = _findings_of_old_pickle(vars(self))
 
     @property
     def _conflict(self) -> tuple[int, ...]:
@@ -192,7 +170,7 @@ class LinearizabilityResult:
 
     def __bool__(self) -> bool:
         if self.linearizable is None:
-            error = Undecided(self.explanation)
+            error = Undecided(headline(self))
             if hint := time_limit_hint(self):
                 error.add_note(hint)
             raise error
@@ -211,7 +189,7 @@ class LinearizabilityResult:
 
     @property
     def unknown(self) -> bool:
-        """Whether the verdict is unknown, because the search reached a limit or the history is incomplete."""
+        """Whether the verdict is unknown, because the search reached a limit or the history lacks information."""
         return self.linearizable is None
 
     @property
@@ -255,8 +233,8 @@ class LinearizabilityResult:
 
     @property
     def explanation(self) -> str:
-        """A text with the verdict, the reasons for it, and the last operations of the failing prefix."""
-        return explanation(self)
+        """The report that ``print`` shows: the verdict, the reasons for it, and the requests that led to a failure."""
+        return report(self)
 
     def plot(self, ax: Axes | None = None, *, limit: int = 60) -> Axes:
         """Draws each operation as a bar from its call to its return, with one row per client.
@@ -291,10 +269,6 @@ class LinearizabilityResult:
         return f"<{type(self).__name__}: {self}>"
 
 
-# ``dataclasses.replace`` reads each argument of the constructor from the attribute with the same name.
-LinearizabilityResult._expected = property(lambda result: result._findings.expected)  # type: ignore[attr-defined]
-
-
 def _html(result: LinearizabilityResult) -> str:
     """Returns the result as static HTML, with text, an SVG plot and a table. All values are escaped."""
     drawn = drawing(result, BARS_SHOWN)
@@ -304,7 +278,12 @@ def _html(result: LinearizabilityResult) -> str:
     if result.failure is None:
         parts += [*remarks, _figure(drawn)]
     else:
-        parts += [f"<p>{escape(seen_and_expected(result))}</p>", _figure(drawn), _table(result), *remarks]
+        parts += [
+            f"<p>{escape(seen_and_expected(result, show_of(result)))}</p>",
+            _figure(drawn),
+            _table(result),
+            *remarks,
+        ]
     return f'<div class="groupkit-linearizable" style="max-width:{WIDTH}px">{"".join(parts)}</div>'
 
 
@@ -316,7 +295,7 @@ def _figure(drawn: Drawing) -> str:
 
 
 def _table(result: LinearizabilityResult) -> str:
-    rows = request_rows(result)
+    rows = request_rows(result, show_of(result))
     style, lines = 'style="text-align:left"', []
     for row in rows:
         if isinstance(row, str):

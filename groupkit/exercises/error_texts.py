@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from groupkit.check import LinearizabilityResult
+from groupkit.check.report import summary
 from groupkit.cluster.apps import AppFailed
 from groupkit.cluster.errors import CommandError, NodeFailed, SafetyViolated
 from groupkit.exercises.trial import Mistake
@@ -75,7 +76,7 @@ def returned_text(result: object) -> str:
     This text is written to the grader's files, so it must not depend on how a report is laid out for display.
     """
     if isinstance(result, LinearizabilityResult):
-        return cut(f"<LinearizabilityResult: {result.explanation}>", MAX_TEXT_LENGTH)
+        return cut(f"<LinearizabilityResult: {summary(result)}>", MAX_TEXT_LENGTH)
     if isinstance(result, Exploration):
         headline = f"{result.verdict}: {result.why} ({result.states:,} states, {result.seconds:.1f} s)"
         steps = [f"  {number}. {step}" for number, step in enumerate(result._steps_with_replies(), 1)]

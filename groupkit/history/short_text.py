@@ -9,6 +9,12 @@ _short.maxstring = _short.maxother = 40
 _short.maxlong = 24
 
 
+class Formatted(str):
+    """The text of a value, which ``brief_repr`` returns unchanged."""
+
+    __slots__ = ()
+
+
 def timestamp_text(time: object) -> str:
     """Formats a time with at most six decimal places."""
     return str(round(time, 6)) if isinstance(time, float) else truncated_str(time)
@@ -16,6 +22,8 @@ def timestamp_text(time: object) -> str:
 
 def brief_repr(value: object) -> str:
     """Returns an abbreviated repr of a value. Long strings are cut to 40 characters, and containers to a few items."""
+    if type(value) is Formatted:
+        return str(value)
     try:
         return _short.repr(value)
     except ValueError:  # an integer with too many digits for repr()

@@ -19,6 +19,7 @@
 - ``secrets.py``: masks passwords in reports and notes.
 - ``formulas.py``: stops MathJax from rendering user text as a formula.
 - ``garbage.py``: pauses the garbage collector, or runs it less often.
+- ``text_files.py``: decodes the files that users have saved.
 - ``whole_files.py``: writes files atomically.
 - ``old_pickles.py``: keeps old module paths importable. Read it before you move a module or a class.
 """

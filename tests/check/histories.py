@@ -161,3 +161,11 @@ def with_stale_read(history: Sequence[Operation], where: float) -> list[Operatio
     ]
     stale = Operation(read.client, read.call, read.ret, read.input, old[-1].output)
     return [*history[:place], stale, *history[place + 1 :]]
+
+
+def as_pickled_before_2_0(result: Any, **findings: Any) -> Any:
+    """Loads a result from a state in which the ``findings`` are separate entries, as earlier releases stored them."""
+    state = {name: value for name, value in vars(result).items() if name != "_findings"}
+    loaded = object.__new__(type(result))
+    loaded.__setstate__({**state, **findings})
+    return loaded

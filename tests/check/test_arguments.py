@@ -92,7 +92,7 @@ def test_pending_operation_is_rejected_for_an_unknown_input_but_not_for_its_miss
 
 @pytest.mark.parametrize("budget", [True, 1.5, "9"])
 def test_linearizable_rejects_a_budget_that_is_not_an_integer(budget: Any) -> None:
-    with pytest.raises(TypeError, match="budget is a number of steps"):
+    with pytest.raises(TypeError, match="budget must be a number of steps"):
         linearizable([], RegisterModel, budget=budget)
 
 

@@ -1,4 +1,4 @@
-"""Tests the notice about a 12-hour clock without AM or PM, and the times of day in reports and plots.
+"""Tests the unknown verdict for a 12-hour clock without AM or PM, and the times of day in reports and plots.
 
 The true times are generated, and ``strftime`` writes them down.
 """
@@ -27,6 +27,11 @@ def table_of(calls):
     return pd.DataFrame([(client, "put x 1", time, "", "") for client, time in calls], columns=COLUMNS)
 
 
+def clock_doubt(table):
+    """Returns why a copy of the table's history gets no verdict, or ""."""
+    return linearizable(list(read_history(table)), KeyValueModel).incomplete
+
+
 def working_day(random, last_hour):
     """Returns (client, time) for a call in each hour from 8:00, by two clients in turn."""
     minutes = random.randrange(60)
@@ -36,15 +41,14 @@ def working_day(random, last_hour):
 
 @pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize("order", [list, sorted], ids=["by time", "by client"])
-def test_notice_is_logged_only_if_the_afternoon_is_written_like_the_morning(seed, order, caplog):
+def test_verdict_is_unknown_only_if_the_afternoon_is_written_like_the_morning(seed, order):
     random = Random(seed)
     ambiguous = ["%I:%M", "%I:%M:%S", "%I:%M:%S.%f", "%Y-%m-%d %I:%M"]
     for notation in [*ambiguous, "%H:%M", "%H:%M:%S", "%I:%M %p", "%Y-%m-%d %I:%M %p"]:
         for last_hour in (random.randint(10, 12), random.randint(14, 19)):
-            caplog.clear()
             calls = order(working_day(random, last_hour))
-            read_history(table_of((client, time.strftime(notation)) for client, time in calls))
-            assert ("12-hour" in caplog.text) == (notation in ambiguous and last_hour > 12), (notation, calls)
+            doubt = clock_doubt(table_of((client, time.strftime(notation)) for client, time in calls))
+            assert ("12-hour" in doubt) == (notation in ambiguous and last_hour > 12), (notation, calls)
 
 
 @pytest.mark.parametrize(
@@ -64,28 +68,27 @@ def test_notice_is_logged_only_if_the_afternoon_is_written_like_the_morning(seed
         ("aa", [32400, 12600], None),
     ],
 )
-def test_notice_names_the_suspicious_jump(clients, times, jump, caplog):
-    read_history(table_of(zip(clients, times)))
-    assert [jump in message for message in caplog.messages] == ([True] if jump else [])
+def test_unknown_verdict_names_the_suspicious_jump(clients, times, jump):
+    doubt = clock_doubt(table_of(zip(clients, times)))
+    assert jump in doubt if jump else not doubt
 
 
 def stale_read(*times):
     return pd.DataFrame([("ann", "put x 1", *times[:2], "ok"), ("bob", "get x", *times[2:], "nil")], columns=COLUMNS)
 
 
-def test_command_prints_the_notice_with_its_line_and_keeps_the_verdict(tmp_path, capsys):
+def test_command_names_the_line_of_the_jump_and_has_no_verdict(tmp_path, capsys):
     stale_read("12:50:00", "12:50:05", "1:02:00", "1:02:03").to_csv(tmp_path / "calls.csv", index=False)
-    assert main([str(tmp_path / "calls.csv")]) == 0
-    assert "In calls.csv, line 3: the time jumps from 12:50 to 1:02" in capsys.readouterr().out
+    assert main([str(tmp_path / "calls.csv")]) == 3
+    assert "In calls.csv, line 3: the time jumps from 12:50 to 1:02" in " ".join(capsys.readouterr().out.split())
 
 
-def test_events_with_times_of_day_are_treated_like_a_table(tmp_path, caplog):
+def test_events_with_times_of_day_are_treated_like_a_table(tmp_path):
     steps = [("invoke", "put", "12:50:01"), ("ok", "put", "12:50:02"), ("invoke", "get", "1:02:03")]
     steps.append(("ok", "get", "1:02:04"))
     events = [{"process": 0, "type": kind, "f": name, "key": "x", "value": 1, "time": at} for kind, name, at in steps]
     (tmp_path / "events.json").write_text(json.dumps(events), encoding="utf-8")
-    assert "1:02:03" in str(linearizable(read_history(tmp_path / "events.json"), KeyValueModel))
-    assert "12-hour" in caplog.text
+    assert "from 12:50:02 to 1:02:03. If the times are from a 12-hour" in clock_doubt(tmp_path / "events.json")
 
 
 def seconds_in(label):
@@ -112,11 +115,11 @@ def test_report_and_plots_show_the_times_as_they_were_typed(seed, step, width):
         assert step < 1 or first % (second - first) == 0
 
 
-def test_operations_explanations_and_axes_still_count_seconds():
+def test_operations_and_axes_still_count_seconds():
     history = read_history(stale_read("9:58", "9:59", "10:01", "10:02"))
     assert history[0] == Operation("ann", 35880, 35940, ("put", "x", 1), "ok") and type(history[0].call) is float
     result = linearizable(history, KeyValueModel)
-    assert "called 35880.0" in result.explanation
+    assert "called 36060.0" in str(result.failed)
 
     ax = result.plot(Figure().subplots())
     ax.ticklabel_format(axis="x", useOffset=False)  # matplotlib allows this only for its default kind of formatter.

@@ -89,7 +89,9 @@ CASES = [
     (HEADER + 'a,read,"1,500",2000,', 2, "could be a thousands separator"),
     (HEADER + "a,read,1,12:00:00,", 2, "write all times in the same format"),
     (HEADER + "a,read,23:59:58,23:59:59,\na,read,00:00:01,00:00:02,", 2, "may cross midnight"),
-    (HEADER + "a,write 1,0,1,\na,read,1,2,", 0, "They are treated as concurrent"),
+    (HEADER + "a,write 1,0,1,\na,read,1,2,", 3, "Not known whether"),
+    (HEADER + "a,write 1,0,1,\na,read,1,2,1", 0, "Linearizable"),
+    (HEADER + "a,write 1,0,1,\nb,read,1,2,", 0, "Linearizable"),
     ("status," + HEADER + "fail,a,write 1,0,1,", 2, "line 2: status is 'fail'"),
     (events(("ann", "read", None, None, 5, 6), ("bob", "write", 1, 1, 1, 2)), 1, "Read as JSON"),
     (events((0, "write", 1, 1, 1, 2), (0, "read", None, 1, 8, 9), (1, "read", None, None, 2, 3)), 0, "3 ok"),
@@ -103,7 +105,7 @@ CASES = [
     (WRITE + "1 :invoke :read nil\n1 :ok :write 5", 2, "without a matching :invoke"),
     (BANK, 2, "another workload"),
     (BANK + "0 :invoke :transfer {:from 0}\n0 :fail :transfer nil", 2, "no built-in model supports 0: transfer"),
-    ("PK\3\4\0", 2, "save it as CSV"),
+    ("PK\3\4\0", 2, "is a damaged workbook"),
     ('{"history": []}', 2, "must be a map with :process"),
     ('{"process": [], "type": "ok", "f": 1}', 2, "must be a number or a name"),
     ("[" * 2000 + "]" * 2000, 2, "100 levels"),
@@ -136,7 +138,7 @@ def test_check_command_shows_progress_and_gives_no_verdict_if_the_budget_is_too_
 ) -> None:
     monkeypatch.setattr(command, "QUIET_SECONDS", 0)
     status, printed = check(INCREMENTS, "--budget", "3")
-    assert status == 3 and "Give a larger --budget" in printed and "Searching: " in printed
+    assert status == 3 and "Pass a larger --budget" in printed and "Searching: " in printed
     assert check(INCREMENTS, "--budget", "none")[0] == 0
 
 
@@ -148,7 +150,7 @@ def test_check_command_rejects_a_file_larger_than_max_bytes(check: Check) -> Non
 def test_check_command_time_limit_ends_the_search_without_a_verdict_and_must_be_positive(check: Check) -> None:
     text = table(*[f"inc {2**n}>timeout" for n in range(40)], "value>-1")  # None of the 2**40 possible sums is -1.
     assert check(text, "--seconds", "0.01")[0] == 3
-    assert "seconds is above 0, not -1.0" in check(text, "--seconds", "-1")[1]
+    assert "seconds must be greater than 0, not -1.0" in check(text, "--seconds", "-1")[1]
 
 
 def test_check_command_escapes_characters_that_stdout_cannot_encode(

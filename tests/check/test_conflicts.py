@@ -1,6 +1,7 @@
 """Tests which requests a failed check marks as conflicting. The marks are verified by trying every order."""
 
 import copy
+import dataclasses
 import pickle
 import random
 
@@ -85,7 +86,7 @@ def test_copied_linearizability_result_keeps_the_conflicting_requests_even_with_
     class Local(OwnRegister):
         pass
 
-    for make_copy in (copy.copy, copy.deepcopy):
+    for make_copy in (copy.copy, dataclasses.replace):
         assert marked_numbers(make_copy(linearizable(STALE_READ[:4], Local))) == [1, 2]
     result = linearizable(STALE_READ[:4], Local)
     assert marked_numbers(result) == marked_numbers(pickle.loads(pickle.dumps(result))) == [1, 2]

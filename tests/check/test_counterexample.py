@@ -22,6 +22,7 @@ from matplotlib.transforms import Bbox
 
 from groupkit.check import KeyValueModel, Operation, RegisterModel, linearizable, plot_history
 from groupkit.check.picture import RED
+from tests.check.drawn import drawn_labels
 from tests.check.histories import answered
 from tests.seeds import seeds
 
@@ -266,7 +267,6 @@ def test_counterexample_without_a_known_conflict_is_not_stretched_by_an_old_pend
 def test_plot_of_a_counterexample_labels_another_request_once_zooming_makes_room_for_its_whole_label():
     others = [Operation("c", 12 + step / 10, 12.09 + step / 10, ("read",), 1) for step in range(4)]
     ax = linearizable([OLD, NEW, STALE, *others], RegisterModel).plot(Figure().subplots())
-    (label,) = [text for text in ax.texts if text.get_position()[0] == 12.1]
-    assert not label.get_in_layout()
-    ax.set_xlim(12, 12.3)
-    assert label.get_in_layout()
+    before = drawn_labels(ax).count("read -> 1")
+    ax.set_xlim(12.1, 12.19)
+    assert drawn_labels(ax).count("read -> 1") == before + 1

@@ -77,9 +77,10 @@ def test_passing_result_warns_when_used_as_a_bool_if_no_read_has_a_result(
     assert caught[0].filename == __file__
 
 
-def test_read_history_warns_about_times_that_were_rounded_to_scientific_notation(tmp_path: Path) -> None:
-    with pytest.warns(RuntimeWarning, match="use more precise times"):
-        table(tmp_path, "a|put x 1|1.7E+12|1.7E+12|ok", "a|get x|1.7E+12|1.7E+12|")
+def test_times_that_were_rounded_to_scientific_notation_get_no_verdict(tmp_path: Path) -> None:
+    history = table(tmp_path, "a|put x 1|1.7E+12|1.7E+12|ok", "b|get x|1.7E+12|1.7E+12|")
+    with pytest.raises(Undecided, match=r"Most calls start and end at the same time .* Use more precise times"):
+        bool(linearizable(history, KeyValueModel))
 
 
 def test_linearizable_warns_if_step_seems_to_return_the_state_before_the_ok_flag() -> None:

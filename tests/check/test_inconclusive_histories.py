@@ -35,9 +35,9 @@ def test_linearizability_result_has_a_caveat_if_a_long_history_has_no_writes_or_
 @virtual
 async def test_passing_a_cluster_or_a_timeline_to_linearizable_suggests_calling_history():
     cluster = Cluster(3, machine=Register)
-    with pytest.raises(TypeError, match=r"give cluster\.history\(\)"):
+    with pytest.raises(TypeError, match=r"pass cluster\.history\(\)"):
         check.linearizable(cluster, check.RegisterModel)
-    with pytest.raises(TypeError, match=r"give replay\(timeline\)\.history\(\)"):
+    with pytest.raises(TypeError, match=r"pass replay\(timeline\)\.history\(\)"):
         check.linearizable(cluster.timeline, check.RegisterModel)
 
 

@@ -1,4 +1,4 @@
-"""Tests dates and time zones as logs write them, and the notice about the repeated hour of autumn.
+"""Tests dates and time zones as logs write them, and the unknown verdict for the repeated hour of autumn.
 
 The true times are generated, and ``str.format`` writes them down. ``zoneinfo`` says which local times are repeated.
 """
@@ -40,6 +40,10 @@ def starts(times):
     return [operation.call for operation in read_history(writes(times))]
 
 
+def clock_doubt(table):
+    return linearizable(list(read_history(table)), KeyValueModel).incomplete
+
+
 def draw_dates(random, zones):
     """Returns a date in each zone, all in one year. Only the last one shows the order of day and month."""
     year, days = random.randint(1969, 2068), [*(random.randint(1, 12) for _ in zones[1:]), 24]
@@ -50,9 +54,9 @@ def draw_dates(random, zones):
 @pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("form", LOCAL_FORMS)
-def test_dates_in_one_named_zone_are_read_as_they_were_written(form, seed):
+def test_dates_with_one_abbreviated_zone_are_read_as_they_were_written(form, seed):
     dates = draw_dates(Random(f"{form} {seed}"), [UTC] * 4)
-    for zone in ("", " GMT", " utc", " CET", " (MESZ)", " America/New_York", " US/Eastern", " Pacific Standard Time"):
+    for zone in ("", " GMT", " utc", " CET", " (MESZ)", " Etc/UTC", " Pacific Standard Time"):
         assert starts([form.format(date) + zone for date in dates]) == [date.timestamp() for date in dates], zone
 
 
@@ -66,6 +70,35 @@ def test_dates_with_offsets_may_be_in_different_zones(form, seed):
     assert starts(texts) == [date.timestamp() for date in dates]
 
 
+ZONES = [
+    "Europe/Berlin",
+    "US/Eastern",
+    "Japan",
+    "EST5EDT",
+    "Etc/GMT+3",
+    "Australia/Lord_Howe",
+    "America/Port-au-Prince",
+]
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("form", LOCAL_FORMS)
+def test_dates_in_named_zones_are_converted_with_the_offset_of_their_day(form, seed):
+    instants = draw_dates(Random(f"{form} {seed}"), [UTC] * len(ZONES))
+    dates = [instant.replace(hour=12).astimezone(ZoneInfo(zone)) for instant, zone in zip(instants, ZONES)]
+    assert starts([f"{form.format(date)} {date.tzinfo}" for date in dates]) == [date.timestamp() for date in dates]
+
+
+def test_call_across_the_change_to_summer_time_has_its_true_length():
+    rows = [
+        ("ann", "put x 1", "2027-03-28 01:59:00 Europe/Berlin", 1, "ok"),
+        ("ann", "put x 2", "2027-03-28 01:59:55 Europe/Berlin", 10, "ok"),
+        ("bob", "get x", "2027-03-28 03:00:01 Europe/Berlin", 1, 1),
+    ]
+    assert linearizable(pd.DataFrame(rows, columns=[*COLUMNS[:3], "duration (s)", "result"]), KeyValueModel)
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -75,6 +108,7 @@ def test_dates_with_offsets_may_be_in_different_zones(form, seed):
         ("Wed Mar 24 10:00:01 -0700 2027", "2027-03-24 17:00:01Z"),
         ("2027-03-24 10:00 GMT+1", "2027-03-24 09:00Z"),
         ("2027-03-24 10:00:01+0100 CET", "2027-03-24 09:00:01Z"),
+        ("2027-10-31 02:30:00+01:00 Europe/Berlin", "2027-10-31 01:30Z"),
         ("20270324:10:00 UTC", "2027-03-24 10:00Z"),
         ("12/31/99 9:00", "1999-12-31 09:00Z"),
         ("12/31/69 9:00", "1969-12-31 09:00Z"),
@@ -91,7 +125,8 @@ def test_single_time(text, expected):
     ("texts", "message"),
     [
         (["2027-10-31 2:59 CEST", "2027-10-31 2:01 CET"], "row 1: .* zone CET, but .* zone CEST: write all times"),
-        (["2027-03-24 9:00 US/Eastern", "2027-03-24 9:01 US/Pacific"], "zone US/Pacific, but .* zone US/Eastern:"),
+        (["9:00 US/Eastern", "9:01 US/Pacific"], "zone US/Pacific, but .* zone US/Eastern:"),
+        (["2027-03-24 9:00 Europe/Berln"], "If it ends with a time zone, check that name"),
         (["2027-03-24 9:00Z", "2027-03-24 9:01 CET"], "in the time zone CET, but .* in the time zone UTC:"),
         (["2027-03-24 9:00 CET", "2027-03-24 9:01"], "without a time zone, but .* is in the time zone CET"),
         (["9:00 +0100", "9:01 +0200"], r"time zone UTC\+02:00, but '9:00 \+0100' is in the time zone UTC\+01:00"),
@@ -133,24 +168,24 @@ def end_of_summer(zone, year):
 @pytest.mark.parametrize(
     "zone", ["Europe/Berlin", "Europe/London", "Europe/Athens", "America/Denver", "Australia/Sydney"]
 )
-def test_repeated_hour_is_logged_in_any_order_of_rows_but_not_on_other_days_or_with_offsets(zone, seed, caplog):
+def test_repeated_hour_gets_no_verdict_in_any_order_of_rows_unless_the_times_have_offsets(zone, seed):
     random, local = Random(f"{zone} {seed}"), ZoneInfo(zone)
     change = end_of_summer(local, random.randint(2008, 2024))
     instants = [change + timedelta(seconds=random.randint(-3600, 3599)) for _ in range(4)]
 
-    def is_logged(form, shift=timedelta()):
-        caplog.clear()
-        starts([form.format(instant.astimezone(local) + shift) for instant in instants])
-        return NOTICE in caplog.text
+    def is_unknown(form, shift=timedelta()):
+        return "repeated" in clock_doubt(writes([form.format(one.astimezone(local) + shift) for one in instants]))
 
-    assert is_logged("{:%d.%m.%Y %H:%M:%S}") and is_logged(f"{{:%Y-%m-%d %H:%M}} {zone}")
-    assert not is_logged("{:%Y-%m-%d %H:%M:%S %z %Z}")
+    assert is_unknown("{:%d.%m.%Y %H:%M:%S}") and is_unknown(f"{{:%Y-%m-%d %H:%M}} {zone}")
+    assert not is_unknown("{:%Y-%m-%d %H:%M:%S %z %Z}")
     for shift in (timedelta(days=1), timedelta(days=-14), timedelta(days=14), timedelta(hours=3), timedelta(hours=-3)):
-        assert not is_logged("{:%d.%m.%Y %H:%M:%S}", shift), shift
+        assert not is_unknown("{:%d.%m.%Y %H:%M:%S}", shift), shift
+        assert not is_unknown(f"{{:%Y-%m-%d %H:%M}} {zone}", shift), shift
+    assert not is_unknown("{:%Y-%m-%d %H:%M} Etc/UTC") and not is_unknown("{:%Y-%m-%d %H:%M} Japan")
 
 
 @pytest.mark.parametrize(
-    ("clients", "times", "is_logged"),
+    ("clients", "times", "is_unknown"),
     [
         ("aa", ["2:59:50", "2:00:05"], True),
         ("ab", ["1:59 AM", "1:20 AM"], True),
@@ -162,16 +197,15 @@ def test_repeated_hour_is_logged_in_any_order_of_rows_but_not_on_other_days_or_w
         ("aab", ["2:00", "2:59", "2:01"], False),
     ],
 )
-def test_without_a_known_date_only_a_jump_back_at_night_is_logged(clients, times, is_logged, caplog):
-    read_history(writes(times, clients))
-    assert (NOTICE in caplog.text) == is_logged
+def test_without_a_known_date_only_a_jump_back_at_night_prevents_a_verdict(clients, times, is_unknown):
+    assert (NOTICE in clock_doubt(writes(times, clients))) == is_unknown
 
 
 def test_command_prints_the_notice_for_events_with_its_line(tmp_path, capsys):
     times = {"invoke": "2027-10-31 00:59:59", "ok": "2027-10-31 02:00:05"}
     events = [{"process": 0, "type": kind, "f": "write", "value": 1, "time": time} for kind, time in times.items()]
     (tmp_path / "events.json").write_text("\n".join(map(json.dumps, events)), encoding="utf-8")
-    assert main([str(tmp_path / "events.json")]) == 0
+    assert main([str(tmp_path / "events.json")]) == 3
     output = " ".join(capsys.readouterr().out.split())
     assert f"In events.json, line 2, event 2: 2027-10-31 2:00:05 {NOTICE}" in output and "in UTC" in output
 
@@ -183,9 +217,10 @@ def test_command_prints_the_notice_for_events_with_its_line(tmp_path, capsys):
         ("30.10.2027 2:59:59", "30.10.2027 2:00:01", False),
         ("31.10.2027 3:59:59", "31.10.2027 2:00:01", False),
         ("31.10.2027 2:59:59 UTC", "31.10.2027 2:00:01 UTC", False),
+        ("31.10.2027 2:59:59 Europe/Berlin", "31.10.2027 2:00:01 Europe/Berlin", True),
     ],
 )
 def test_call_that_ends_before_it_starts_gets_a_note_in_the_repeated_hour(start, end, has_note):
-    with pytest.raises(ValueError, match="nothing returns before its call") as raised:
+    with pytest.raises(ValueError, match="but ends earlier") as raised:
         read_history(pd.DataFrame([("a", "put x 1", start, end, "ok")], columns=COLUMNS))
-    assert (NOTICE in raised.value.__notes__[-1]) == has_note
+    assert (NOTICE in "".join(getattr(raised.value, "__notes__", ()))) == has_note

@@ -209,5 +209,5 @@ def test_repr_of_a_counter_model_omits_only_the_default_init(init: int, text: st
 
 @pytest.mark.parametrize("parts", [{"init": 0}, {"step": max}, {"init": 0, "step": 1}])
 def test_model_without_init_or_without_a_callable_step_is_refused(parts: dict[str, Any]) -> None:
-    with pytest.raises(TypeError, match="a model has `init` and `step"):
+    with pytest.raises(TypeError, match="a model must have `init` and `step"):
         linearizable([], SimpleNamespace(**parts))

@@ -121,7 +121,7 @@ def test_jepsen_operations_with_keys_are_read_as_key_value_operations(tmp_path: 
 @pytest.mark.parametrize(
     ("text", "error"),
     [
-        ("", "history, line 1 is '': the file must be a Jepsen history .* or a CSV file with the columns client, call"),
+        ("", "history, line 1 is '': the file must be a Jepsen history .* or a table with the columns client, call"),
         ("client,call,start,end,result\n", "history has no operations"),
         ("client,call,start,end,result\na,read,0,1\n", "history, line 2 has 4 columns, but the header has 5"),
         ("client,call,start,end,result\na,read,0,1,\nb,read,'1,5',2,\n", "line 3: start is"),

@@ -13,7 +13,7 @@ import pytest
 from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, Undecided, linearizable
 from groupkit.check.report import request_table, seen_and_expected
 from groupkit.check.result import Expected
-from tests.check.histories import busy, by_permutation
+from tests.check.histories import as_pickled_before_2_0, busy, by_permutation
 from tests.seeds import seeds
 
 LOST_WRITE = [
@@ -76,7 +76,7 @@ def test_expected_results_agree_with_trying_every_result_in_every_order(model, s
         others = [one for one in result.prefix if one is not failed]
         candidates = [replace(failed, output=output) for output in workload[failed.input]]
         correct = {one.output for one in candidates if by_permutation([*others, one], model())}
-        outputs, is_complete = result._expected.outputs, result._expected.is_complete
+        outputs, is_complete = result._findings.expected.outputs, result._findings.expected.is_complete
         assert set(outputs) == correct if is_complete else set(outputs) <= correct, result
         if outputs and set(outputs) != correct:
             assert "expected e.g. " in str(result)
@@ -105,22 +105,23 @@ def test_custom_value_formatter_masks_the_values_in_the_report(model):
     assert "***" in text and "pin" not in text
 
 
-def test_undecided_exception_has_the_results_explanation_without_line_wrapping_as_its_message():
+def test_undecided_exception_has_the_verdict_without_line_wrapping_as_its_message():
     result = linearizable(busy("register", 50, 5), RegisterModel, budget=5)
-    assert max(map(len, str(result).splitlines())) <= 80 < len(result.explanation)
-    with pytest.raises(Undecided, match=f"^{re.escape(result.explanation)}$"):
+    verdict = " ".join(str(result).split())
+    assert max(map(len, str(result).splitlines())) <= 80 < len(verdict)
+    with pytest.raises(Undecided, match=f"^{re.escape(verdict)}$"):
         bool(result)
 
 
 def test_linearizability_result_pickled_by_an_old_release_shows_its_stored_model_state():
     result = linearizable(LOST_WRITE, RegisterModel)
-    result.__setstate__(vars(result))  # what 0.16.0 stored
+    result = as_pickled_before_2_0(result)  # what 0.16.0 stored
     assert "state must be 9." in seen_and_expected(result) and "write 9" in str(result)
 
 
 def test_linearizability_result_pickled_by_release_0_17_shows_its_expected_value_but_omits_it_from_vars():
     result = linearizable(LOST_WRITE, RegisterModel)
-    result.__setstate__({**vars(result), "_expected": Expected((7,), is_complete=True)})
+    result = as_pickled_before_2_0(result, _expected=Expected((7,), is_complete=True))
     assert "expected 7." in seen_and_expected(result) and "_expected" not in vars(result)
 
 
@@ -138,3 +139,9 @@ def test_report_and_exception_name_seconds_only_if_the_search_ran_out_of_time(li
 @pytest.mark.parametrize("history", [LOST_WRITE[:2], LOST_WRITE[1:2]], ids=["linearizable", "not linearizable"])
 def test_report_does_not_name_seconds_if_the_search_finished_in_its_last_turn(history):
     assert "seconds=" not in str(linearizable(history, RegisterModel, seconds=1e-9))
+
+
+def test_result_pickled_by_release_1_4_1_keeps_its_remarks():
+    hints = {"similar_keys": "Two keys.", "rounded_starts": "Rounded.", "failed_write": "A write failed."}
+    result = as_pickled_before_2_0(linearizable(LOST_WRITE, RegisterModel), **hints)
+    assert all(hint in str(result) for hint in hints.values()) and hints.keys().isdisjoint(vars(result))

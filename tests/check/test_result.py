@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from groupkit.check import KeyValueModel, LinearizabilityResult, Operation, RegisterModel, linearizable
+from tests.check.drawn import drawn_spans
 from tests.check.histories import busy, with_stale_read
 
 STALE = [
@@ -22,17 +23,11 @@ STALE = [
 ]
 
 
-def test_explanation_of_a_failure_shows_the_failed_call_a_valid_order_and_the_prefix() -> None:
-    assert linearizable(STALE, RegisterModel).explanation == (
-        "Not linearizable: 5 operations, RegisterModel.\n"
-        "b: read -> None (called 2.0, returned 3.5) fits no order of the calls made until it returned.\n"
-        "Without the answer to this call everything fits, for example in this order: write 1.\n"
-        "By then every order of the others leads to one of these states: 1; 5; 2.\n"
-        "The shortest failing prefix:\n"
-        "    a: write 1 (called 0.0, returned 1.0)\n"
-        "    c: write 5 -> ? (called 0.5, never returned)\n"
-        "  > b: read -> None (called 2.0, returned 3.5)\n"
-        "    a: write 2 -> ? (called 3.0, never returned)"
+def test_explanation_is_the_printed_report() -> None:
+    result = linearizable(STALE, RegisterModel)
+    assert result.explanation == str(result)
+    assert result.explanation.startswith(
+        "Not linearizable: 5 operations, RegisterModel.\nRequest 3 (read) returned None"
     )
 
 
@@ -40,7 +35,7 @@ def test_explanation_of_a_key_value_failure_names_the_key() -> None:
     history = [Operation("a", 0, 1, ("put", "x", "1")), Operation("b", 2, 3, ("get", "x"), "")]
     text = linearizable(history, KeyValueModel).explanation
     assert text.startswith("Not linearizable at key 'x': 2 operations in 1 part, KeyValueModel.\n")
-    assert "By then every order of the others leads to the state '1'." in text
+    assert "returned ''; expected '1'." in text
 
 
 def test_text_of_a_passing_result_shows_the_number_of_operations_and_the_model() -> None:
@@ -55,8 +50,7 @@ def test_text_and_html_of_a_long_failing_history_are_abbreviated() -> None:
     result = linearizable(history, RegisterModel)
     text = result.explanation
     assert len(result.prefix) > 1_000
-    assert f"(the last 12 of {len(result.prefix):,} calls)" in text
-    assert f"  > {result.failed}" in text
+    assert "requests omitted" in text and "\n  > " in text
     assert len(text) < 3_000 and len(str(result).splitlines()) < 30  # 12 requests, and the gaps between them
     assert len(result._repr_html_()) < 30_000
 
@@ -159,7 +153,7 @@ def test_result_plot_marks_the_failed_call_and_dashes_pending_calls(figures: Any
 def test_result_plot_draws_into_the_axes_that_are_passed(figures: Any) -> None:
     _, axes = figures.subplots()
     assert linearizable(STALE[:2], RegisterModel).plot(ax=axes) is axes
-    assert len(axes.patches) == 2
+    assert len(drawn_spans(axes)) == 2
     assert linearizable([], RegisterModel).plot() is not axes
 
 

@@ -13,8 +13,9 @@ import pandas as pd
 import pytest
 from matplotlib.figure import Figure
 
-from groupkit.check import KeyValueModel, LinearizabilityResult, RegisterModel, linearizable, plot_history, read_history
+from groupkit.check import KeyValueModel, RegisterModel, linearizable, plot_history, read_history
 from groupkit.check.__main__ import main
+from tests.check.histories import as_pickled_before_2_0
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
@@ -165,10 +166,7 @@ def test_plot_may_extend_beyond_the_last_possible_date():
 
 
 def test_result_that_was_pickled_by_1_2_keeps_its_times_of_day():
-    state = stale_result("9:58", "9:59", "10:01", "10:02").__getstate__()
-    del state["clock"]
-    result = object.__new__(LinearizabilityResult)
-    result.__setstate__({**state, "has_clock_times": True})
+    result = as_pickled_before_2_0(stale_result("9:58", "9:59", "10:01", "10:02"), has_clock_times=True)
     assert "9:58" in str(result) and "has_clock_times" not in vars(result)
 
 
@@ -191,10 +189,9 @@ def test_command_refuses_a_call_with_its_times_of_day(rows, options, day, shown,
     assert f" {shown}9:58:01," in error and not re.search(r"\d{5}", error)
 
 
-def test_exceptions_keep_their_message_and_have_the_times_of_day_in_a_note():
-    with pytest.raises(ValueError, match=r"row 0: ret=35820\.0 is before call=35880\.0") as refusal:
+def test_exceptions_show_the_times_of_day():
+    with pytest.raises(ValueError, match="row 0: the call starts at 9:58, but ends earlier, at 9:57"):
         read_history(stale_read("9:58", "9:57", "10:01", "10:02"))
-    assert "starts at 9:58, but ends earlier, at 9:57" in refusal.value.__notes__[0]
 
     with pytest.raises(ValueError, match=r"called 35880\.0") as refusal:
         linearizable(stale_read("9:58", "9:59", "10:01", "10:02"), RegisterModel)

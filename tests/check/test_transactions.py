@@ -95,3 +95,31 @@ def test_register_that_returns_steps_which_nobody_wrote_is_not_linearizable(writ
 def test_transactions_with_a_name_of_their_own_are_read_without_a_notice(tmp_path, caplog):
     (operation,) = read_history(saved(tmp_path, [("txn", [["r", 1, None]], [["r", 1, 7]])]))
     assert operation.output == [["r", 1, 7]] and not caplog.messages
+
+
+@pytest.mark.parametrize(
+    ("acknowledged", "read", "verdict"),
+    [
+        ("{:rev 1}", "{:rev 1}", ValueError),
+        ("{:rev 1}", '"p"', True),
+        ("{:rev 1}", "nil", False),
+        ('"p"', '"q"', False),
+    ],
+)
+def test_jepsen_write_with_another_value_in_its_ok_event_causes_no_false_violation(
+    acknowledged, read, verdict, tmp_path
+):
+    events = [
+        ("invoke", "write", '"p"'),
+        ("ok", "write", acknowledged),
+        ("invoke", "read", "nil"),
+        ("ok", "read", read),
+    ]
+    lines = [f"{{:process 0, :type :{kind}, :f :{name}, :value {value}}}" for kind, name, value in events]
+    (tmp_path / "history.edn").write_text("\n".join(lines), encoding="utf-8")
+    history = list(read_history(tmp_path / "history.edn"))
+    if verdict is ValueError:
+        with pytest.raises(ValueError, match="line 1, event 1: a read returns the value of this write's :ok event"):
+            linearizable(history, RegisterModel)
+    else:
+        assert linearizable(history, RegisterModel).linearizable is verdict

@@ -285,7 +285,7 @@ def test_report_names_keys_that_differ_only_in_case_and_checks_them_separately()
         is_correct = random.random() < 0.5
         reads = [(f"get {key}", value if is_correct else -1) for value, key in enumerate(keys)]
         result = linearizable(table(*[(f"put {key} {n}", "ok") for n, key in enumerate(keys)], *reads), KeyValueModel)
-        assert (bool(result), result.parts, result.doubt) == (is_correct, 3, "") and "case" not in result.explanation
+        assert (bool(result), result.parts, result.doubt) == (is_correct, 3, "")
 
         pairs = [(a, b) for a, b in combinations(keys, 2) if str(a).upper() == str(b).upper()]
         for text in str(result), unescape(result._repr_html_()), str(pickle.loads(pickle.dumps(result))):

@@ -254,3 +254,14 @@ def test_unknown_name_in_a_table_has_the_same_message_as_in_a_dict(names):
     with pytest.raises(ValueError, match="check the spelling") as of_table:
         Cluster(3, latency=pd.DataFrame(0.02, list(names), list(names)))
     assert str(of_table.value) == str(of_dict.value)
+
+
+@virtual
+async def test_advice_for_a_latency_table_with_dashes_and_decimal_commas_works():
+    def read(**options):
+        return pd.read_csv(StringIO(";a;b\na;-;0,025\nb;0,025;-\n"), index_col=0, sep=";", **options)
+
+    with pytest.raises(TypeError, match='decimal=",", na_values="-"'):
+        Cluster(2, latency=read(decimal=","))
+    async with Cluster(2, latency=read(decimal=",", na_values="-")) as cluster:
+        assert cluster.link("a", "b").latency == (0.025, 0.025)

@@ -78,7 +78,7 @@ def test_exercise_feedback_includes_the_explanation_of_a_failed_linearizability_
 
     result = check.linearizable([check.Operation("a", 0, 1, ("read",), 1)], check.RegisterModel)
     exercise = exercises.Exercise("mine", "", "", parts=[exercises.Section("part", "", [lambda run: result])])
-    assert result.explanation[:150] in exercise.check(Mine).parts[0].text
+    assert "A request (read) returned 1; expected None." in exercise.check(Mine).parts[0].text
 
 
 @pytest.mark.parametrize("protocol", [0, pickle.HIGHEST_PROTOCOL])

@@ -21,6 +21,7 @@ FROM_PIP = ENVIRONMENT["dependencies"][-1]["pip"]
 
 # Packages with other names in conda: matplotlib without a desktop toolkit, and an extra that is a separate package.
 CONDA_NAMES = {"matplotlib": ["matplotlib-base"], "dask[distributed]": ["dask-core", "distributed"]}
+CONDA_NAMES["tzdata"] = ["python-tzdata"]  # conda's tzdata is not a Python package.
 MATCH_SPEC = re.compile(r"(?P<name>[a-z0-9][a-z0-9._-]*)(?: (?P<version>[<>=!~0-9.,*]+))?")
 
 

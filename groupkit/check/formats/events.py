@@ -25,7 +25,7 @@ from groupkit.check.formats.twelve_hours import TimedRow
 from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
 from groupkit.history.short_text import brief_repr
-from groupkit.history.values import same
+from groupkit.history.values import hashable_key, same
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
 KEY_VALUE_CALLS: Final = {"read": "get", "write": "put"}  # one register per key is a key-value store
@@ -83,7 +83,22 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
     for called_at, call in open_calls.values():
         history.add(_pending_operation(called_at, call, keyed), call.where)
     history.operations.sort(key=attrgetter("call"))
+    history.ambiguity = history.ambiguity._replace(value=_changed_write_message(history))
     return history
+
+
+def _changed_write_message(history: ParsedHistory) -> str:
+    """Describes a write whose ``ok`` event has a value that is read although no call writes it, or returns ""."""
+    calls = history.operations + history.failed
+    written = {hashable_key(call.input[-1]) for call in calls if call.input[0] not in READS}
+    unexplained = {hashable_key(call.output) for call in calls if call.input[0] in READS} - written
+    for call in history.operations:
+        if call.input[0] in ("write", "put") and call.output is not None and hashable_key(call.output) in unexplained:
+            return (
+                f"{history.location(call)}: a read returns the value of this write's :ok event, which differs from "
+                "that of its :invoke event: log the stored value in both events, or write your own model"
+            )
+    return ""
 
 
 def _client_events(items: Iterable[tuple[int, Any]], times: Times) -> list[JepsenEvent]:

@@ -1,10 +1,10 @@
-"""Parses Jepsen events in JSON format. The objects can follow one another directly, or be enclosed in lists."""
+"""Parses JSON objects, which are Jepsen events or the rows of a table. They follow one another, or are in lists."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from groupkit.check.formats.edn import as_dict
@@ -13,12 +13,12 @@ from groupkit.check.formats.text import TOO_DEEP, TOO_LONG
 NEXT_TOKEN: Final = re.compile(r"[^\s,]")
 
 
-def items(text: str) -> Iterator[tuple[int, Any]]:
+def items(text: str, parse_float: Callable[[str], Any] = float) -> Iterator[tuple[int, Any]]:
     """Yields (line number, value) for each value in the text.
 
     A top-level list is parsed one item at a time, so that an invalid item is rejected without parsing the rest.
     """
-    decoder = json.JSONDecoder(object_pairs_hook=as_dict)
+    decoder = json.JSONDecoder(object_pairs_hook=as_dict, parse_float=parse_float)
     position, counted, line, in_list = 0, 0, 1, False
     while match := NEXT_TOKEN.search(text, position):
         line += text.count("\n", counted, match.start())

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from groupkit.history.short_text import brief_repr
+from groupkit.internal.text_files import decoded
 
 MAX_BYTES: Final = 250_000_000
 MAX_DEPTH: Final = 100  # the nesting limit for a value, because the checker processes values recursively
@@ -15,15 +16,14 @@ TOO_DEEP: Final = f"a value is nested more than {MAX_DEPTH} levels deep; reduce 
 TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
 NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
 OTHER_FILES: Final = {  # unsupported file types, identified by their first bytes
-    b"PK\3\4": "a spreadsheet or a zip archive: save it as CSV, or unpack it",
-    b"\xd0\xcf\x11\xe0": "a spreadsheet: save it as CSV",
+    b"\xd0\xcf\x11\xe0": "an old or encrypted spreadsheet: save it as .xlsx without a password, or as CSV",
     b"\x1f\x8b": "compressed with gzip: unpack it",
     b"PAR1\x15": "a Parquet file: save it as CSV",
 }
 
 
-def read_text(path: Path, max_bytes: int) -> str:
-    """Returns the text of a file. Invalid UTF-8 bytes are kept as surrogates, because they may be in unused text."""
+def read_bytes(path: Path, max_bytes: int) -> bytes:
+    """Returns the contents of a file, unless it has more than ``max_bytes``."""
     data = bytearray()
     size = path.stat().st_size
     with path.open("rb") as file:
@@ -31,23 +31,31 @@ def read_text(path: Path, max_bytes: int) -> str:
             data += piece
             size = max(size, len(data))  # a pipe has no size
     if size > max_bytes:
-        raise ValueError(
-            f"{path.name} has more than {max_bytes:,} bytes: check a shorter history, or raise the limit with "
-            "max_bytes= (--max-bytes)"
-        )
+        raise too_large(path.name, max_bytes)
+    return bytes(data)
+
+
+def too_large(subject: str, max_bytes: int) -> ValueError:
+    """Returns the error for a file that exceeds the limit."""
+    return ValueError(
+        f"{subject} has more than {max_bytes:,} bytes: check a shorter history, or raise the limit with "
+        "max_bytes= (--max-bytes)"
+    )
+
+
+def text_of(data: bytes, name: str) -> str:
+    """Returns the text of a file. Invalid UTF-8 bytes are kept as surrogates, because they may be in unused text."""
     for mark, description in OTHER_FILES.items():
         if data.startswith(mark):
-            raise ValueError(f"{path.name} is {description}")
+            raise ValueError(f"{name} is {description}")
     try:
-        text = data.decode(
-            "utf-16" if bytes(data[:2]) in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "surrogateescape"
-        )
+        text = decoded(data, "surrogateescape")
     except UnicodeDecodeError:
-        raise ValueError(f"{path.name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
+        raise ValueError(f"{name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
     if "\0" in text:
-        raise ValueError(f"{path.name} is not a text file, or is UTF-16 without a byte order mark: save it as UTF-8")
+        raise ValueError(f"{name} is not a text file, or is UTF-16 without a byte order mark: save it as UTF-8")
     # In concatenated files, each of the original files may start with a byte order mark.
-    return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+    return text.replace("\n\ufeff", "\n")
 
 
 def lines_of(text: str) -> Iterator[str]:

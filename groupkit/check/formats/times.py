@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from decimal import Context, Decimal
 from itertools import pairwise
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 from groupkit.check.clock_text import Clock
 from groupkit.check.formats.dates import (
@@ -23,7 +24,7 @@ from groupkit.check.formats.dates import (
     parse_year_last,
     with_year_before_time,
 )
-from groupkit.check.formats.zones import Zone, split_zone
+from groupkit.check.formats.zones import Zone, is_repeated_or_skipped, split_zone
 from groupkit.history.short_text import brief_repr
 
 Time = int | Decimal
@@ -36,6 +37,7 @@ MAYBE_TWELVE_HOURS: Final = re.compile(r"(?:.*\d,?\s+)?(?:0?[1-9]|1[0-2]):[\d:.,
 FRACTION: Final = re.compile(r"(?<=:\d\d)(?P<mark>[.,])(?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 WITH_THOUSANDS: Final = re.compile(r"\d{1,3}(?:[.,'\s]\d{3})+(?:[.,]\d+)?")
+ZONE_AT_END: Final = re.compile(r":\d\d.* [A-Z][a-z][\w/+-]*\Z")
 SECONDS_PER_UNIT: Final = {
     "ns": "1e-9", "us": "1e-6", "µs": "1e-6", "μs": "1e-6", "ms": "1e-3",
     "s": "1", "sec": "1", "min": "60", "h": "3600",
@@ -82,6 +84,7 @@ class Times:
         self._first_date: datetime | None = None
         self._first_zone: tuple[Zone, str] | None = None  # that of the first date or time of day, and its text
         self._date_order = DateOrder()
+        self.repeated = ""  # describes the first date that its named zone shows twice or never
         self.may_lack_am_or_pm = True  # whether all times so far could be from a 12-hour clock
 
     def read(self, value: Any, name: str) -> Time:
@@ -151,10 +154,12 @@ class Times:
             return None
 
         if date.tzinfo is not None:  # The offset is part of the date, as in 10:00:01+01:00.
-            if zone.offset not in (None, date.tzinfo):
+            if zone.offset not in (None, date.tzinfo) and not isinstance(zone.offset, ZoneInfo):
                 return None
             zone = Zone(str(date.tzinfo), date.tzinfo)
         self._check_zone(zone, text, name)
+        if any(is_repeated_or_skipped(reading, zone) for reading in (date, day_first) if reading):
+            self.repeated = self.repeated or description
         self._first_date = self._first_date or date.replace(tzinfo=zone.offset)
         time = _timestamp(date, fraction, zone)
         if day_first is not None:
@@ -284,6 +289,8 @@ def not_a_time(value: Any, name: str, other_forms: str) -> ValueError:
     error = ValueError(f"{name} is {brief_repr(value)}: write a number such as 1.5, {other_forms}")
     if isinstance(value, str) and WITH_THOUSANDS.fullmatch(value):
         error.add_note("Write numbers without thousands separators.")
+    elif isinstance(value, str) and ZONE_AT_END.search(value):
+        error.add_note("If it ends with a time zone, check that name, or write an offset such as +01:00.")
     return error
 
 

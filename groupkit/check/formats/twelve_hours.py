@@ -1,7 +1,7 @@
 """Notices times that may be from a 12-hour clock without AM or PM, on which 1:02 follows 12:58.
 
 Such times are read as morning times, which can make either verdict wrong. The rows of a history may be in any order, so
-a jump in time proves nothing, and leads only to a notice.
+a jump in time proves nothing, but it makes the verdict unknown.
 """
 
 from __future__ import annotations

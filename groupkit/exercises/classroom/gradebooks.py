@@ -14,7 +14,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from groupkit.exercises.classroom.submissions import Submission
-from groupkit.exercises.grading.file_formats import decoded
+from groupkit.internal.text_files import decoded
+
+DOWNLOAD_AGAIN = "Set Moodle to English, and download the grading worksheet again"
 
 Graded = Sequence[tuple[Submission, str]]  # each submission with its points, or with "" if it has no grade
 MOODLE_HEADER: Final = ["Identifier", "Full name", "Grade", "Last modified (grade)"]
@@ -120,7 +122,10 @@ def read_worksheet(path: Path) -> list[Participant]:
 
     Raises ``ValueError`` if the file is not such a worksheet.
     """
-    text = decoded(path.read_bytes())
+    try:
+        text = decoded(path.read_bytes(), "strict").replace("\u00a0", " ")
+    except UnicodeDecodeError:
+        raise ValueError('it is neither UTF-8 nor UTF-16: save it as "CSV UTF-8"') from None
     for delimiter in ",;\t":
         reader = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)
         rows = ([cell.strip() for cell in row] for row in reader)
@@ -129,11 +134,13 @@ def read_worksheet(path: Path) -> list[Participant]:
             if "identifier" in header:
                 participants = [_participant(dict(zip(header, row)), reader.line_num) for row in rows if any(row)]
                 return list(dict.fromkeys(participants))
-    raise ValueError("it is not a CSV file with the column 'Identifier'")
+    raise ValueError(f"it is not a CSV file with the column 'Identifier'. {DOWNLOAD_AGAIN}")
 
 
 def _participant(row: dict[str, str], line: int) -> Participant:
     identifier = row.get("identifier", "")
     if not (match := re.fullmatch(r"Participant ?(?P<id>\d+)", identifier)):
-        raise ValueError(f"line {line} has {identifier!r} in place of an identifier such as 'Participant 17'")
+        raise ValueError(
+            f"line {line} has {identifier!r} in place of an identifier such as 'Participant 17'. {DOWNLOAD_AGAIN}"
+        )
     return Participant(match["id"], row.get("full name", ""), row.get("group", ""))

@@ -209,6 +209,8 @@ class LoadedFile:
     def _note_error(self, error: BaseException, classes: list[str], nodes: list[ast.AST]) -> None:
         """Records an error as the reason why ``classes``, and the names that ``nodes`` would bind, are missing."""
         text = f"{type(error).__name__}: {error}{line_of(error)}"
+        if isinstance(error, SyntaxError) and "\ufffd" in (error.text or ""):
+            text += ", probably because the file is not in UTF-8"
         if isinstance(error, NameError):  # if an earlier error caused this one, report the earlier one
             text = self.undefined.get(str(error.name), text)
             if error.name in self.left_out.doubtful and error.name not in self.undefined:

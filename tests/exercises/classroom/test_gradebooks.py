@@ -39,7 +39,7 @@ def test_moodle_gradebook_gives_each_worksheet_participant_the_points_of_their_o
         sheet.append([f"Participant {number}", name, "" if kind == "alone" else group])
         own[f"Participant {number}"] = f"{folder}_assignsubmission_file/a.py"
     sheet.append(["Participant 99", "Zoë Lee", "" if kind == "alone" else "Absent"])
-    with open(tmp_path / "sheet", "w", newline="", encoding=random.choice(["utf-8-sig", "cp1252", "utf-16"])) as file:
+    with open(tmp_path / "sheet", "w", newline="", encoding=random.choice(["utf-8-sig", "utf-8", "utf-16"])) as file:
         csv.writer(file, delimiter=random.choice(",;\t")).writerows(sheet)
     rows, _ = for_moodle(graded(tmp_path, own.values()), read_worksheet(tmp_path / "sheet"))
     assert {row[0]: row[2] for row in rows[1:]} == own
@@ -84,3 +84,10 @@ def test_class_command_needs_a_valid_moodle_worksheet_to_export_group_grades(tmp
         with pytest.raises(SystemExit):
             command.main([*call, "--worksheet", wrong])
         assert words in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("encoding", ["cp1250", "cp1252"])
+def test_worksheet_in_another_encoding_is_refused_instead_of_misreading_its_names(encoding, tmp_path):
+    (tmp_path / "sheet").write_bytes("Identifier,Full name\nParticipant 1,Šárka\n".encode(encoding))
+    with pytest.raises(ValueError, match='neither UTF-8 nor UTF-16: save it as "CSV UTF-8"'):
+        read_worksheet(tmp_path / "sheet")

@@ -21,7 +21,7 @@ from groupkit.exercises.classroom.layouts.common import (
     Owner,
     one_assignment,
 )
-from groupkit.exercises.grading.file_formats import decoded
+from groupkit.internal.text_files import decoded
 
 RECEIPT: Final = re.compile(r".*?: *(?P<student>.+) \((?P<user>.+)\)")  # its first line: "Name: Ann Lee (a_lee)"
 
@@ -82,7 +82,7 @@ def _read_receipts(uploads: Mapping[Name, Upload], files: Mapping[Name, Path]) -
     for name, upload in uploads.items():
         if not upload.is_receipt:
             continue
-        line = RECEIPT.match(decoded(files[name].read_bytes()))
+        line = RECEIPT.match(decoded(files[name].read_bytes(), "replace"))
         if line and upload.prefix.endswith(f"_{line['user']}"):
             receipts.append(_Receipt(upload.prefix, line["user"], line["student"]))
     return receipts

@@ -14,7 +14,7 @@
 // 3. Draw: each part takes the view and its strip, and returns its shapes and its entries for the legend.
 //
 // The modules of this folder, by job:
-// - Building a chart: dashboard_chart.js, timeline_chart.js, commit_and_leadership_charts.js and bodies.js.
+// - Building a chart: dashboard_chart.js, timeline_chart.js and bodies.js.
 // - The curve: curve.js, commit_line.js, index_axis.js, lags.js, lag_lines.js, kept_entries.js and label_placement.js.
 //   For a number from `shows`, value_curve.js and value_lines.js replace it.
 // - The rows of the peers: peer_rows.js, row_spells.js, role_bars.js, row_names.js and short_names.js.
