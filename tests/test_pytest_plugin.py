@@ -201,12 +201,12 @@ def test_pytest_plugin_reports_failures_after_skipped_seeds_or_in_teardown_and_u
 ) -> None:
     (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
     printed = pytest_in(tmp_path)
-    assert ".FFs.F....E" in printed and "2 warnings" in printed
+    assert ".FFs.FFF..E" in printed and "warning" not in printed
     assert 'again: pytest "test_own.py::test_hidden[a skip]" --groupkit-seed 3\n' in printed
     assert re.search(r"test_last_step - seed 0: \S*SafetyViolated: all_up", printed)
-    assert "OversightWarning: seed 0: all_up violated" in printed and "OversightWarning: all_up violated" in printed
+    assert re.search(r"FAILED \S*test_unread - seed 0: .*all_up violated", printed)
+    assert re.search(r"FAILED \S*test_unread_without_mark - .*all_up violated", printed)
     assert "ERROR test_own.py::test_teardown - OSError: cannot close" in printed
-    assert ".E." in pytest_in(tmp_path, "-k", "unread", "-W", "error")
 
 
 @pytest.mark.slow
@@ -227,14 +227,14 @@ def test_script_in_a_pytest_failure_report_runs_with_either_import_mode(tmp_path
     (tmp_path / "tests" / "test_own.py").write_text(f"import project\n{TESTS}", encoding="utf-8")
     for mode, folder in (("prepend", tmp_path), ("importlib", tmp_path / "tests")):
         printed = pytest_in(tmp_path, "-k", "test_storm", "--import-mode", mode)
-        script = printed.partition("- groupkit -")[2].partition("\n\n")[2].partition("watch:")[0]
+        script = printed.partition("- groupkit -")[2].partition("as a script:\n\n")[2].partition("watch:")[0]
         ran = subprocess.run([sys.executable, "-c", script], cwd=folder, capture_output=True)
         assert b"low violated" in ran.stdout, ran.stderr
 
 
 OVERSIGHTS = """
 import asyncio, pytest
-from groupkit import Cluster, Node, run, run_sync, storm
+from groupkit import Cluster, Node, explore, run, run_sync, storm
 
 pytestmark = pytest.mark.seeds(2)
 
@@ -252,6 +252,8 @@ async def in_task(error):
     await Cluster(1).clock.advance(1)
 
 def test_storm(): failing()
+def test_unknown(): storm(0, node=Idle)
+def test_search(): explore(Idle, invariants=[lambda nodes: False])
 def test_sync(): Cluster(1).clock.advance(10)
 async def test_future():
     if Cluster(1)["a"].group.when().is_leader(): pass
@@ -260,7 +262,7 @@ async def test_task(): await in_task(AssertionError)
 def test_run(): run(in_task, KeyError)
 
 def test_right_sync():
-    assert failing().harm and not failing()
+    assert failing().harm and not failing() and not explore(Idle, invariants=[lambda nodes: False])
     run_sync(Cluster(1).clock.advance(1))
 
 async def test_right_async():
@@ -278,7 +280,7 @@ async def test_right_async():
 def test_plugin_reports_unchecked_storms_unawaited_futures_and_errors_in_tasks(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OVERSIGHTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
-    assert "...F..." in printed and "test_right" not in printed
+    assert "FFF..F..." in printed and "write assert explore(...)" in printed and "test_right" not in printed
     for text in (
         "write assert storm(...)", "advance(10) had not finished", "this assert checks nothing",
         "in a task that the test did not await", "a task raised KeyError('wrong')", "or check group.status()",
@@ -418,43 +420,23 @@ def test_plugin_passes_seeds_and_failures_to_tests_run_by_anyio_unittest_or_asyn
 
 PLANNED = """
 import pytest
-from groupkit import Cluster, run_sync
-
-def broken(name):
-    def invariant(nodes):
-        return False
-    invariant.__name__ = name
-    return invariant
+from groupkit import Cluster
 
 @pytest.mark.seeds(4)
 @pytest.mark.parametrize("number", range(len(PLANS)))
 def test_it(seed, number):
-    forgets, clusters = PLANS[number][seed]
-    for names in clusters:
-        run_sync(Cluster(1, invariants=[broken(f"rule_{number}_{name}") for name in names]).clock.advance(1))
-    if forgets:
+    if PLANS[number][seed]:
         Cluster(1).clock.advance(100 * (number + 1) + seed)
 """
 
 
 @pytest.mark.slow
-def test_plugin_warns_once_about_each_violated_invariant_with_its_first_seed(tmp_path: Path) -> None:
-    random, plans, first_seeds, forgotten = Random(1), [], {}, {}
-    for number in range(20):
-        plans.append([])
-        for seed in range(4):
-            forgets, clusters = random.random() < 0.5, [random.sample("1234", random.randrange(3)) for _ in range(2)]
-            plans[-1].append((forgets, clusters))
-            for name in [*clusters[0], *clusters[1]]:
-                first_seeds.setdefault(f"rule_{number}_{name}", seed)
-            if forgets:
-                forgotten.setdefault(number, str(100 * (number + 1) + seed))
+def test_plugin_warns_once_about_a_forgotten_await_with_its_first_seed(tmp_path: Path) -> None:
+    random = Random(1)
+    plans = [[random.random() < 0.5 for _ in range(4)] for _ in range(20)]
+    forgotten = [str(100 * number + plan.index(True)) for number, plan in enumerate(plans, 1) if any(plan)]
     (tmp_path / "test_own.py").write_text(f"PLANS = {plans}{PLANNED}", encoding="utf-8")
-    printed, named = pytest_in(tmp_path), []
-    for warning in printed.split("OversightWarning: seed ")[1:]:
-        named += [(name, int(warning[0])) for name in re.findall(r"(rule_\w+) violated", warning)]
-    assert sorted(named) == sorted(first_seeds.items())
-    assert re.findall(r"advance\((\d+)\) had not", printed) == list(forgotten.values())
+    assert re.findall(r"advance\((\d+)\) had not", pytest_in(tmp_path)) == forgotten
 
 
 NAMESAKES = """

@@ -8,8 +8,11 @@ import sys
 from collections.abc import Iterable, Sequence
 from functools import cache
 from pathlib import Path
+from typing import Final
 
 from groupkit.plain.user_code import MAIN_MODULES, file_name_of, file_of, is_library
+
+EXTEND_PATH: Final = "import sys; sys.path[:0] = "
 
 
 def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
@@ -45,7 +48,7 @@ def path_lines(modules: Iterable[str]) -> list[str]:
     roots = list(dict.fromkeys(root for root in candidates if root is not None and root in used_roots))
     relative = [root.relative_to(Path.cwd()) for root in roots if root.is_relative_to(Path.cwd())]
     folders = [folder.as_posix() for folder in (*roots, *relative)]
-    return [f"import sys; sys.path[:0] = {folders}"] if folders else []
+    return [f"{EXTEND_PATH}{folders}"] if folders else []
 
 
 def _user_file(module: str) -> Path | None:

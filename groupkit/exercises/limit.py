@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from groupkit.cluster.invariant_checks.invariants import checked_invariants
 from groupkit.internal.arguments import whole
+from groupkit.invariants import stateless
 from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
@@ -26,6 +27,7 @@ MAX_EVENTS: Final = 100_000  # per cluster. A correct solution that polls needs 
 CHECK_INTERVAL: Final = 1.0  # virtual seconds between deadlock checks
 
 
+@stateless  # It only counts events, so it may see unfinished writes.
 class Limit:
     """An invariant that fails when there are too many messages and timers.
 

@@ -106,8 +106,8 @@ async def test_an_invariant_that_forgets_to_call_all_is_refused(kind: Any) -> No
 
 
 @pytest.mark.parametrize("result", [0, [], ["a"], "two leaders"])
-def test_ambiguous_return_value_of_an_invariant_gives_a_warning(result: Any) -> None:
-    with pytest.warns(RuntimeWarning, match="is never a violation: return True or False"):
+def test_ambiguous_return_value_of_an_invariant_is_refused(result: Any) -> None:
+    with pytest.raises(TypeError, match=f"must return True or False, not a value of type {type(result).__name__}"):
         Cluster(1, node=Forgets, invariants=[lambda nodes: result])
 
 
@@ -118,16 +118,17 @@ class Store(Node):
         self.answer(request, 7)
 def own(nodes):
     assert False
-cluster = Cluster(1, node=Store, invariants=[own, check.Linearizable(check.KeyValueModel)])
+cluster = Cluster(1, node=Store, invariants=[check.Linearizable(check.KeyValueModel)])
 cluster["a"].request(("get", "x"))
 print(cluster.violations)
+Cluster(1, node=Store, invariants=[own])
 """
 
 
 @pytest.mark.slow
-def test_python_optimize_flag_warns_about_assert_invariants_and_keeps_built_in_checks() -> None:
+def test_python_optimize_flag_refuses_assert_invariants_and_keeps_built_in_checks() -> None:
     ran = subprocess.run([sys.executable, "-O", "-c", OPTIMIZED], capture_output=True)
-    assert b"own returns None, and python -O" in ran.stderr and b"Linearizable violated" in ran.stdout
+    assert b"TypeError: own returns None, and python -O" in ran.stderr and b"Linearizable violated" in ran.stdout
 
 
 class GreetsOnce(Node):

@@ -15,6 +15,7 @@ from tests.exercises.mutation.judges import OneLog, OneOutcome
 from tests.helpers import virtual
 from tests.notebooks.lesson_protocols import DEFINITIONS, Lesson
 from tests.repository import tree
+from tests.verdicts import assert_no_verdict
 
 IN_ORDER = ("slow", "freeze", "drift")  # faults with which each message arrives once and in order
 
@@ -103,7 +104,10 @@ def test_two_phase_commit_of_lesson_16_reaches_a_single_decision_in_storms_and_s
 @pytest.mark.slow
 def test_workers_in_the_manuals_two_phase_commit_follow_the_decision_of_the_coordinator():
     def follow(nodes):
-        return all(nodes[name].state in ("working", "prepared", nodes["boss"].decision) for name in "ab")
+        workers = [node for node in nodes if node.id != "boss"]
+        return "boss" not in nodes or all(
+            one.state in ("working", "prepared", nodes["boss"].decision) for one in workers
+        )
 
     def decided(nodes):
         return nodes["a"].state == nodes["b"].state == nodes["boss"].decision
@@ -158,14 +162,14 @@ def test_documented_distributed_snapshot_accounts_for_all_the_money():
 
     task = {"node": definitions_in("protocols.md")["Bank"], "invariants": [all_money]}
     storms(3, **task, requests=number, faults=IN_ORDER, settled=complete)
-    with pytest.warns(RuntimeWarning, match=r"only samples of randint\(\)"):  # the amounts; the storms draw others
-        holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
+    result = explore(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2, seconds=3600)
+    assert_no_verdict(result, r"only samples of randint\(\)")  # the amounts; the storms draw others
 
 
 @pytest.mark.slow
 def test_documented_counter_applies_a_retried_request_only_once():
     def once(nodes):
-        return nodes["server"].value == len(nodes["server"].answers)
+        return "server" not in nodes or nodes["server"].value == len(nodes["server"].answers)
 
     def counted(nodes):
         return nodes["server"].value == sum(node.done for node in nodes if node.id != "server") == 20 * (len(nodes) - 1)

@@ -40,7 +40,7 @@ class Invents(Local):
 
 def report_of(result):
     assert not result
-    return str(result).partition("\n\n")[0]
+    return str(result)
 
 
 @pytest.mark.parametrize("node", [Local, Invents])
@@ -57,7 +57,7 @@ def test_actual_and_expected_results_are_masked_only_for_a_secret_key(key, node)
 
     for text in str(found), found._repr_html_(), report:
         assert (str(PIN) not in text) == (key in KEYS), text
-    assert ("the code below is not masked" in report) == (key in KEYS)
+    assert ("as a script:" not in report) == (key in KEYS)
 
 
 @pytest.mark.parametrize("key", KEYS, ids=str)

@@ -12,8 +12,9 @@ from functools import cache, partial
 import numpy as np
 import pytest
 
-from groupkit import ExploreWarning, Node, explore
+from groupkit import Node, explore
 from groupkit.experiments.explore.can_fail import can_fail
+from tests.verdicts import assert_no_verdict
 
 LIBRARY = """
 calls = []
@@ -136,7 +137,7 @@ def test_static_analysis_predicts_whether_a_users_invariant_is_able_to_fail():
         assert failed == (line in FAILING) == can_fail(names["check"], Account), form.format(line)
 
 
-def test_explore_does_not_warn_that_an_invariant_cannot_fail_if_it_calls_a_method_that_asserts():
+def test_explore_knows_that_an_invariant_can_fail_if_it_calls_a_method_that_asserts():
     def verified(nodes):
         for node in nodes:
             node.verify()
@@ -144,9 +145,9 @@ def test_explore_does_not_warn_that_an_invariant_cannot_fail_if_it_calls_a_metho
     def forgets_return(nodes):
         any(node.is_rich() for node in nodes)
 
-    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
-        notes = " ".join(explore(Account, 2, invariants=[verified, forgets_return], progress=False).notes)
-    assert "forgets_return cannot fail" in notes and "verified" not in notes
+    result = explore(Account, 2, invariants=[verified, forgets_return], progress=False)
+    assert_no_verdict(result, "forgets_return cannot fail")
+    assert "verified" not in result.why
 
 
 def test_explore_accepts_a_final_state_condition_that_calls_a_method_that_asserts():
@@ -163,5 +164,4 @@ def test_explore_accepts_a_final_state_condition_that_calls_a_method_that_assert
 
     assert explore(Paid, 2, settled=verified, progress=False)
     assert explore(Paid, 2, settled=verified, losses=1, progress=False).verdict == "broken"
-    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
-        explore(Paid, 2, settled=forgets_return, progress=False)
+    assert_no_verdict(explore(Paid, 2, settled=forgets_return, progress=False), "forgets_return cannot fail")

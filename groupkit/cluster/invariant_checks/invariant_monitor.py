@@ -3,7 +3,8 @@
 Each check consists of these steps:
 
 1. Call each invariant with the nodes (``watched_invariant.py``). A violation is reported when it begins, and is not
-   reported again unless the invariant has held in the meantime.
+   reported again unless the invariant has held in the meantime. The first time that an invariant cannot be checked,
+   the waiting code receives ``NotChecked``, and the cluster keeps running.
 2. Compare the current state with the past, on behalf of the built-in Raft invariants, which see only one state at a
    time. ``CommittedEntries`` detects a committed entry that has changed, and ``RaftMemory`` detects a conflict with a
    peer that has crashed.
@@ -22,7 +23,13 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.cluster.invariant_checks.committed_entries import CommittedEntries
-from groupkit.cluster.invariant_checks.invariants import BrokenInvariant, Invariant, is_condition_true, name_of
+from groupkit.cluster.invariant_checks.invariants import (
+    BrokenInvariant,
+    Invariant,
+    NotChecked,
+    is_condition_true,
+    name_of,
+)
 from groupkit.cluster.invariant_checks.safety_history import RaftMemory
 from groupkit.cluster.invariant_checks.watched_invariant import (
     Observed,
@@ -103,10 +110,6 @@ class InvariantMonitor:
         self.check()
         self._update_hook()
 
-    def gaps(self) -> frozenset[str]:
-        """Describes when each invariant was not checked in full, for a storm's report."""
-        return frozenset(f"{name_of(watched.function)}, {gap}" for watched in self._invariants for gap in watched.gaps)
-
     def wait_for(self, wait: Wait[None], condition: Callable[[Nodes], Any]) -> None:
         """Resolves ``wait`` as soon as ``condition(nodes)`` is true."""
         self._conditions.append(_Condition(condition, weakref.ref(wait)))
@@ -155,9 +158,12 @@ class InvariantMonitor:
         # ``nodes`` contains the peers that are up. If there are none, all invariants hold trivially.
         if nodes:
             for invariant in self._invariants:
+                earlier_gap = invariant.gap
                 broken = invariant.check(nodes)
                 if broken is not None:
                     self._report(broken)
+                if invariant.gap and not earlier_gap:
+                    self._run.pump.errors.raise_in_waiters(NotChecked(invariant.gap), fails_run=True)
             self._compare_with_past(nodes)
             if self._written is not None:
                 self._written.note()

@@ -36,7 +36,7 @@ class ReportFacts(NamedTuple):
     met_limit: bool = False  # whether the search gave up at ``most_states`` or ``seconds``
     walks: int | None = None  # the number of random walks, or None if the search did not switch to them
     depth: int = 0  # the step up to which the search is exhaustive
-    copied_arguments: str = ""  # see ``copied_arguments_note``
+    copied_arguments: str = ""  # a note that only pickles of earlier releases have
 
 
 def as_text(result: Exploration) -> str:
@@ -86,7 +86,7 @@ def _remarks(result: Exploration) -> list[str]:
         remarks.append(f"never ran: {', '.join(result.unused)}")
     # After random walks, the first note describes them. ``_settings`` reports the same facts.
     notes = result.notes if result._facts.walks is None else result.notes[1:]
-    remarks += [f"note: {note}" for note in notes]
+    remarks += [f"note: {note}" for note in notes if note not in result.why]
     if result._facts.copied_arguments:
         remarks.append(f"note: {result._facts.copied_arguments}")
     if result._facts.walks is not None and result._facts.depth + 1 < len(result.steps):

@@ -10,7 +10,7 @@ from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.live_run import STEP, run_live
 from groupkit.experiments.explore.masking import Mask, masked_result
 from groupkit.experiments.explore.models.model import Limits
-from groupkit.experiments.explore.notes import assumptions, copied_arguments_note, notes
+from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.report import ReportFacts, as_html, as_text
 from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.experiments.explore.sequence.picture import as_figure
@@ -33,7 +33,7 @@ class Exploration:
     attributes:
 
     - ``verdict``: "broken" if a violation was found and reproduced in a live cluster, "holds" if the search was
-      completed without finding one, and "gave up" otherwise.
+      completed without finding one, and "gave up" if it was not completed or has left something out.
     - ``why``: a sentence that explains the verdict.
     - ``states``: the number of distinct states that were visited.
     - ``seconds``: how long the search took, in real time.
@@ -76,8 +76,7 @@ class Exploration:
             of_history, exact_order = self._invariants.of_history, search.space.exact_order
             wrong = self._model.wrong_response(why, self._actions, of_history, exact_order)
         walks = None if search.walks is None else search.walks.count
-        copied = copied_arguments_note(search) if self else ""
-        self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth, copied)
+        self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth)
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"

@@ -1,7 +1,7 @@
 """Explains in a storm's result why some of the kinds of fault that the user listed could not occur.
 
-If none of the listed kinds could occur, the storm had no faults. The explanation then goes into ``doubt``, which is
-issued as a warning. Otherwise, it goes into the ``note`` of a storm that passed, which ``print`` shows. A kind that
+If none of the listed kinds could occur, the storm had no faults. The explanation then goes into ``unchecked``, so the
+storm has no verdict. Otherwise, it goes into the ``note`` of a storm that passed, which ``print`` shows. A kind that
 this seed merely did not draw is not mentioned, because other seeds will draw it.
 """
 
@@ -29,11 +29,16 @@ def with_note(result: Storm, text: str) -> Storm:
     return replace(result, note="\n".join(filter(None, [result.note, text]))) if result else result
 
 
-def with_left_out(result: Storm, named: Sequence[str], reasons: Mapping[str, str], may_warn: bool = True) -> Storm:
+def with_unchecked(result: Storm, *texts: str) -> Storm:
+    """Returns ``result`` with ``texts`` added to its ``unchecked`` if it passed. ``storm`` then has no verdict."""
+    return replace(result, unchecked="\n".join(filter(None, [result.unchecked, *texts]))) if result else result
+
+
+def with_left_out(result: Storm, named: Sequence[str], reasons: Mapping[str, str], any_seed: bool = True) -> Storm:
     """Returns ``result`` with an explanation for each kind in ``named`` that could not occur.
 
-    ``reasons`` maps each impossible kind to the reason. If ``may_warn`` is false, the explanation is only a note, even
-    if the storm had no faults.
+    ``reasons`` maps each impossible kind to the reason. ``any_seed`` is false if other seeds may be able to inject
+    these kinds. The explanation is then only a note, even if the storm had no faults.
     """
     kinds_by_reason: dict[str, list[str]] = {}
     for kind in named:
@@ -42,12 +47,12 @@ def with_left_out(result: Storm, named: Sequence[str], reasons: Mapping[str, str
     if not kinds_by_reason:
         return result
     text = "; ".join(f"{', '.join(kinds)} {reason}" for reason, kinds in kinds_by_reason.items())
-    if not (may_warn and all(kind in reasons for kind in named)):
+    if not (any_seed and all(kind in reasons for kind in named)):
         return with_note(result, f"some faults were left out: {text}")
-    doubt = f"this storm had no faults: {text}. Name other faults, such as 'crash'"
+    text = f"this storm had no faults: {text}. Name other faults, such as 'crash'"
     if any(kind in NEED_LEADER for kind in named):
-        doubt += "; those about the leader need the attributes role, term and leader"
-    return replace(result, doubt=result.doubt or doubt)
+        text += "; those about the leader need the attributes role, term and leader"
+    return with_unchecked(result, text)
 
 
 def too_few_peers(count: int) -> dict[str, str]:

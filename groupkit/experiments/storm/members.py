@@ -15,7 +15,7 @@ from typing import Final
 
 from groupkit.cluster.actions import EVERYBODY, LEADER
 from groupkit.experiments.storm.actions import Call, RawAction, StormAction, in_time_order, named_peers
-from groupkit.experiments.storm.faults import ActionSequence, Span
+from groupkit.experiments.storm.faults import MAX_PERIOD, ActionSequence, Span
 from groupkit.timeline.verbs import undo
 
 NEW_PEERS: Final = ("new1", "new2", "new3", "new4")  # the names of the peers that join, in this order
@@ -52,7 +52,7 @@ class _MemberChanges(ActionSequence):
             self._hand_over,
             self._hand_over,
         )
-        pause = self._span.end / self._random.choice((3, 6, 12))
+        pause = min(self._span.end, MAX_PERIOD) / self._random.choice((3, 6, 12))
         scenario = self._random.choice((None, None, None, self._two_leaders, self._many_clients, self._leader_alone))
         if scenario is not None:
             scenario()

@@ -14,7 +14,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Counter, InvariantWarning, Node, textbook
+from groupkit import Cluster, Counter, Node, textbook
 from groupkit.cluster.invariant_checks.invariants import why_violated
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 from tests.helpers import virtual
@@ -144,19 +144,18 @@ def test_committed_entries_equal_compares_log_entries_of_various_shapes(make, di
 
 
 @virtual
-async def test_raft_safety_warns_if_it_cannot_find_the_leader_role_or_the_log():
+async def test_raft_safety_raises_if_it_cannot_find_the_leader_role_or_the_log():
     class Numbers(Node):
         role, term = 2.0, 1
 
     class Named(Numbers):
         LEADER, log = 2.0, ()
 
-    with pytest.warns(InvariantWarning, match="cannot tell which role of Numbers leads.* set the constant LEADER"):
+    with pytest.raises(TypeError, match=r"cannot tell whether the role 2.0 of Numbers leads.* set the constant LEADER"):
         Cluster(2, node=Numbers, invariants=[one_leader_a_term])
-    with pytest.warns(InvariantWarning, match="finds no group whose nodes have the attributes log, committed"):
-        cluster = Cluster(
-            {"servers": {"a": Named, "b": Named}}, invariants=[one_leader_a_term, committed_entries_equal]
-        )
+    with pytest.raises(TypeError, match="finds no group whose nodes have the attributes log, committed"):
+        Cluster({"servers": {"a": Named, "b": Named}}, invariants=[committed_entries_equal])
+    cluster = Cluster({"servers": {"a": Named, "b": Named}}, invariants=[one_leader_a_term])
     assert [violation.property for violation in cluster.violations] == ["one_leader_a_term"]
     only_elects = type("Elects", (Numbers,), {"LEADER": 2.0})
     assert not Cluster({"one": {"a": only_elects}, "two": {"b": only_elects}}, invariants=RAFT_SAFETY).violations
@@ -165,7 +164,7 @@ async def test_raft_safety_warns_if_it_cannot_find_the_leader_role_or_the_log():
         def __init__(self):
             self.entries, self.commit_index = [], 0
 
-    with pytest.warns(InvariantWarning, match="finds no group whose nodes have the attributes log, committed"):
+    with pytest.raises(TypeError, match="finds no group whose nodes have the attributes log, committed"):
         Cluster({"one": {"a": OtherNames}, "two": {"b": OtherNames}}, invariants=[committed_entries_equal])
 
 
@@ -379,10 +378,10 @@ async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     assert "committed_entries_equal" in [violation.property for violation in cluster.violations]
 
 
-def test_one_leader_a_term_warns_if_the_role_enum_has_no_leader_member():
+def test_one_leader_a_term_raises_if_the_role_enum_has_no_leader_member():
     roles = Enum("Role", "F L")
     nodes = [SimpleNamespace(id=name, role=roles.L, term=1) for name in "ab"]
-    with pytest.warns(InvariantWarning, match="an Enum with a member LEADER"):
+    with pytest.raises(TypeError, match="an Enum with a member LEADER"):
         one_leader_a_term(nodes)
     for node in nodes:
         node.LEADER = roles.L

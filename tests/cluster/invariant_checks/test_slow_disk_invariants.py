@@ -4,6 +4,7 @@ A message that waits for a disk write counts as in flight, and ``@stateless`` ov
 an invariant keeps state.
 """
 
+from contextlib import nullcontext
 from random import Random
 
 import pytest
@@ -93,7 +94,8 @@ async def test_invariant_declared_stateless_finds_a_violation_while_peers_write_
     async with Cluster(2, node=Busy, seed=1, invariants=[check]) as cluster:
         cluster.slow_disk("a", 0.05)
         cluster.slow_disk("b", 0.05)
-        await cluster.clock.advance(2)
+        with pytest.raises(RuntimeError, match="was not checked") if check is guessed else nullcontext():
+            await cluster.clock.advance(2)
         assert bool(cluster.violations) == (check is not guessed)
 
 

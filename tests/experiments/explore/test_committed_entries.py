@@ -11,12 +11,13 @@ from random import Random
 import pytest
 
 import groupkit
-from groupkit import Cluster, ConsensusConfig, ExploreWarning, Node, Rules, Situation, Stepping, explore, replay, storm
+from groupkit import Cluster, ConsensusConfig, Node, Rules, Situation, Stepping, explore, replay, storm
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 from groupkit.machines import Counter
 from groupkit.textbook import Raft
 from tests.experiments.explore.raft_mistakes import LastWord
 from tests.helpers import virtual
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -156,13 +157,15 @@ def test_custom_invariants_replace_the_committed_entry_check():
     assert explore(Editor, 1, invariants=[one_leader_a_term], requests=[("a", "pop"), ("a", "pop")], progress=False)
 
 
-def test_explore_warns_if_a_committed_entry_changed_in_the_earlier_search_that_it_continues():
+def test_explore_gives_up_if_a_committed_entry_changed_in_the_earlier_search_that_it_continues():
     def has_entries(nodes):
         return bool(nodes["a"].log)
 
     first = explore(Editor, 1, invariants=[has_entries], requests=[("a", "pop"), ("a", "pop")], progress=False)
-    with pytest.warns(ExploreWarning, match=r"a had committed \(1, \['x'\]\) at index 1, and now has no entry there"):
-        explore(start=first, invariants=RAFT_SAFETY, requests={"a": "pop"}, progress=False)
+    assert_no_verdict(
+        explore(start=first, invariants=RAFT_SAFETY, requests={"a": "pop"}, progress=False),
+        r"a had committed \(1, \['x'\]\) at index 1, and now has no entry there",
+    )
     assert explore(start=first, invariants=RAFT_SAFETY, requests={"a": "append"}, progress=False).verdict == "broken"
 
 

@@ -10,8 +10,9 @@ from random import Random
 import pytest
 from matplotlib.figure import Figure
 
-from groupkit import ExploreWarning, Node, Stepping, check, explore
+from groupkit import Node, Stepping, check, explore
 from tests.helpers import unwrapped
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -98,9 +99,8 @@ def test_explore_states_the_assumption_that_a_crash_loses_no_message():
     assert re.search("assumed: a crash .* loses no message.* losses=", assumed(1)) and "a crash" not in assumed(0)
 
 
-def test_explore_warns_if_the_clients_only_write():
-    with pytest.warns(ExploreWarning, match="no response reveals the state"):
-        assert search({"a": ("write", 1), "b": ("write", 2)})
+def test_explore_gives_up_if_the_clients_only_write():
+    assert_no_verdict(search({"a": ("write", 1), "b": ("write", 2)}), "no response reveals the state")
     assert search([("a", ("write", 1)), ("a", ("read",))])
 
 

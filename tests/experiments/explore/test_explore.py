@@ -637,10 +637,10 @@ def test_explore_gives_up_with_advice_if_no_event_can_happen():
     result = explore(Paxos, invariants=[agreement], crashes=1, progress=False)
     assert (result.verdict, result.why) == (
         "gave up",
-        "nothing can happen: give requests={'a': ...}, or allow timers=1",
+        "nothing can happen: pass requests={'a': ...}, or allow timers=1",
     )
     result = explore(progress=False)
-    assert result.why == "nothing can happen: allow timers=1, so that a peer stands for election"
+    assert result.why == "nothing can happen: allow timers=1, so that a peer starts an election"
 
 
 @pytest.mark.further

@@ -14,6 +14,7 @@ from groupkit import Cluster, Node, explore, textbook
 from groupkit.experiments.explore.manual.stepping import Stepping
 from tests.experiments.explore import course
 from tests.seeds import seeds
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -201,10 +202,9 @@ def test_explore_finds_a_deadlock_beyond_the_timer_limit(limits):
     assert result.why == "nobody_waits can no longer be reached: a, b and c wait, and nothing more can happen"
 
 
-def test_explore_warns_that_no_timer_expired_unless_timers_is_zero():
+def test_explore_gives_up_if_no_timer_expired_unless_timers_is_zero():
     for checks in ({"settled": course.nobody_waits}, {"invariants": [course.exclusive], "requests": {"a": 1}}):
-        with pytest.warns(RuntimeWarning, match="no timer expired.*timers=1 to allow one"):
-            assert explore(by_a_timer(course.Ricart), **checks)
+        assert_no_verdict(explore(by_a_timer(course.Ricart), **checks), "no timer expired.*timers=1 to allow one")
         assert explore(by_a_timer(course.Ricart), timers=0, **checks)
 
 

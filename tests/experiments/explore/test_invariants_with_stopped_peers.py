@@ -1,9 +1,12 @@
 """Tests of ``explore(down=...)`` with invariants that raise an exception if a node is missing.
 
-The search must continue, and must list the unchecked invariant among its assumptions.
+The search must continue, and must not say that the unchecked invariant holds.
 """
 
-from groupkit import Node, explore
+import pytest
+
+from groupkit import GroupkitError, Node, Stepping, explore
+from tests.verdicts import assert_no_verdict
 
 
 class Greeter(Node):
@@ -20,10 +23,9 @@ def at_most_six(nodes):
     return a.greeted + b.greeted + c.greeted <= 6
 
 
-def test_explore_only_assumes_an_invariant_that_unpacks_all_nodes_while_a_peer_is_down():
+def test_explore_gives_up_for_an_invariant_that_unpacks_all_nodes_while_a_peer_is_down():
     result = explore(Greeter, 3, invariants=[at_most_six], down=1, settled=lambda nodes: nodes[0].greeted > 0)
-    assert result.verdict == "holds"
-    assert any(text.startswith("at_most_six holds while a peer is down") for text in result.assumptions)
+    assert_no_verdict(result, r"at_most_six was not checked while a peer was down .* test len\(nodes\) first")
 
 
 def test_explore_lists_invariants_that_raise_while_a_peer_is_down_as_unchecked():
@@ -37,14 +39,26 @@ def test_explore_lists_invariants_that_raise_while_a_peer_is_down_as_unchecked()
         return nodes[0].greeted / (len(nodes) - 1) <= 1
 
     result = explore(Greeter, 2, invariants=[by_name, by_count, share], down=1, settled=lambda nodes: True)
-    assert result.verdict == "holds"
-    assert sum("this was not checked" in text for text in result.assumptions) == 3
+    assert not result and result.why.count("was not checked") == 3
 
 
-def test_explore_only_assumes_an_invariant_while_the_peer_that_it_looks_up_is_down():
+def test_explore_gives_up_if_an_invariant_looks_up_a_peer_that_is_down():
     def at_most_two(nodes):
         return nodes["a"].greeted <= 2
 
     result = explore(Greeter, 3, invariants=[at_most_two], down=1, settled=lambda nodes: True)
-    assert result.verdict == "holds"
-    assert any(text.startswith("at_most_two holds while a peer is down") for text in result.assumptions)
+    assert_no_verdict(result, r'at_most_two was not checked .* test "a" in nodes first')
+
+    def guarded(nodes):
+        return "a" not in nodes or at_most_two(nodes)
+
+    assert explore(Greeter, 3, invariants=[guarded], down=1, settled=lambda nodes: True)
+
+
+def test_stepping_refuses_a_step_after_which_an_invariant_cannot_be_checked():
+    checks = [lambda nodes: nodes["a"].greeted <= 2]
+    steps = Stepping(Greeter, 3, invariants=checks, down=1, settled=lambda nodes: True)
+    with pytest.raises(GroupkitError, match='"a" in nodes'):
+        steps.take("a crashes and stays down")
+    steps.take("b crashes and stays down")
+    assert not steps.violation

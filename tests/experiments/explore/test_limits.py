@@ -11,9 +11,10 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import ExploreWarning, Node, Rules, explore
+from groupkit import Node, Rules, explore
 from groupkit.textbook import Raft
 from tests.experiments.explore.paxos import PROPOSALS, Hasty, Paxos, agreement, same_history
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -168,7 +169,7 @@ def test_explore_adds_a_note_for_each_reason_that_its_result_may_mean_little(giv
 COLLECTED = []
 
 
-def test_explore_warns_about_an_invariant_that_cannot_fail_unless_it_collects_values(tmp_path):
+def test_explore_gives_up_for_an_invariant_that_cannot_fail_unless_it_collects_values(tmp_path):
     seen, count = set(), 0
 
     def in_closure(nodes):
@@ -191,9 +192,10 @@ def test_explore_warns_about_an_invariant_that_cannot_fail_unless_it_collects_va
 
         assert explore(Raft, 2, timers=1, invariants=[in_closure, in_global, prints, counts, writes], progress=False)
     assert seen == set(COLLECTED) == {0, 1} and count >= 2
-    with pytest.warns(ExploreWarning, match="'holds', but forgets_return cannot fail") as caught:
-        assert explore(Raft, 2, timers=1, invariants=[in_closure, forgets_return], progress=False)
-    assert len(caught) == 1
+    assert_no_verdict(
+        explore(Raft, 2, timers=1, invariants=[in_closure, forgets_return], progress=False),
+        "but forgets_return cannot fail",
+    )
 
 
 def test_explore_report_says_that_the_search_continued_from_an_earlier_result():
@@ -214,6 +216,4 @@ def test_explore_detects_self_now_and_self_random_inside_a_generator_or_lambda()
             self.late = any(self.now > limit for limit in (1, 2))
             self.answer(request, min(self.peers, key=lambda peer: self.random.random()))
 
-    with pytest.warns(RuntimeWarning, match=r"Gambler uses self\.(now|random)"):
-        notes = " ".join(explore(Gambler, requests={"a": 1}, progress=False).notes)
-    assert "Gambler uses self.now" in notes and "Gambler uses self.random" in notes
+    assert_no_verdict(explore(Gambler, requests={"a": 1}), "Gambler uses self.now.*Gambler uses self.random")

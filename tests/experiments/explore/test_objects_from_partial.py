@@ -1,4 +1,4 @@
-"""``explore`` says so if handlers changed only copies of an object that other code reads directly."""
+"""``explore`` gives up if handlers changed only copies of an object that other code reads directly."""
 
 from functools import partial
 from types import SimpleNamespace
@@ -31,7 +31,7 @@ class ReadsLedger:
 
 @pytest.mark.parametrize("writes", [True, False])
 @pytest.mark.parametrize("reader", ["closure", "object", "goal", "restart", "nodes"])
-def test_explore_notes_a_changed_argument_only_if_the_original_can_be_read(reader, writes, caplog):
+def test_explore_gives_up_for_a_changed_argument_only_if_the_original_can_be_read(reader, writes):
     ledger = SimpleNamespace(buyers=[])
     options = {
         "closure": {"invariants": [lambda nodes: len(ledger.buyers) <= 2]},
@@ -41,8 +41,7 @@ def test_explore_notes_a_changed_argument_only_if_the_original_can_be_read(reade
         "nodes": {"invariants": [lambda nodes: len(nodes["a"].ledger.buyers) <= 2]},
     }[reader]
     for make in (partial(Seller, ledger, writes), partial(Seller, ledger=ledger, writes=writes)):
-        caplog.clear()
         result = explore(peers={"a": make}, requests=[("a", 1), ("a", 2)], **options)
-        assert result and "partial" not in str([result.notes, result.assumptions])
-        for text in (unwrapped(result), result._repr_html_(), caplog.text):
+        assert result.verdict == ("gave up" if writes and reader != "nodes" else "holds")
+        for text in (unwrapped(result), result._repr_html_()):
             assert text.count("changes to a.ledger did not reach") == (writes and reader != "nodes")

@@ -10,6 +10,7 @@ from groupkit import Node, check, explore
 from groupkit.check import checker
 from tests.experiments.explore import course
 from tests.experiments.explore.course import agreed
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -56,10 +57,10 @@ def until_another(node):
         (lambda node: node.random.randrange(100), 2, True),
     ],
 )
-def test_explore_tries_every_result_of_a_small_random_draw_and_samples_the_others(draw, results, sampled, recwarn):
+def test_explore_tries_every_result_of_a_small_random_draw_and_samples_the_others(draw, results, sampled):
     alone = explore(deciding(draw), 1, requests={"a": 1})
     assert alone.states == 1 + results and any("only samples" in one for one in alone.assumptions) == sampled
-    assert len(recwarn) == sampled
+    assert alone.verdict == ("gave up" if sampled else "holds")
     both = explore(deciding(draw), 2, requests=AB, invariants=[agreed])
     assert both.verdict == "broken" and "; b draws " in both.steps[1]
 
@@ -72,8 +73,9 @@ def test_counterexample_steps_show_the_random_values_that_were_drawn():
 def test_peers_in_explore_draw_equal_random_numbers_with_the_same_seed_and_different_floats_without():
     assert explore(deciding(lambda node: node.random.seed(7) or node.flip(5)), requests=AB, invariants=[agreed])
     differ = [lambda nodes: nodes[0].decided is None or nodes[0].decided != nodes[1].decided]
-    with pytest.warns(RuntimeWarning, match="only samples of random"):
-        assert explore(deciding(lambda node: node.random.random()), requests=AB, invariants=differ)
+    assert_no_verdict(
+        explore(deciding(lambda node: node.random.random()), requests=AB, invariants=differ), "only samples of random"
+    )
 
 
 @pytest.mark.parametrize("where", ["__init__", "on_start"])
@@ -162,12 +164,14 @@ def test_explore_lists_its_assumptions_and_checks_each_history_only_once(monkeyp
     assert len(explore(course.Ring, requests=AB, ordered=False).assumptions) == 1
 
 
-def test_explore_warns_if_a_node_reads_self_now():
-    with pytest.warns(RuntimeWarning, match="LeaseByClock uses self.now") as caught:
-        assert explore(course.LeaseByClock, invariants=[course.one_holder], requests={"b": 1, "c": 1}, timers=1)
-    assert caught[0].filename == __file__
-    with pytest.warns(RuntimeWarning, match="Coin uses self.now"):  # in a helper function
-        assert explore(deciding(lambda node: node.now), requests=AB)
+def test_explore_gives_up_if_a_node_reads_self_now():
+    assert_no_verdict(
+        explore(course.LeaseByClock, invariants=[course.one_holder], requests={"b": 1, "c": 1}, timers=1),
+        "LeaseByClock uses self.now",
+    )
+    assert_no_verdict(
+        explore(deciding(lambda node: node.now), requests=AB), "Coin uses self.now"
+    )  # in a helper function
 
 
 def test_counterexample_notes_that_a_later_timer_overtakes_an_earlier_one():

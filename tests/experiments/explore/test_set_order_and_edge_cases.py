@@ -9,8 +9,9 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from groupkit import ExploreWarning, Node, Stepping, explore
+from groupkit import Node, Stepping, explore
 from tests.helpers import unwrapped
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -53,16 +54,15 @@ def test_explore_rejects_dependence_on_the_order_of_a_set_filled_in_the_same_eve
         assert bool(search(partial(Collects, min, together, clears), invariants=checks)) == (forbidden == "c")
 
 
-def test_explore_warns_if_a_handler_uses_numpy_random():
+def test_explore_gives_up_if_a_handler_uses_numpy_random():
     class Draws(Node):
         def on_client_request(self, request, value):
             np.random.random()
 
-    with pytest.warns(ExploreWarning, match=r"the module numpy\.random was used"):
-        assert search(Draws, requests={"a": "go"})
+    assert_no_verdict(search(Draws, requests={"a": "go"}), r"the module numpy\.random was used")
 
 
-def test_explore_warns_if_a_node_reuses_a_request_key():
+def test_explore_gives_up_if_a_node_reuses_a_request_key():
     class Forgets(Node):
         def on_start(self):
             self.calls = [("read",), ("write", 1)] if self.id == "a" else []
@@ -75,8 +75,10 @@ def test_explore_warns_if_a_node_reuses_a_request_key():
         def on_client_request(self, request, call):
             self.answer(request, None)
 
-    with pytest.warns(ExploreWarning, match="the key of an earlier one counts as a retry"):
-        assert search(Forgets, 2, invariants=[lambda nodes, history: len(history) < 2])
+    assert_no_verdict(
+        search(Forgets, 2, invariants=[lambda nodes, history: len(history) < 2]),
+        "the key of an earlier one counts as a retry",
+    )
 
 
 class Greets(Node):

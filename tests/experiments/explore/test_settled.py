@@ -14,6 +14,7 @@ from groupkit.experiments.explore.liveness import settle
 from tests.experiments.explore import course
 from tests.experiments.explore.course import a_leader, all_arrived, nobody_blocked, nobody_waits
 from tests.experiments.explore.small_protocols import Counts, far
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -153,10 +154,9 @@ def test_explore_goal_may_use_assert_and_take_messages_or_history():
     assert explore(course.RingForever, requests=A, settled=lambda nodes, messages: not messages).verdict == "broken"
 
 
-def test_explore_reports_that_a_goal_counts_as_reached_if_it_looks_up_a_stopped_peer():
-    with pytest.warns(RuntimeWarning, match="counted as reached"):
-        result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
-    assert "assumed: the goal counts as reached whenever it looks up a peer that is down" in repr(result)
+def test_explore_gives_up_if_a_goal_looks_up_a_stopped_peer():
+    result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
+    assert_no_verdict(result, "the goal looked up a peer that was down")
 
 
 @pytest.mark.parametrize(

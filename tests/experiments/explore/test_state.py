@@ -10,8 +10,9 @@ from functools import partial
 
 import pytest
 
-from groupkit import ExploreWarning, Node, explore
+from groupkit import Node, explore
 from groupkit.textbook import Raft
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -446,8 +447,9 @@ def test_explore_treats_class_annotations_as_neither_state_nor_a_check():
     def forgets_return(nodes):
         all(node.last != Entry(2) and not isinstance(node, Plain) for node in nodes)
 
-    with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
-        assert explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False)
+    assert_no_verdict(
+        explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False), "forgets_return cannot fail"
+    )
 
 
 def test_frozen_dataclass_constant_keeps_its_identity_in_explore():

@@ -11,6 +11,6 @@ def event_lines(node, invariant, actions=(), peers=3):
     result = play(
         NodePlan(len(actions), peers, node, (0.01, 0.01), (), in_time_order(actions), 1.0, (invariant,), None)
     )
-    events, *_ = str(result).partition("\nevents:\n")[2].split("\n \n")
+    events, *_ = str(result).partition("\nevents:\n")[2].split("\n\n")
     events = re.sub(r"\n {11,}", " ", events)  # Join the lines that were wrapped.
     return [" ".join(line.split()) for line in events.splitlines()]

@@ -7,12 +7,11 @@ have or lack one behaviour, which determines the expected warning.
 import enum
 import random
 import runpy
-import warnings
 from itertools import product
 
 import pytest
 
-from groupkit import Adapter, Node, StormWarning, storm, textbook
+from groupkit import Adapter, Node, storm, textbook
 from groupkit.experiments.storm import flood
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 from tests.helpers import unwrapped
@@ -45,36 +44,34 @@ def protocol(base, sends=True, answers=True, leads=True, start=0.01, roles=("fol
 
 
 @pytest.mark.parametrize(("entries", "count"), list(product([0, 1], repeat=2)))
-def test_storm_warns_if_a_wrapped_raft_library_answers_requests_but_exposes_no_committed_entry(entries, count):
+def test_storm_has_no_verdict_if_a_wrapped_raft_answers_requests_but_exposes_no_committed_entry(entries, count):
     class Server(protocol(Adapter)):
         log, committed = property(lambda self: [(1, "x")] * entries), property(lambda self: count)
 
-    said, _ = warnings_of(node=Server, invariants=RAFT_SAFETY)
+    said, _ = gaps_of(node=Server, invariants=RAFT_SAFETY)
     assert said == ([] if entries and count else ["no entry was checked, although requests were answered"])
 
 
-def warnings_of(**arguments):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        result = storm(0, **{"invariants": [one_leader_a_term], "requests": lambda random: 1, **QUICK, **arguments})
-    assert result
-    assert {warning.category for warning in caught} <= {StormWarning}
-    return [line.partition(":")[0] for warning in caught for line in str(warning.message).splitlines()], result
+def gaps_of(**arguments):
+    """Returns what a storm says that it has not checked, and its result."""
+    result = storm(0, **{"invariants": [one_leader_a_term], "requests": lambda random: 1, **QUICK, **arguments})
+    assert result or result.unknown
+    return [line.partition(":")[0] for line in result.harm.splitlines()], result
 
 
 @pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
 @pytest.mark.slow(ci=2)
-def test_storm_warns_about_an_idle_wrapped_library_but_only_logs_a_note_for_an_idle_node_subclass(
+def test_storm_has_no_verdict_for_an_idle_wrapped_library_but_logs_a_note_for_an_idle_node_subclass(
     sends, answers, leads, caplog
 ):
     texts = {"no message was sent": sends, "no request was answered": answers, "no peer became the leader": leads}
     expected = [text for text, happens in texts.items() if not happens]
-    assert warnings_of(node=protocol(Adapter, sends, answers, leads))[0] == expected
+    assert gaps_of(node=protocol(Adapter, sends, answers, leads))[0] == expected
     assert caplog.messages == []
 
     plain = protocol(Node, sends, answers, leads)
     for _ in range(2):
-        said, result = warnings_of(node=plain)
+        said, result = gaps_of(node=plain)
         assert said == []
         assert ("groupkit.Adapter" in unwrapped(result)) is not sends
     assert caplog.messages == ([] if sends and answers else [result.note])
@@ -93,15 +90,15 @@ def test_storm_warns_about_an_idle_wrapped_library_but_only_logs_a_note_for_an_i
 )
 @pytest.mark.slow(ci=1)
 def test_storm_does_not_warn_about_a_wrapped_library_that_is_active_enough_to_be_checked(arguments):
-    assert warnings_of(**arguments)[0] == []
+    assert gaps_of(**arguments)[0] == []
 
 
 @pytest.mark.parametrize("requests", [None, lambda random: 1])
 def test_storm_suggests_a_sufficient_duration_for_a_wrapped_library_with_long_timeouts(requests):
     slow = protocol(Adapter, start=40)
-    _, result = warnings_of(node=slow, requests=requests)
-    assert result.doubt.count("such as seconds=120") == 1
-    assert warnings_of(node=slow, requests=requests, seconds=120)[0] == []
+    _, result = gaps_of(node=slow, requests=requests)
+    assert result.harm.count("such as seconds=120") == 1
+    assert gaps_of(node=slow, requests=requests, seconds=120)[0] == []
 
 
 @pytest.mark.parametrize(("kept", "command"), [(True, "x"), (False, "x"), (True, object())])

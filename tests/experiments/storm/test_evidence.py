@@ -1,7 +1,6 @@
 """The evidence in a storm's report, which is compared with the recording and with what the nodes have counted."""
 
 import re
-import warnings
 
 import pytest
 
@@ -114,11 +113,10 @@ def test_storm_does_not_suggest_reads_if_the_response_to_a_write_depends_on_the_
         return ("propose", random.randrange(60), random.randrange(999))
 
     invariants = [check.Linearizable(model)]
-    with warnings.catch_warnings(action="ignore"):
-        results = [
-            storm(seed, node=FirstValues, peers=1, requests=requests, invariants=invariants, faults=[], seconds=1)
-            for seed in range(12)
-        ]
+    results = [
+        storm(seed, node=FirstValues, peers=1, requests=requests, invariants=invariants, faults=[], seconds=1)
+        for seed in range(12)
+    ]
     keys = [[operation.input[1] for operation in result.cluster.history()] for result in results]
     assert any(len(set(used)) == len(used) for used in keys)  # Only such a run has no response that shows a write.
-    assert all(("add reads" in result.doubt) == needs_reads for result in results)
+    assert all(("add reads" in result.harm) == needs_reads for result in results)

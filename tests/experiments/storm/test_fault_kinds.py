@@ -8,10 +8,11 @@ from random import Random
 
 import pytest
 
-from groupkit import Counter, Node, StormWarning, storm
+from groupkit import Counter, Node, storm
 from groupkit.cluster.peer import peer_names
 from groupkit.experiments.storm.faults import ALL_KINDS, FAULTS, Span
 from tests.helpers import unwrapped
+from tests.verdicts import assert_no_verdict
 
 
 class Led(Node):
@@ -50,18 +51,22 @@ BY_CHANCE = ("full disk", "members", "isolated leader", "frozen leader")
 
 
 def check_effect(kind, subject, peers):
+    is_impossible = kind in LEFT_OUT[subject] or peers < MIN_PEERS.get(kind, 2)
+
     def effect_and_name(seed):
         result = storm(seed, peers=peers, seconds=3, faults=[kind], shrink=False, **SUBJECTS[subject])
-        assert result or kind == "unsynced disk"
+        if is_impossible:
+            assert_no_verdict(result, f"this storm had no faults: '{kind}' cannot be used with")
+        else:
+            assert result or kind == "unsynced disk"
         rows = result.cluster.recorder.rows
         if kind == "members":
             return any(row[1] in ("change", "transfer") for row in rows), kind in result.plan.kinds
         faults = repr([row for row in rows if row[1] == "fault"])
         return all(repr(word) in faults for word in EFFECTS[kind].split()), kind in result.plan.kinds
 
-    if kind in LEFT_OUT[subject] or peers < MIN_PEERS.get(kind, 2):
-        with pytest.warns(StormWarning, match=f"this storm had no faults: '{kind}' cannot be used with"):
-            assert effect_and_name(0) == (False, False)
+    if is_impossible:
+        assert effect_and_name(0) == (False, False)
     elif kind in BY_CHANCE:
         assert (True, True) in map(effect_and_name, range(20))
     else:
@@ -71,7 +76,7 @@ def check_effect(kind, subject, peers):
 @pytest.mark.slow
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("kind", ALL_KINDS)
-def test_each_requested_kind_of_fault_appears_in_the_timeline_or_causes_a_warning(kind, subject):
+def test_each_requested_kind_of_fault_appears_in_the_timeline_or_prevents_a_verdict(kind, subject):
     for peers in range(2, 10):
         check_effect(kind, subject, peers)
 

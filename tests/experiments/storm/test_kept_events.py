@@ -48,7 +48,7 @@ class Forgetful(Node):
 
 
 def events_of(result):
-    (section,) = [part for part in str(result).split("\n \n") if re.match("selected (events|commands)", part)]
+    (section,) = [part for part in str(result).split("\n\n") if re.match("selected (events|commands)", part)]
     assert len(section.splitlines()) <= 80
     return " ".join(section.split())
 

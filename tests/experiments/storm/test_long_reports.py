@@ -26,7 +26,7 @@ SECRET = "correct-horse-battery"
 
 def section(result, heading):
     """Returns the lines of a section of the report, without its first line."""
-    (found,) = [part for part in str(result).split("\n \n") if re.match(heading, part)]
+    (found,) = [part for part in str(result).split("\n\n") if re.match(heading, part)]
     return found.splitlines()[1:]
 
 

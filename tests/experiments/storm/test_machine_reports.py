@@ -87,7 +87,15 @@ def test_machines_equal_violation_shows_object_attributes_without_changing_the_r
     assert "[Ticket(owner='bob')] on" in pickle.loads(pickle.dumps(live)).text
     assert recorded == live and "Ticket object>" in recorded.reason[-1]
     assert "Holder.names differs between" in recorded.text
-    assert [one.name for one in fields(live)] == ["property", "peers", "index", "term", "time", "reason", "recorder"]
+    assert [one.name for one in fields(live) if not one.name.startswith("_")] == [
+        "property",
+        "peers",
+        "index",
+        "term",
+        "time",
+        "reason",
+        "recorder",
+    ]
 
 
 def test_machines_equal_violation_shows_the_part_where_long_strings_differ():

@@ -10,9 +10,10 @@ from itertools import product
 
 import pytest
 
-from groupkit import CommandError, InvariantWarning, Node, QueryError, StateMachine, StormWarning, storm, textbook
+from groupkit import CommandError, Node, QueryError, StateMachine, storm, textbook
 from groupkit.invariants import RAFT_SAFETY
 from tests.nodes.spelled_rafts import ROLES, spelled
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -58,8 +59,9 @@ def test_adding_the_isolated_leader_fault_changes_no_other_action_in_a_storm_wit
 
 @pytest.mark.parametrize("nodes", [{"node": textbook.Raft}, {"peers": 3}])
 def test_storm_reports_a_fault_that_needs_more_peers(nodes):
-    with pytest.warns(StormWarning, match="had no faults: 'ring' cannot be used with fewer than 4 peers"):
-        assert quick(0, **nodes, faults=["ring"])
+    assert_no_verdict(
+        quick(0, **nodes, faults=["ring"]), "had no faults: 'ring' cannot be used with fewer than 4 peers"
+    )
     assert "left out: 'ring' cannot be used with fewer than 4" in str(quick(0, **nodes, faults=["ring", "crash"]))
     assert not quick(0, **{**nodes, "peers": 4}, faults=["ring"]).note
 
@@ -70,23 +72,26 @@ class Boss(Node):
         self.log, self.committed = [], 0
 
 
-def test_storm_warns_if_it_does_not_recognise_the_role_of_the_leader():
-    with pytest.warns(StormWarning, match="had no faults: 'isolated leader' found no peer with the role 'leader'"):
-        assert quick(0, node=Boss, invariants=[], faults=["isolated leader"])
-    with pytest.warns(StormWarning, match="saw no leader, though a is its own leader: .* LEADER = 'boss'"):
-        assert quick(0, node=Boss, invariants=RAFT_SAFETY)
+def test_storm_has_no_verdict_if_it_does_not_recognise_the_role_of_the_leader():
+    assert_no_verdict(
+        quick(0, node=Boss, invariants=[], faults=["isolated leader"]),
+        "had no faults: 'isolated leader' found no peer with the role 'leader'",
+    )
+    assert_no_verdict(
+        quick(0, node=Boss, invariants=RAFT_SAFETY), "saw no leader, though a is its own leader: .* LEADER = 'boss'"
+    )
     assert quick(0, node=type("Named", (Boss,), {"LEADER": "boss"}), invariants=RAFT_SAFETY, faults=["isolated leader"])
 
 
-def test_storm_warns_if_every_peer_claims_leadership_with_an_unrecognised_role_name():
+def test_storm_raises_if_every_peer_claims_leadership_with_an_unrecognised_role_name():
     role = Enum("Role", "LEADING").LEADING
 
     class Leading(Boss):
         def on_start(self):
             self.role, self.leader = role, self.id
 
-    with pytest.warns(InvariantWarning, match="cannot tell which role of Leading leads"):
-        assert quick(0, node=Leading, invariants=RAFT_SAFETY)
+    with pytest.raises(TypeError, match=r"cannot tell whether the role .* of Leading leads"):
+        quick(0, node=Leading, invariants=RAFT_SAFETY)
 
 
 class Jobs(StateMachine):

@@ -17,7 +17,7 @@ import groupkit
 from benchmarks.known_mistakes.__main__ import requests
 from benchmarks.known_mistakes.invalidation import CountsAcksTwice, Invalidation
 from benchmarks.known_mistakes.quorums import LastArrivalWins, NoWriteBack, Quorums
-from groupkit import Adapter, KeyValue, Node, StormWarning, check, storm
+from groupkit import Adapter, KeyValue, Node, check, storm
 from groupkit.experiments.storm import command
 from groupkit.experiments.storm.actions import action_as_python
 from groupkit.experiments.storm.plan import NodePlan
@@ -26,6 +26,7 @@ from groupkit.experiments.storm.races.race import Race
 from groupkit.experiments.storm.races.series import RACES_PER_SEED, empty_plan
 from groupkit.experiments.storm.races.workload import RaceWorkload
 from tests.seeds import seeds
+from tests.verdicts import assert_no_verdict
 
 ALL_FAULTS = ("restarts", "loss", "duplicate", "reorder", "slow")
 STORE = {"requests": requests, "invariants": [check.Linearizable(check.KeyValueModel)]}
@@ -353,9 +354,10 @@ def test_message_race_storm_rejects_an_invariant_that_keeps_state_between_runs(v
 
 
 @pytest.mark.further
-def test_message_race_storm_warns_if_it_has_a_liveness_goal_but_no_invariant():
-    with pytest.warns(StormWarning, match="no invariant was checked"):
-        storm(1, node=Echo, requests=digit, settled=lambda nodes: True, races=True)
+def test_message_race_storm_has_no_verdict_if_it_has_a_liveness_goal_but_no_invariant():
+    assert_no_verdict(
+        storm(1, node=Echo, requests=digit, settled=lambda nodes: True, races=True), "no invariant was checked"
+    )
 
 
 @pytest.mark.further

@@ -66,7 +66,7 @@ def test_storm_report_lists_only_messages_that_have_arrived():
 def test_storm_report_lists_each_peer_and_marks_those_that_are_down():
     down = 0
     for found in map(failed, range(6)):
-        state = str(found).partition("the state at the end:\n")[2].partition("\n \n")[0]
+        state = str(found).partition("the state at the end:\n")[2].partition("\n\n")[0]
         named = ", ".join(re.findall(r"^  (\S.*?)  ", state, re.MULTILINE)).split(", ")
         assert sorted(named) == [peer.id if peer.alive else f"{peer.id} (down)" for peer in found.cluster]
         down += sum(not peer.alive for peer in found.cluster if peer.id not in found.harm.split())
@@ -224,7 +224,7 @@ def test_storm_report_says_whether_its_run_was_shrunk_and_has_no_empty_section(s
     found = storm(0, node=Crowded, peers=3, seconds=2, faults=[], invariants=[], shrink=shrunk)
     report = str(found).partition("as a script:")[0]
     assert ("This run was shrunk" in report) == shrunk
-    assert all(report.splitlines()) and "the state at the end" not in report  # these nodes have no attributes
+    assert "\n\n\n" not in report and "the state at the end" not in report  # these nodes have no attributes
 
 
 def test_storm_events_list_the_last_messages_and_why_any_were_lost():
@@ -312,9 +312,10 @@ def test_storm_report_shows_the_error_and_state_of_the_shrunk_run_only_once():
     assert text.count("WHY") == 1
 
 
-def test_storm_report_has_no_blank_lines_and_omits_a_missing_replay_line():
+def test_storm_report_has_no_trailing_spaces_and_omits_a_missing_replay_line():
     lines = storm_report.report(counted()).partition("\nas a script:")[0].split("\n")
-    assert all(lines) and lines[0].startswith("FAILED: ") and not any(line.startswith("again") for line in lines)
+    assert all(line == line.rstrip() for line in lines)
+    assert lines[0].startswith("FAILED: ") and not any(line.startswith("again") for line in lines)
 
 
 def test_storm_report_locates_a_class_without_a_source_file_by_its_first_method(monkeypatch):

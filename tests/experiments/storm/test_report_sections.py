@@ -27,7 +27,7 @@ SECRET = "hunter2"
 
 
 def report_of(result):
-    return str(result).replace("\n \n", "\n\n").partition("\n\nas a script:")[0]
+    return str(result).partition("\n\nas a script:")[0]
 
 
 def section(report, heading):
@@ -44,7 +44,10 @@ def test_storm_report_begins_with_the_verdict_and_ends_with_the_settings_for_eac
     events = max(len(part.splitlines()) for part in report.split("\n\n"))  # A short run is shown whole.
     assert len(lines) <= 40 or (events <= 80 and len(lines) - events <= 30)
     assert f"again: {result.replay_line}" in lines
-    assert re.search(r"\nsettings: .*(\n  .*)*\Z", report) and str(result).partition("\n\n")[2] == result.script
+    assert (
+        re.search(r"\nsettings: .*(\n  .*)*\Z", report)
+        and str(result).partition("as a script:\n\n")[2] == result.script
+    )
     prose = re.sub(r"where:\n(.+\n)*|(again|code): .*", "", report)
     assert max(map(len, prose.splitlines())) <= 80
     assert report_of(pickle.loads(pickle.dumps(result))) == report

@@ -212,3 +212,49 @@ def test_storm_command_runs_the_subclass_if_it_has_the_same_name_as_its_base(sub
     path = tmp_path / "same_name.py"
     path.write_text("from groupkit.textbook import Raft as Base\nclass Raft(Base): mine = True", encoding="utf-8")
     assert _arguments(StormTask(str(path), subject, {}, {}))["node"].mine
+
+
+UNCHECKED = """
+from groupkit import Node, check
+
+class Picky(Node):
+    def on_client_request(self, request, value):
+        if value[1]:
+            self.answer(request, None)
+
+def requests(random):
+    return "get", random.random() < 0.01
+
+def by_name(nodes):
+    return nodes["a"].id == "a"
+
+def forgets_return(nodes):
+    all(nodes)
+
+linearizable = check.Linearizable(check.KeyValueModel)
+"""
+
+
+@pytest.mark.usefixtures("no_worker_processes")
+@pytest.mark.parametrize(("invariant", "text"), [("by_name", '"a" in nodes'), ("forgets_return", "cannot fail")])
+def test_storm_without_a_verdict_is_an_error_rather_than_a_failure(invariant, text, tmp_path, capsys):
+    file, as_json, as_xml = tmp_path / f"unchecked_{invariant}.py", tmp_path / "r.json", tmp_path / "r.xml"
+    file.write_text(UNCHECKED, encoding="utf-8")
+    options = ["--invariants", invariant, "--faults", "crash", "--json", str(as_json), "--junit", str(as_xml)]
+    assert main(["storm", str(file), "--seeds", "4", *options]) == 2
+    printed = capsys.readouterr()
+    assert "checked too little to pass" in printed.out and printed.err.count(text) == 1
+
+    data, suite = json.loads(as_json.read_bytes()), ElementTree.parse(as_xml).getroot()
+    assert data["failed"] == 0 and not all(one["held"] for one in data["storms"])
+    assert (suite.get("failures"), suite.get("errors")) == ("0", "1")
+
+
+@pytest.mark.usefixtures("no_worker_processes")
+def test_storm_command_judges_the_responses_of_all_seeds_together(tmp_path):
+    file, as_json = tmp_path / "seldom_answers.py", tmp_path / "r.json"
+    file.write_text(UNCHECKED, encoding="utf-8")
+    command = ["storm", str(file), "--races", "--invariants", "linearizable", "--json", str(as_json), "--seeds"]
+    assert main([*command, "12"]) == 0
+    seed = next(one["seed"] for one in json.loads(as_json.read_bytes())["storms"] if not one["held"])
+    assert main([*command, f"{seed}-{seed}"]) == 2

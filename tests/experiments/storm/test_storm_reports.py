@@ -82,7 +82,7 @@ def test_storm_report_marks_the_failing_line_and_shows_its_variables(seed, tmp_p
         given = {"node": mine.Peer, "requests": Random.random}
     found = storm(seed, **given, invariants=[mine.invariant], peers=1, seconds=1, faults=[], shrink=False)
     for report in str(found), str(pickle.loads(pickle.dumps(found))):
-        where = report.partition("where:")[2].partition("\n \n")[0]
+        where = report.partition("where:")[2].partition("\n\n")[0]
         assert re.findall(r">\s+(\d+)  ", where)[-1] == str(line) and f'.py", line {line}, in step' in where
         assert f"part = {part!r}" in where and f"table = {{'known': {number}}}" in where
         assert set(re.findall(r'File ".*?(\w+\.py)"', where)) == {file.name}

@@ -420,7 +420,10 @@ def test_a_weak_read_of_old_data_violates_linearizability() -> None:
             r"requests must be a function that takes a random.Random and returns a value, not 'x'",
         ),
         ({"node": Echo, "settled": True}, r"settled must be a function that takes the nodes, not True"),
-        ({"node": Node, "requests": word}, r"no peer takes any: define on_client_request\(self, request, value\)"),
+        (
+            {"node": Node, "requests": word},
+            r"no peer accepts requests: define on_client_request\(self, request, value\)",
+        ),
         ({"node": Echo, "invariants": atomic}, r"write invariants=\[atomic\]"),
     ],
 )

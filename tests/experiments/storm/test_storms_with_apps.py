@@ -22,12 +22,14 @@ import pytest
 import tenacity
 
 from groupkit import AppFailed, Counter, KeyValue, StateMachine, check, run, storm, textbook
+from groupkit.check import KeyValueModel, Linearizable
 from groupkit.experiments.storm.apps import failure_of
 from groupkit.experiments.storm.command import main
 from tests.experiments.storm import jobs
 from tests.helpers import unwrapped
 from tests.repository.cells import run_cell
 from tests.seeds import seeds
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -90,10 +92,8 @@ async def keeps(group):
 @pytest.mark.parametrize(
     ("setup", "text"),
     [
-        (lambda cluster: None, "has started no app"),
-        (lambda cluster: lambda: True, "has started no app"),
         (each_second(keeps), "has changed KEPT"),
-        (checked_by(lambda cluster: {}.get("done")), "returned None, and has no assert"),
+        (checked_by(lambda cluster: print(cluster.leader())), "returned None, and has no assert"),
         (each_second(lambda group: asyncio.sleep(uniform(0, 1))), "does not repeat"),
         (each_second(lambda group: asyncio.sleep(random.Random().random())), "does not repeat"),
         (each_second(lambda group: asyncio.sleep(0, monotonic())), r"uses time\.monotonic"),
@@ -104,9 +104,22 @@ async def keeps(group):
         (checked_by(lambda cluster: monotonic() > 0), r"uses time\.monotonic"),
     ],
 )
-def test_storm_warns_about_application_code_that_checks_nothing_or_is_not_deterministic(setup, text):
+def test_storm_warns_about_application_code_that_may_check_nothing_or_is_not_deterministic(setup, text):
     with pytest.warns(RuntimeWarning, match=text):
         storm(0, setup=setup, peers=1, seconds=1)
+
+
+@pytest.mark.parametrize(
+    ("setup", "invariants", "text"),
+    [
+        (lambda cluster: None, [], "has started no app"),
+        (lambda cluster: lambda: True, [], "has started no app"),
+        (checked_by(lambda cluster: {}.get("done")), [], "returned None, and has no assert"),
+        (checked_by(lambda cluster: True), [Linearizable(KeyValueModel)], "no request was answered"),
+    ],
+)
+def test_storm_has_no_verdict_if_the_application_code_checks_nothing(setup, invariants, text):
+    assert_no_verdict(storm(0, setup=setup, invariants=invariants, peers=1, seconds=1), text)
 
 
 @tenacity.retry(wait=tenacity.wait_fixed(1), retry=tenacity.retry_if_exception_type(Exception))

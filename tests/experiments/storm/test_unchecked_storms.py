@@ -1,4 +1,4 @@
-"""Tests that a storm fails or warns if it would otherwise pass without checking enough.
+"""Tests that a storm fails, warns or has no verdict if it would otherwise pass without checking enough.
 
 The tests also run correct code, which must cause no warning. They need no assertion for that, because pytest is
 configured to turn warnings into errors.
@@ -34,6 +34,7 @@ from groupkit.experiments.storm.unchecked import only_writes
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.nodes.node import Nodes
 from tests.helpers import unwrapped
+from tests.verdicts import assert_no_verdict
 
 pytestmark = pytest.mark.further
 
@@ -83,25 +84,57 @@ def verified(nodes: Any) -> None:
     [
         ({"node": Mute}, "no request was answered: call self.answer"),
         ({"node": NoReads}, "no 'get' request was answered"),
-        ({"requests": None}, "no request was answered: give requests"),
+        ({"requests": None}, "no request was answered: pass requests"),
         ({"requests": lambda random: ("put", "x", random.randint(1, 9))}, "no answer has shown the state"),
         ({"invariants": [no_return]}, "no_return cannot fail"),
         ({"invariants": ()}, "no invariant was checked"),
         ({"faults": ["full disk", "isolated leader"]}, "this storm had no faults: 'isolated leader', 'full disk'"),
     ],
 )
-def test_storm_warns_if_it_passes_without_having_checked_enough(given: dict[str, Any], text: str) -> None:
+def test_storm_has_no_verdict_if_it_has_checked_too_little(given: dict[str, Any], text: str) -> None:
     usual: dict[str, Any] = {"node": OneServer, "requests": requests, "invariants": invariants}
-    with pytest.warns(RuntimeWarning, match=text) as caught:
-        assert storm(0, **usual | given)
-    assert caught[0].filename == __file__
+    assert_no_verdict(storm(0, **usual | given), text)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(4), range(4, 30)], ids=str)
-def test_fault_storm_passes_without_a_warning_if_only_some_seeds_leave_all_requests_unanswered(seeds: range) -> None:
+def test_fault_storm_checks_a_calm_run_if_its_faults_leave_all_requests_unanswered(seeds: range) -> None:
     found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in seeds]
-    assert all(found) and any("answered: 0 of" in unwrapped(one) for one in found)
+    assert all(found) and not any("answered: 0 of" in unwrapped(one) for one in found)
+    assert any(all(call.ret is None for call in one.cluster.history()) for one in found)
+
+
+class Late(OneServer):
+    """Answers only after the end of a short storm or a race."""
+
+    def on_client_request(self, request: Any, value: Any) -> None:
+        if self.now > 8:
+            super().on_client_request(request, value)
+
+
+class WrongLater(Late):
+    def answer(self, request: Any, value: Any) -> None:
+        super().answer(request, 1234)
+
+
+def test_failure_in_the_calm_run_is_shrunk_and_names_the_original_call() -> None:
+    given: dict[str, Any] = {"requests": requests, "invariants": invariants, "seconds": 3}
+    assert storm(0, node=Late, **given)
+    found = storm(0, node=WrongLater, **given)
+    assert found.harm.startswith("Linearizable violated") and found.shrunk().harm
+    assert ", seconds=3, " in found.replay_line
+
+
+def test_calm_run_sends_each_request_once() -> None:
+    found = storm(
+        0, node=WrongLater, requests=lambda random: ("get", random.random()), invariants=invariants, seconds=3
+    )
+    sent = [action.call[-1] for action in found.plan.requests]
+    assert not found and len(set(sent)) == len(sent)
+
+
+def test_races_without_any_response_have_no_verdict() -> None:
+    assert_no_verdict(storm(0, node=Late, requests=requests, invariants=invariants, races=True), "in any race")
 
 
 @pytest.mark.parametrize(
@@ -118,10 +151,11 @@ def test_storm_command_fails_if_no_read_is_answered(capsys: pytest.CaptureFixtur
     assert "error: no 'get' request was answered" in capsys.readouterr().err
 
 
-def test_storm_warns_if_a_state_machine_checked_for_linearizability_gets_only_writes() -> None:
+def test_storm_has_no_verdict_if_a_state_machine_checked_for_linearizability_gets_only_writes() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
-    with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
-        storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
+    assert_no_verdict(
+        storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given), "no answer has shown the state"
+    )
     assert storm(0, commands=lambda random: KeyValue.Put("x", "1"), queries=lambda random: KeyValue.Get("x"), **given)
 
 
@@ -220,8 +254,32 @@ def test_storm_fails_if_results_are_random_or_change_after_a_restart(
     ("machine", "text"), [(Shared, "all peers share Shared.seen"), (ForgetsQuietly, "reads sold, which a restart")]
 )
 def test_storm_warns_about_machine_state_that_snapshots_do_not_include(machine: Any, text: str) -> None:
-    with pytest.warns(RuntimeWarning, match=text):
+    with pytest.warns(RuntimeWarning, match=text) as caught:
         storm(0, machine=machine, commands=requests, peers=3)
+    assert caught[0].filename == __file__
+
+
+@pytest.mark.parametrize("settings", [(), [], {"limit": 3}], ids=repr)
+def test_snapshots_are_checked_if_the_machine_comes_from_a_function(settings: Any) -> None:
+    given: dict[str, Any] = {"commands": requests, "peers": 1, "seconds": 2, "faults": [], "shrink": False}
+    assert storm(0, machine=lambda: Tickets() if len(settings) < 9 else None, **given)
+    found = storm(0, machine=lambda: Forgets() if len(settings) < 9 else None, **given)
+    assert "returns 2, but 1 after a restart" in found.harm and not found.unknown
+
+
+def test_storm_has_no_verdict_if_it_cannot_compare_snapshots() -> None:
+    class Numbered(Tickets):
+        def __init__(self) -> None:
+            self.sold = next(numbers)
+
+    class CannotRestore(Tickets):
+        def restore(self, data: Any) -> None:
+            raise NotImplementedError
+
+    given: dict[str, Any] = {"commands": requests, "peers": 1, "seconds": 2, "faults": []}
+    numbers = iter(range(99))
+    assert_no_verdict(storm(0, machine=lambda: Numbered(), **given), "does not return new, equal machines")
+    assert_no_verdict(storm(0, machine=CannotRestore, **given), "cannot continue from a snapshot")
 
 
 def test_storm_does_not_warn_about_a_cache_outside_the_snapshot() -> None:
@@ -266,10 +324,9 @@ def test_a_storm_without_invariants_gets_no_warning_if_it_has_another_check(chec
     assert storm(0, node=OneServer, requests=requests, peers=1, seconds=1, faults=[], **check_by)
 
 
-def test_storm_warning_about_a_write_only_workload_is_skipped_if_the_recording_was_trimmed() -> None:
+def test_check_for_a_write_only_workload_is_skipped_if_the_recording_was_trimmed() -> None:
     given: dict[str, Any] = {"machine": KeyValue, "invariants": invariants, "peers": 1, "seconds": 2}
-    with pytest.warns(RuntimeWarning, match="no answer has shown the state"):
-        found = storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
+    found = storm(0, commands=lambda random: KeyValue.Put("x", "1"), **given)
     assert only_writes(found.plan, found.cluster, None)
     found.cluster.recorder.keep_rows = len(found.cluster.recorder.rows) - 1
     found.cluster.recorder.trim()

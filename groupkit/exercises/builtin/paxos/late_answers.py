@@ -26,8 +26,7 @@ from typing import Any, Final
 from groupkit.exercises.builtin.directed import HOP
 from groupkit.exercises.builtin.paxos.generated_runs import Proposals, Turn
 from groupkit.exercises.builtin.paxos.steps import Peers
-from groupkit.exercises.small_cases import NoVerdict
-from groupkit.exercises.trial import STOPPED_RATE
+from groupkit.exercises.trial import STOPPED_RATE, NoVerdict
 from groupkit.nodes.node import Node
 
 # A reply timer may be periodic. Simulating it through long idle waits would use up the grader's processor time.

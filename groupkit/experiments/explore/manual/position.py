@@ -82,7 +82,7 @@ class Board:
 
     def warnings(self) -> Iterable[str]:
         """Returns sentences about what may hide a violation from a search."""
-        return self.model.warnings([*self.limits.invariants, *filter(None, [self.limits.settled])])
+        return self.model.gaps([*self.limits.invariants, *filter(None, [self.limits.settled])])
 
     def first(self) -> Position:
         """Returns the initial position."""

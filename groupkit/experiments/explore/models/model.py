@@ -297,7 +297,7 @@ class ProtocolModel(Protocol):
         """Returns a sentence for each kind of draw for which only some of the results were tried."""
         return ()
 
-    def warnings(self, checks: Sequence[Callable[..., Any]] = ()) -> Mapping[str, str]:
+    def gaps(self, checks: Sequence[Callable[..., Any]] = ()) -> Mapping[str, str]:
         """Returns those ``notes`` that may hide a violation of ``checks``, mapped to advice such as "Use timers"."""
         return {}
 

@@ -1,21 +1,23 @@
-"""Tracks the random calls (*draws*) for which a search tries only samples, and guesses which of them need a warning.
+"""Tracks the random calls (*draws*) for which a search tries only samples, and guesses which may hide a violation.
 
 A draw such as ``self.random.uniform(1, 2)`` has too many possible results, so the search tries only a low and a high
 one. This hides nothing if the number is used only as a timeout, because a timer may expire at any point in a search.
 However, a draw that *decides* more than that, such as the contents of a message or an attribute that other code reads,
-may hide a violation. The search's result lists all sampled draws, but warns only about those that appear to decide more
-than a timeout. The *kind* of a draw is its method, such as "uniform()".
+may hide a violation. The search's result lists all sampled draws, but only those that appear to decide more than a
+timeout are gaps, which prevent the verdict "holds".
+
+The *kind* of a draw is its method, such as "uniform()".
 
 The search runs an event once for each sample, and compares the runs. In this table, ``x`` is the drawn number::
 
-    the handler                       the runs differ in          warning
+    the handler                       the runs differ in          gap
     self.after(x, ...)                a timeout                   no
     sends x                           more than numbers           yes
     if x == 1.5: ...                  nothing                     yes: another result may have an effect
     self.t = x; self.after(x, ...)    an attribute and a timeout  if code uses ``t`` outside ``after(...)``
     self.t = x                        an attribute                the same, and also if no code reads ``t``
 
-``is_timeout`` resolves the first three cases. It records the last two in ``_kept``, and ``warnings`` resolves those.
+``is_timeout`` resolves the first three cases. It records the last two in ``_kept``, and ``gaps`` resolves those.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ class Samples:
         """Compares two runs of an event with different results of ``draw``, and records what the draw decides.
 
         Returns True if the runs differ in the durations of their timers, and otherwise at most in numeric attributes.
-        The caller then merges the two runs into one step. Warnings are based on what is recorded, not on this return
+        The caller then merges the two runs into one step. Gaps are based on what is recorded, not on this return
         value.
         """
         (first, script), (second, other_script) = run, other_run
@@ -75,7 +77,7 @@ class Samples:
                 probed, _ = run(action._replace(draws=(*action.draws, -number)))  # negative: see ``Script``
                 names = self._differences(first, probed)
                 self.add(draw.sampled, names is None)
-                # True means that an attribute that only a probe changes causes a warning only if it is used outside
+                # True means that an attribute that only a probe changes is a gap only if it is used outside
                 # ``after``.
                 self._kept.update((draw.sampled, name, True) for name in names or ())
             self._probed.add(draw.line)
@@ -89,7 +91,7 @@ class Samples:
         """Yields a sentence for each kind of draw that was sampled."""
         return map(self._sentence, sorted(self._decides))
 
-    def warnings(self, readers: Iterable[CodeType]) -> Iterator[str]:
+    def gaps(self, readers: Iterable[CodeType]) -> Iterator[str]:
         """Yields a sentence for each kind of draw that may hide a violation.
 
         ``readers`` is all the code that can see the nodes. A drawn number that a node stores counts as a mere timeout

@@ -1,12 +1,14 @@
-"""A cluster logs once what an invariant could not check."""
+"""A cluster raises an error, once, if an invariant could not be checked, and keeps running."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
 
-from groupkit import Cluster, Node, VirtualTime, storm
+from groupkit import Cluster, Node, VirtualTime, fork, replay, run, storm
 from groupkit.invariants import stateless
 from tests.helpers import virtual
+from tests.verdicts import assert_no_verdict
 
 
 class Writes(Node):
@@ -25,7 +27,7 @@ class Writes(Node):
 
 @pytest.mark.parametrize("slow_disks", ["", "bc"])
 @virtual
-async def test_invariant_that_looks_up_a_dead_peer_is_logged_once_without_changing_the_run(slow_disks, caplog):
+async def test_invariant_that_looks_up_a_dead_peer_raises_once_without_changing_the_run(slow_disks):
     seen = set()
 
     def by_name(nodes):
@@ -35,18 +37,43 @@ async def test_invariant_that_looks_up_a_dead_peer_is_logged_once_without_changi
         return "a" not in nodes or nodes["a"].ticks >= 0
 
     runs = []
-    for _ in range(2):
-        async with Cluster(3, node=Writes, seed=1, invariants=[by_name, guarded], app_time=VirtualTime()) as cluster:
+    for checks in [by_name, guarded], [guarded]:
+        async with Cluster(3, node=Writes, seed=1, invariants=checks, app_time=VirtualTime()) as cluster:
             for peer in slow_disks:
                 cluster.slow_disk(peer, 0.05)
             await cluster.clock.advance(0.1)
             cluster.kill("a")
-            await cluster.clock.advance(0.1)
+            if by_name in checks:
+                with pytest.raises(RuntimeError, match=r'by_name was not checked .* test "a" in nodes first'):
+                    await cluster.clock.advance(0.1)
+            await cluster.clock.advance(0.3 - cluster.clock.now)
             assert not cluster.violations
             runs.append(cluster.recorder.rows)
-    [line] = caplog.messages
-    assert "`by_name` is skipped" in line and "at 0.100 s, a is down" in line
     assert runs[0] == runs[1]
+
+
+def names_a(nodes):
+    return nodes["a"].ticks >= 0
+
+
+def test_script_fails_if_it_ends_without_waiting_after_the_kill():
+    async def main():
+        Cluster(3, node=Writes, invariants=[names_a]).kill("a")
+
+    with pytest.raises(RuntimeError, match="names_a was not checked"):
+        run(main)
+
+
+@virtual
+async def test_run_in_which_an_invariant_was_skipped_can_be_replayed_and_forked():
+    async with Cluster(3, node=Writes, invariants=[names_a]) as cluster:
+        cluster.at(0.1, "kill", "a")
+        with pytest.raises(RuntimeError, match="names_a was not checked"):
+            await cluster.clock.advance(0.2)
+        await cluster.clock.advance(0.2)
+        for repeat in replay, fork:
+            async with repeat(cluster.timeline) as repeated:
+                assert repeated.clock.now == cluster.clock.now
 
 
 class WritesWithHelper(Writes):
@@ -65,9 +92,7 @@ class WritesWithHelper(Writes):
     ],
 )
 @virtual
-async def test_invariant_is_logged_once_if_busy_disks_keep_hiding_peers(
-    node, write_seconds, is_declared, is_blind, caplog
-):
+async def test_invariant_raises_once_if_busy_disks_keep_hiding_peers(node, write_seconds, is_declared, is_blind):
     sizes = []
 
     def counts(nodes):
@@ -76,12 +101,12 @@ async def test_invariant_is_logged_once_if_busy_disks_keep_hiding_peers(
     async with Cluster(3, node=node, invariants=[stateless(counts) if is_declared else counts]) as cluster:
         for peer in "abc":
             cluster.slow_disk(peer, write_seconds)
-        await cluster.clock.advance(0.1)
+        error = pytest.raises(RuntimeError, match=r"counts was not checked on all live peers.*invariants.stateless")
+        with error if is_blind else nullcontext():
+            await cluster.clock.advance(0.3)
         sizes.clear()
         await cluster.clock.advance(0.5)
     assert (3 not in sizes) == is_blind
-    assert caplog.text.count("`counts` has not seen all live peers") == len(caplog.messages) == is_blind
-    assert ("@groupkit.invariants.stateless" in caplog.text) == is_blind
 
 
 class Echo(Node):
@@ -94,7 +119,7 @@ class Echo(Node):
 
 
 @pytest.mark.further
-def test_report_of_a_passed_storm_names_the_invariants_that_were_skipped():
+def test_storm_has_no_verdict_exactly_if_an_invariant_has_looked_up_a_dead_peer():
     def by_name(nodes):
         return nodes["a"].id == "a"
 
@@ -106,8 +131,16 @@ def test_report_of_a_passed_storm_names_the_invariants_that_were_skipped():
         options = {"faults": ["crash"] if seed % 2 else ["partition"], "requests": lambda _: 1, "seconds": 5}
         result = storm(seed, node=Echo, peers=3, invariants=[by_name, by_loop], **options)
         was_down = not result.cluster.timeline.faults().query("verb == 'kill' and peer == 'a'").empty
-        report = " ".join(str(result).split())
-        assert ("Not checked:" in report) == was_down
-        assert ("Not checked: by_name, whenever it looked up a peer that was down Requests" in report) == was_down
+        if was_down:
+            assert_no_verdict(result, "by_name was not checked while a peer was down")
+        else:
+            assert result
         outcomes.add(was_down)
     assert outcomes == {True, False}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", range(4))
+def test_storm_of_the_built_in_raft_with_slow_disks_has_a_verdict(seed):
+    faults = ["slow disk", "partition", "isolated leader", "crash"]
+    assert storm(seed, peers=3, faults=faults, invariants=[lambda nodes: all(node.term >= 0 for node in nodes)])
