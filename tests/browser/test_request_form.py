@@ -64,3 +64,42 @@ def test_viewer_types_a_write_and_a_stale_read_and_heals_the_partition_in_full_s
         "cluster.heal()",
     ]
     toggle_full_screen(nb)
+
+
+STORE = """
+from groupkit import Cluster, KeyValue
+from groupkit_widgets import Dashboard
+
+cluster = Cluster(3, machine=KeyValue, seed=7, autopause=True)
+await cluster.clock.advance(5)
+await cluster["a"].group.execute_many([KeyValue.Put(f"key {number}", number) for number in range(40)])
+Dashboard(cluster)
+"""
+PHONE_WRITES = "[one.input[2] for one in cluster.history() if one.input[:2] == ('put', 'phone')]"
+
+
+def test_form_sends_the_typed_text_once_and_shows_long_results_and_refusals(notebook):
+    nb = notebook([STORE, "cluster.kill('a', 'b', 'c')\n" + PHONE_WRITES], shared=True)
+    nb.run_cell(0)
+    nb.click_on("[data-do=more]")
+    nb.click("Type a request…")
+    nb.locator("[name=key]").fill("phone")
+    nb.locator("[name=value]").fill("+4912345")
+    nb.locator("[data-do=send]").dblclick()
+    nb.wait_text(LINES, r"committed \(index 41\)")
+
+    nb.locator("[data-do=mode]").select_option("strong")
+    nb.locator("[data-do=kind]").select_option(label="Items")
+    nb.click_on("[data-do=send]")
+    nb.wait_text(LINES, "'key 0': 0, .*…")
+    nb.click_on("[data-do=show-all]")
+    nb.wait_text(LINES, r"'key 39': 39, 'phone': '\+4912345'}")
+    nb.page.screenshot(path="/tmp/form.png")  # TEMP
+    nb.click("Show less")
+    expect(nb.locator(LINES)).not_to_contain_text("key 39")
+
+    nb.run_cell(1)
+    assert nb.outputs()[1] == "['+4912345']"
+    nb.click_on("[data-do=send]")
+    nb.wait_text(LINES, "Not sent: every peer is down: restart one first")
+    nb.page.screenshot(path="/tmp/form2.png")  # TEMP

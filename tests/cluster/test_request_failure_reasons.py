@@ -31,7 +31,7 @@ async def test_event_for_a_queued_command_that_times_out_says_it_reached_no_lead
     cluster[follower].group.execute(INC(1))
     with pytest.raises(Offline):
         await cluster[follower].group.execute(INC(2), timeout=0.001)
-    assert sentence(cluster.recorder.rows[-1]).startswith(f"{follower}'s commands have reached no leader: nothing")
+    assert sentence(cluster.recorder.rows[-1]).startswith(f"a write at {follower} has reached no leader: nothing")
 
 
 @virtual

@@ -1,12 +1,12 @@
 // The form behind *Write* and *Read*. The kernel decides which fields it has, and converts and validates their texts;
 // see dashboard/forms/.
 
-import { h, setAttribute } from "../../groupkit/pictures/js/base/drawing.js";
+import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 
 /** @import {Store} from "../../groupkit/pictures/js/run/store.js" */
 /** @typedef {{name: string, value: string, placeholder: string, description: string, choices: string[], suggestions: string[]}} Field */
 /** @typedef {{key: string, title: string, fields: Field[]}} Template */
-/** @typedef {{request?: string, state: string, text: string}} Line a line of text below the fields */
+/** @typedef {{request?: string, state: string, text: string, is_cut?: boolean}} Line a line of text below the fields */
 
 /** @type {Record<string, string>} */
 const MODE_NAMES = { write: "Write", strong: "Strong read", weak: "Weak read" };
@@ -25,6 +25,8 @@ export class RequestForm {
     this.refusal = null; // why the kernel did not submit the latest input
     /** @type {Map<string, string>} */
     this.drafts = new Map(); // what the user has typed or chosen, so that it survives a change of mode
+    /** @type {{lines: Line[], shortened: string} | null} */
+    this.full = null; // the whole results, and the JSON of the shortened outcomes that they replace
     this.takesFocus = false;
     this.offerRequestedFor = "";
 
@@ -33,14 +35,19 @@ export class RequestForm {
     this.kind.hidden = true;
     this.peer = h("select", { "aria-label": "Peer that receives the request", "data-do": "receiver" });
     this.inputs = h("div", { class: "gk-form-fields" });
-    this.send = h("button", { type: "button", "data-do": "send", onclick: () => this.submit() }, "Send");
+    this.send = h("button", { type: "button", "data-do": "send" }, "Send");
+    this.send.addEventListener("click", (/** @type {MouseEvent} */ event) => {
+      if (event.detail < 2) this.submit(); // A double click sends one request.
+    });
+    this.showAll = h("button", { type: "button", class: "gk-form-more", "data-do": "show-all", hidden: true });
+    this.showAll.addEventListener("click", () => this.toggleFullOutcomes());
     this.controls = h("fieldset", {}, this.mode, this.kind, this.inputs, this.peer, this.send);
     this.lines = h("div", { class: "gk-form-lines", role: "status" });
     const close = h("button", { type: "button", class: "gk-quiet", "aria-label": "Close the form" }, "×");
     close.addEventListener("click", () => this.close());
     // It is not a <form>, because a sandboxed page may not be allowed to submit one.
     const attributes = { class: "gk-form", role: "group", "aria-label": "Send a request", hidden: true };
-    this.element = h("div", attributes, this.controls, close, this.lines);
+    this.element = h("div", attributes, this.controls, close, this.lines, this.showAll);
     this.element.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
     this.element.addEventListener("pointerenter", () => this.requestOffer()); // a running cell may have added requests
   }
@@ -110,13 +117,28 @@ export class RequestForm {
     const texts = Object.fromEntries(this.fieldElements().map(({ name, value }) => [name, value]));
     const request = { do: "send", mode: this.mode.value, peer: this.peer.value, template: this.template.key, texts };
     this.drafts.set(this.side, this.template.key);
-    this.refusal = null;
+    this.refusal = this.full = null;
     // The callback runs only if the kernel refuses the input. The outcome of a request arrives with the updates.
     this.store.query(request, (/** @type {any} */ refusal) => {
       this.refusal = refusal;
       this.takesFocus = true;
     });
     this.requestOffer();
+  }
+
+  get showsFullOutcomes() {
+    return this.full?.shortened === JSON.stringify(this.store.outcomes);
+  }
+
+  toggleFullOutcomes() {
+    if (this.showsFullOutcomes) this.full = null;
+    else {
+      const shortened = JSON.stringify(this.store.outcomes);
+      this.store.query({ do: "outcomes" }, (/** @type {any} */ { outcomes }) => {
+        this.full = { lines: outcomes, shortened };
+      });
+    }
+    this.requestDraw();
   }
 
   /** @returns {HTMLInputElement[]} */
@@ -199,6 +221,7 @@ export class RequestForm {
     if (!offer && !this.kind.length) return [{ state: "note", text: "Waiting for the kernel…" }];
     if (offer?.advice) return [{ state: "note", text: offer.advice }];
     if (!store.outcomes.length) return [{ state: "note", text: "Press Enter to send. The result appears here." }];
+    if (this.full && this.showsFullOutcomes) return this.full.lines;
     const isPaused = store.paused && !store.autopause?.waiting;
     return store.outcomes.map((/** @type {Line} */ line) =>
       line.state === "waiting" && isPaused ? { ...line, text: "waiting: the clock is paused" } : line,
@@ -207,6 +230,10 @@ export class RequestForm {
 
   drawLines() {
     const lines = this.currentLines();
+    const isFull = lines === this.full?.lines;
+    setAttribute(this.lines, "data-full", isFull);
+    this.showAll.hidden = !isFull && !lines.some((line) => line.is_cut);
+    setText(this.showAll, isFull ? "Show less" : "Show all");
     setChildren(this.lines, lines, () =>
       lines.map(({ request, state, text }) =>
         h("div", { "data-outcome": state, title: text }, request ? `${request} → ` : null, h("span", {}, text)),

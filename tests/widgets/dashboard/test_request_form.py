@@ -372,6 +372,7 @@ async def test_form_names_the_peers_to_restart_if_the_running_ones_accept_no_req
     viewer.cluster.kill("c")
     response = await viewer.send({"request": "8"})
     assert "every peer that accepts requests is down: restart b or c first" in response["text"]
+    assert response["k"] == "refused"
 
 
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
@@ -444,3 +445,34 @@ async def test_copied_cell_rebinds_no_name_of_the_notebook(forks, monkeypatch):
     copy = variables["other" if forks else "cluster"]
     await copy.clock.advance(5)
     assert ["é datetime.x", datetime(2030, 12, 31, 9, 30), Decimal("1.10")] in copy["a"].node.machine.seen
+
+
+@pytest.mark.parametrize("seed", seeds(2))
+def test_text_without_a_hint_is_a_number_only_if_no_character_is_lost(seed):
+    rng = random.Random(seed)
+    for _ in range(500):
+        text = "".join(rng.choices("00112+-.e_", k=rng.randint(1, 5)))
+        assert str(parse(text, Any)) == text
+    typed = ["5", "-5", "0.5", "1e+20", "+4912345", "007", "1.10", "1e5", "inf", "nan", "1_000"]
+    assert [parse(text, Any) for text in typed] == [5, -5, 0.5, 1e20, *typed[4:]]
+
+
+@virtual
+async def test_append_takes_text_and_is_refused_if_it_would_change_nothing():
+    viewer = await Viewer().start(machine=KeyValue)
+    await viewer.send({"key": "k", "value": "new"})
+    await viewer.send({"key": "k", "value": "5"}, position=1)
+    await viewer.send({"key": "n", "value": "5"})
+    response = await viewer.send({"key": "n", "value": "1"}, position=1)
+    assert viewer.cluster["a"].node.machine.items == {"k": "new5", "n": 5}
+    assert (response["k"], response["field"]) == ("refused", "key") and "this key holds 5" in response["text"]
+
+
+@virtual
+async def test_long_result_is_shortened_in_the_updates_and_sent_whole_on_request():
+    viewer, items = await Viewer().start(machine=KeyValue), {f"key {number}": number for number in range(100)}
+    await viewer.cluster["a"].group.execute_many([KeyValue.Put(*item) for item in items.items()])
+    await viewer.send({}, mode="strong", position=1)
+    (short,) = outcomes_of(viewer.cluster)
+    assert short["is_cut"] and len(short["text"]) == 100 and repr(items).startswith(short["text"][:99])
+    assert [outcome["text"] for outcome in (await click(viewer.wire, "outcomes"))["outcomes"]] == [repr(items)]

@@ -14,7 +14,7 @@ from inspect import Parameter
 from types import NoneType
 from typing import Any, Final
 
-from groupkit import GroupkitError
+from groupkit import GroupkitError, KeyValue
 from groupkit.plain import class_name, short_str
 from groupkit.plain.copies import is_immutable
 from groupkit.plain.equality import exact_text, same_value
@@ -39,6 +39,8 @@ MAX_SUGGESTIONS = 8
 MAX_TEXT_LENGTH = 10_000
 MAX_EXAMPLES_LENGTH = 25_000  # Finding suggestions is slow, so it stops after this many characters of examples.
 MAX_TITLE_LENGTH = 20
+# Without this, 5 would be a number, and appending a number to a string changes nothing.
+BUILT_IN_HINTS: Final = {(KeyValue.Append, "value"): str}
 
 
 class InvalidInput(GroupkitError, ValueError):
@@ -238,6 +240,7 @@ def _record(kind: Any, examples: Sequence[Any], classes: Sequence[type], path: t
         name = parameter.name
         values = [getattr(example, name) for example in examples if hasattr(example, name)]
         hint = hint_of(values) if parameter.annotation is EMPTY else parameter.annotation
+        hint = BUILT_IN_HINTS.get((kind, name), hint)
         if _has_fixed_fields(hint, values) and parameter.default is EMPTY and len(path) < MAX_DEPTH:
             parts[name] = _record(hint, values, classes, (*path, name))
         else:
