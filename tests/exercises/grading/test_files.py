@@ -32,9 +32,8 @@ display(Mine)
 GOOD = {
     "vote.py": CODE.encode(),
     "windows.py": CODE.replace("\n", "\r\n").encode("utf-8-sig"),
-    "ansi.txt": CODE.encode("cp1252"),
+    "comment.txt": "# Zoë, Łucja\n".encode("cp1250") + CODE.encode(),
     "utf16.txt": CODE.encode("utf-16"),
-    "no_mark.py": CODE.encode("utf-16-be"),
     "web.py": CODE.replace("    ", "\u00a0   ").encode(),
     "vote.ipynb": notebook(SHOWS[0], CODE, *SHOWS[1:]).encode(),
     "notebook.txt": notebook(TIMED).encode("utf-16"),
@@ -57,6 +56,7 @@ BAD = {
     "text.ipynb": (notebook().encode(), "has no code cells, or only empty ones"),
     "page.py": (b"<!DOCTYPE html><html>", "is a web page"),
     "bytes.py": (b"\x00\x01\x00\x02", "so it is not a text file"),
+    "no_mark.py": (CODE.encode("utf-16-be"), "so it is not a text file in UTF-8"),
 }
 
 
@@ -78,6 +78,13 @@ def test_error_while_loading_a_submitted_notebook_reports_the_cell_and_line(tmp_
     result = grade_file(look_up("vote"), str(path))
     assert "cannot be loaded: NameError: name 'exercises' is not defined (cell 3, line 2)." in result.printed
     assert (result.status, result.grade["score"]) == (2, None)
+
+
+@pytest.mark.slow
+def test_name_in_another_encoding_gets_its_cause_instead_of_a_score(tmp_path):
+    (tmp_path / "vote.py").write_bytes(f"{CODE}\ngröße = 1\n".encode("cp1252"))
+    result = grade_file(look_up("vote"), str(tmp_path / "vote.py"))
+    assert (result.status, result.grade["score"]) == (2, None) and "the file is not in UTF-8" in result.grade["error"]
 
 
 IMPORTS = "from groupkit import Node, exercises\n"
