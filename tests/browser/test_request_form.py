@@ -94,7 +94,6 @@ def test_form_sends_the_typed_text_once_and_shows_long_results_and_refusals(note
     nb.wait_text(LINES, "'key 0': 0, .*…")
     nb.click_on("[data-do=show-all]")
     nb.wait_text(LINES, r"'key 39': 39, 'phone': '\+4912345'}")
-    nb.page.screenshot(path="/tmp/form.png")  # TEMP
     nb.click("Show less")
     expect(nb.locator(LINES)).not_to_contain_text("key 39")
 
@@ -102,4 +101,3 @@ def test_form_sends_the_typed_text_once_and_shows_long_results_and_refusals(note
     assert nb.outputs()[1] == "['+4912345']"
     nb.click_on("[data-do=send]")
     nb.wait_text(LINES, "Not sent: every peer is down: restart one first")
-    nb.page.screenshot(path="/tmp/form2.png")  # TEMP
