@@ -28,7 +28,7 @@ class WorkMonitor:
 
     def __init__(self, max_memory: float = MAX_MEMORY, quiet: bool = False) -> None:
         if isinstance(max_memory, bool) or not isinstance(max_memory, int | float) or not max_memory >= 1e6:
-            raise ValueError(f"max_memory is a number of bytes from 1e6, such as 4e9, not {brief_repr(max_memory)}")
+            raise ValueError(f"max_memory must be at least 1e6 bytes, such as 4e9, not {brief_repr(max_memory)}")
         self.out_of_memory = False
         self._max_memory, self._quiet = max_memory, quiet
         self._began = self._polled = self._reported = monotonic()

@@ -271,7 +271,7 @@ def _checked_heading(row: RawRow) -> str:
         if not are_consecutive or indexes[0] == 0 or first_is_missing:
             raise ValueError(
                 f"the first line is {quoted}. If these are indexes, they must be consecutive and start at 1 or higher, "
-                "with none missing: correct them, or remove the line. If it is a log, give it a name, like "
+                "with none missing: correct them, or remove the line. If it is a log, name it, like "
                 f"{EXAMPLE_LINE}"
             )
     return row.line

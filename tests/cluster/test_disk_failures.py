@@ -136,14 +136,14 @@ async def test_any_disk_exception_is_reported_as_disk_failed_and_the_group_conti
         await wait
     found = caught.value
     assert str(found) == (
-        f"{victim} has stopped: its Disk raised {error!r} in write(). {INC(3)!r} may yet commit. Mend the disk, then "
+        f"{victim} has stopped: its Disk raised {error!r} in write(). {INC(3)!r} may yet commit. Repair the disk, then "
         "restart the peer"
     )
     assert (found.peer, found.commands, found.__cause__) == (victim, (INC(3),), error)
     assert isinstance(found, OutcomeUnknown)
     far = pickle.loads(pickle.dumps(found))
     assert (str(far), far.peer, far.commands) == (str(found), victim, (INC(3),))
-    with pytest.raises(DiskFailed, match=r"in write\(\)\. .* was never submitted\. Mend the disk"):
+    with pytest.raises(DiskFailed, match=r"in write\(\)\. .* was never submitted\. Repair the disk"):
         await cluster[victim].group.execute(INC(4))
     await cluster[leader].group.execute(INC(5))
     disks[victim].fails = ()

@@ -90,7 +90,7 @@ async def test_new_peer_can_join_a_datacentre_and_the_run_can_be_saved_and_repla
         assert again.link("d", "f").latency == cluster.link("d", "f").latency
     with pytest.raises(ValueError, match="there is no place 'south': the places are east, west, north"):
         cluster.add_peer("h", place="south")
-    with pytest.raises(ValueError, match="'west' is the name of a place: give the peer another name"):
+    with pytest.raises(ValueError, match="'west' is the name of a place: choose another name for the peer"):
         cluster.add_peer("west")
 
 

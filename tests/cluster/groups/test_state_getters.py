@@ -194,7 +194,7 @@ async def test_html_of_cluster_group_and_bonds_escapes_peer_names() -> None:
 @virtual
 async def test_cluster_still_renders_as_html_after_a_peer_has_left() -> None:
     cluster, _ = await led()
-    with pytest.raises(UnknownPeer, match=r"'zoe' is no member .*, whose peers are a, b, c: add_peer\(\)"):
+    with pytest.raises(UnknownPeer, match=r"'zoe' is not a member .*, whose peers are a, b, c: add_peer\(\)"):
         cluster.peer("zoe")
     await cluster["a"].group.leave()
     assert "<table" in cluster._repr_html_()

@@ -251,7 +251,7 @@ def test_storm_does_not_warn_about_a_real_clock_that_is_never_called(where):
 @pytest.mark.parametrize(
     ("work", "where", "advice"),
     [
-        (time.time, "to_thread", r"call time\.time\(\) in the app, and give the value to the thread"),
+        (time.time, "to_thread", r"call time\.time\(\) in the app, and pass the value to the thread"),
         (Plain, "app", r"a default of Plain in .* lambda: datetime\.fromtimestamp\(time\.time\(\), tz\)"),
         (
             lambda: __import__("timeit").timeit(number=1),

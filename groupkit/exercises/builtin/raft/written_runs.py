@@ -401,7 +401,7 @@ async def half(run: Servers) -> None:
     run.start_clocks(*cluster)
     if await run.until(lambda nodes: any(node.role == "leader" for node in nodes), within=4 * run.timeout):
         leader = next(peer.id for peer in cluster if peer.node.role == "leader")
-        raise Mistake(f"{leader} leads with the votes of two servers of four, which are no majority")
+        raise Mistake(f"{leader} leads with the votes of two servers of four, which are not a majority")
     run.set_links(reorder=0.0, duplicate=0.0)
     cluster.heal()
     await run.write()
@@ -414,7 +414,7 @@ async def half_of_six(run: Servers) -> None:
     cluster.partition({"a", "b", "c"}, {"d", "e", "f"})
     await run.hops(2)
     if cluster["a"].node.role == "leader":
-        raise Mistake("a leads with the votes of at most three servers of six, which are no majority")
+        raise Mistake("a leads with the votes of at most three servers of six, which are not a majority")
 
 
 async def few_servers(run: Servers) -> None:
