@@ -129,7 +129,7 @@ async def test_invalid_voter_changes_are_refused_with_a_reason() -> None:
     await group.remove_voter("b")
     with pytest.raises(ChangeFailed, match="a is the last voter"):
         await group.remove_voter("a")
-    with pytest.raises(ValueError, match="'c' is a already a member of this cluster"):
+    with pytest.raises(ValueError, match="'c' is already a member of this cluster"):
         cluster.add_peer("c")
 
 
