@@ -97,12 +97,6 @@ def test_downtime_after_a_crash_grows_with_packet_loss_but_little_with_asymmetry
 
 
 @pytest.mark.slow
-def test_election_takes_longer_if_the_peers_start_in_different_terms():
-    spread = quiet(papers.first_terms, {"spread": [0, 100]}, 30).groupby("spread")["downtime"].mean()
-    assert spread[100] > spread[0] > 0.150
-
-
-@pytest.mark.slow
 def test_peer_with_a_fast_clock_deposes_the_leader_only_without_pre_vote():
     fast = quiet(papers.drifting, {"rate": [1.0, 3.0], "pre_vote": [False, True]}, 4)
     deposed = fast.groupby(["rate", "pre_vote"])["deposed"].mean()

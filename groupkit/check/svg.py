@@ -13,7 +13,6 @@ WIDTH: Final = 520  # in pixels; the SVG is narrow enough to be readable in half
 TOP: Final = 6
 MAX_NAME_CHARS: Final = 15
 MIN_SHORTENED_CHARS: Final = 2
-MIN_RECT_WIDTH: Final = 0.1  # A browser would not draw the outline of an empty rectangle.
 OVERHANG: Final = 5  # A bar that begins before the time axis extends this far to the left of it, and is left open.
 
 
@@ -53,7 +52,6 @@ def _bar(drawn: Drawing, layout: Layout, bar: CallBar, label: Label | None) -> s
     """Returns the SVG of one bar, with its tooltip, its triangle and its label."""
     (left, right), middle = layout.span(bar), layout.middles[bar.row]
     label = label or _shortened(bar, left, right)
-    right = max(layout.x(bar.end), left + MIN_RECT_WIDTH)  # ``span`` also reserves space beside a short bar.
     colour, thick, tint = (RED, 2.5, 0.25) if bar.failed else ("currentColor", 1, 0.08)
     outline, thick = (RED, 2) if bar.conflicts else (colour, thick)
     style = "" if bar.returned else ' stroke-dasharray="4 3"'
