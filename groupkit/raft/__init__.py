@@ -28,7 +28,7 @@ Running a peer in the simulated world:
 
 The disk:
 
-- ``storage.py``: ``MemoryLog`` and ``SqliteLog``
+- ``storage.py``: ``MemoryLog`` and ``SqliteLog``, whose file ``disk_lock.py`` locks
 - ``disk_imports.py``, ``disk_pickles.py``: the default check and the strict check for the pickles in a ``SqliteLog``
 - ``slow_writes.py``, ``unsynced.py``: a slow disk, and a disk that loses recent writes in a crash
 
