@@ -6,5 +6,5 @@
 - ``value_data.py``: the values in ``shows`` over time, for the charts.
 - ``outline.py``: a compact summary of the earlier part of a run, for the chart in a live widget.
 - ``constants.py``: the colours and constants that the JavaScript shares with Python.
-- ``html_page.py``: the page that ``Timeline.to_html`` writes.
+- ``html_page.py``: the page that ``Timeline.to_html`` writes. ``masking.py`` hides the secrets in it.
 """

@@ -16,6 +16,7 @@ from groupkit.internal.garbage import collector_paused
 from groupkit.pictures import static
 from groupkit.pictures.page.card_data import saved_cards
 from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.page.masking import Masker
 from groupkit.timeline.content import one_line
 from groupkit.timeline.recording import Recording, rules_note
 
@@ -28,8 +29,8 @@ def page(timeline: Recording, at: float | None = None) -> str:
     """Returns the HTML page for a run. If ``at`` is passed, the replay opens at that virtual time.
 
     The page's content security policy allows only its own scripts, and no network requests. User-supplied text is
-    escaped. Without JavaScript, the page shows a static image. The JavaScript program and the run's data are
-    compressed, which roughly halves the size of the page.
+    escaped, and secrets are masked. Without JavaScript, the page shows a static image. The program and the run's data
+    are compressed, which roughly halves the size of the page.
     """
     loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
     style = _bundle("replay_page.min.css")
@@ -39,7 +40,7 @@ def page(timeline: Recording, at: float | None = None) -> str:
         f"default-src 'none'; script-src {_allowed(loader)} {_allowed(program)}; style-src 'unsafe-inline'; "
         "base-uri 'none'; form-action 'none'"
     )
-    title = html.escape(_title(timeline))
+    title, masker = html.escape(_title(timeline)), Masker(timeline)
     opens = "" if at is None else f' data-at="{seconds(at, "at", zero=True)}"'
     return (
         '<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
@@ -48,12 +49,12 @@ def page(timeline: Recording, at: float | None = None) -> str:
         '<meta name="referrer" content="no-referrer">\n'
         f"<title>{title}</title>\n<style>\n{style}</style>\n</head>\n"
         f'<body class="gk-page">\n<h1>{title}</h1>\n'
-        f'<main id="replay"{opens}>\n{_without_script(timeline)}</main>\n'
+        f'<main id="replay"{opens}>\n{masker.markup(_without_script(timeline))}</main>\n'
         "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
         "Page keys: next or previous leader · Home, End · or drag the timeline · "
         "click an outage to explain it</footer>\n"
         f'<script type="text/plain" id="program">{_packed_program()}</script>\n'
-        f'<script type="text/plain" id="run">{_packed(data(timeline))}</script>\n'
+        f'<script type="text/plain" id="run">{_packed(data(timeline, masker))}</script>\n'
         f"<script>{loader}</script>\n</body>\n</html>\n"
     )
 
@@ -95,9 +96,11 @@ def _without_script(timeline: Recording) -> str:
     )
 
 
-def data(timeline: Recording) -> str:
+def data(timeline: Recording, masker: Masker | None = None) -> str:
     """Returns the run as ASCII-only JSON that is safe to embed in a ``<script>``, whatever names it contains."""
     run = whole_run(timeline)
     run["cards"] = saved_cards(timeline, since=run["since"])
     text = json.dumps(run, separators=(",", ":"), allow_nan=False, check_circular=False)
+    if masker is not None:
+        text = masker.json(text)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
