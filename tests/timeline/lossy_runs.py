@@ -55,7 +55,7 @@ class Play:
             future = peer.request(commands[0])
         else:
             future = peer.group.execute_many(commands, timeout=self.random.choice([None, 0.004, 0.5]))
-        self.calls.append((quietly(future) or future, commands))
+        self.calls.append((quietly(future), commands))
 
     async def writes(self, names, rounds):
         for _ in range(rounds):

@@ -144,7 +144,7 @@ def test_advice_follows_the_error_of_an_earlier_cells_request(stranded, call):
         "cluster.heal(); await group.execute(ADD)",
         "await group.query(Counter.Value(), consistency='weak')",
         "other = replay(cluster.timeline)",
-        "cluster.at(1, lambda: group.execute(ADD) and None); await cluster.clock.sleep(2)",
+        "cluster.at(1, lambda: group.execute(ADD) is None); await cluster.clock.sleep(2)",
         "cluster.random_faults(); group.execute(ADD)",
         "cluster.freeze('a'); group.execute(ADD)",
         "other = Cluster(3, machine=Counter); other.isolate('a'); other['a'].group.execute(ADD)",

@@ -62,7 +62,7 @@ async def test_wait_fulfilled_by_client_writes_resolves_at_the_same_time_with_or
         running = cluster.clock.sleep(120) if with_clock else None  # nothing counts as stuck during a sleep
         await waiting
         ends.append(cluster.clock.now)
-        await (running or cluster.close())
+        await (running if with_clock else cluster.close())
     assert ends[0] == ends[1] > 0.8 * seconds
 
 
