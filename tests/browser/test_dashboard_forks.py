@@ -170,7 +170,7 @@ Dashboard(fork(cluster.timeline, config=config))
 def test_banner_of_a_fork_names_a_changed_setting_and_keeps_its_warning_in_view(notebook):
     nb = notebook([SLOW_ELECTIONS], shared=True)
     nb.run_cell(0)
-    nb.wait_text("[data-do=origin]", "^A fork with heartbeat_interval=0.2 and .*: counts can be wrong$")
+    nb.wait_text("[data-do=origin]", "^A fork with heartbeat_interval=0.2 and .*: recorded request times$")
     line = nb.locator("[data-do=origin]").bounding_box()
     warning = nb.locator("[data-do=origin] > span").last.bounding_box()
     assert warning["width"] > 100 and warning["x"] + warning["width"] <= line["x"] + line["width"] + 1

@@ -148,7 +148,7 @@ export class RequestForm {
 
   draw() {
     const { store } = this;
-    if (this.isOpen && (store.ended || store.meta.explanation)) this.close();
+    if (this.isOpen && (store.ended || store.hasStopped || store.meta.explanation)) this.close();
     if (!this.isOpen) return;
     const situation = `${store.fork} ${store.cells} ${store.paused}`; // a cell may have sent a new kind of request
     if (situation !== this.offerRequestedFor) this.requestOffer();

@@ -17,7 +17,7 @@ MILD_CAVEAT: Final = "Your requests keep their recorded times."
 
 
 def has_warning(run: Recording) -> bool:
-    """Whether the user should be warned that the counts of this fork can be wrong."""
+    """Whether the user should be warned that this fork repeats many requests at their recorded times."""
     return bool(run.caveat) and not experiments_of(run.recorder).has_few_requests
 
 

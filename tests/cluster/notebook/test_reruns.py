@@ -292,7 +292,7 @@ def test_dashboard_agrees_with_the_notes(notebook):
     advice = page_of(notebook, dashboard)["advice"]
     (note,) = notes_of(notebook, "client.stop()")
     on_dashboard = note.replace("run `cluster.reload()`", HOW_TO_RELOAD).replace("`cluster`", "this cluster")
-    assert advice == {"text": on_dashboard, "has_button": True, "is_about_bug": False}
+    assert advice == {"text": on_dashboard, "has_button": True, "is_about_bug": False, "has_stopped": True}
 
     notebook.run("cluster.reload()")
     note = note_after_bad_command(notebook)

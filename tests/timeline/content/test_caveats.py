@@ -74,7 +74,7 @@ async def test_fork_warns_unless_it_repeats_fewer_than_ten_requests(seed, after,
     requests = [rows.query("submitted + waited >= 8") for rows in (run.commands(), run.queries())]
     warns = sum((rows["client"] == "").sum() for rows in requests) >= 10
     first, second = heading_lines(other)
-    assert is_warned_about(other.timeline) == ("can be wrong" in caplog.text) == warns
+    assert is_warned_about(other.timeline) == ("at their recorded times" in caplog.text) == warns
     assert (REMARK in second) == (not warns)
     assert (" commit" in first) == (not warns and not requests[0].empty)
 
@@ -90,8 +90,8 @@ async def test_every_display_of_a_fork_agrees_on_the_warning(after, client):
 
     origins = [other._repr_html_(), timeline._repr_html_(), whole_run(timeline)["origin"], frame_facts.origin(timeline)]
     for text in [*origins, Dashboard(other)._still()[0]]:
-        assert ("can be wrong" in text, REMARK in text) == (warns, not warns)
-    assert ("can be wrong" in str(timeline.explain())) == warns
+        assert ("at their recorded times" in text, REMARK in text) == (warns, not warns)
+    assert ("at their recorded times" in str(timeline.explain())) == warns
     figure = texts_in_figure(timeline)
     assert ("old times" in figure, REMARK in figure) == (warns, not warns)
 
