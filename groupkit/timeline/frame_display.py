@@ -17,7 +17,6 @@ import pandas as pd
 
 from groupkit.internal.formulas import without_formulas
 from groupkit.internal.notes import note_html
-from groupkit.internal.wording import counted
 
 
 def with_full_why(frame: pd.DataFrame) -> pd.DataFrame:
@@ -28,11 +27,6 @@ def with_full_why(frame: pd.DataFrame) -> pd.DataFrame:
 def with_votes_footer(frame: pd.DataFrame) -> pd.DataFrame:
     """Like ``with_full_why``, but points to ``votes()`` below a table in which an election was lost or timed out."""
     return _displayed_by(_html_of_elections, frame)
-
-
-def with_stalls_in_footer(frame: pd.DataFrame) -> pd.DataFrame:
-    """Makes a DataFrame of faults display one line that counts its stalls, instead of their rows. Returns it."""
-    return _displayed_by(_html_without_stalls, frame)
 
 
 def with_steps_footer(frame: pd.DataFrame, *, has_reset: bool, has_pairs: bool) -> pd.DataFrame:
@@ -128,14 +122,3 @@ def _mark_cells(columns: list[str], row: re.Match[str]) -> str:
         else:
             marked.append(cell)
     return "".join([start, index_cell, *marked])
-
-
-def _html_without_stalls(frame: pd.DataFrame) -> str | None:
-    if "verb" not in frame:  # The user has changed the DataFrame in place.
-        return _usual_html(frame)
-    is_stall = frame["verb"] == "stall"
-    table = _usual_html(frame[~is_stall])
-    if table is None or not is_stall.any():
-        return table
-    stalls = counted(int(is_stall.sum()), "stall")
-    return table + note_html(f"{stalls} (busy kernel) not shown. To omit these rows, use `faults(stalls=False)`.")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from functools import partial
 from typing import Any
 
@@ -259,18 +258,14 @@ async def test_dropping_all_heartbeats_of_a_leader_ends_its_leadership() -> None
 
 
 @virtual
-async def test_drop_predicate_that_raises_is_disabled_with_a_warning() -> None:
+async def test_drop_predicate_that_raises_is_disabled_and_fails_the_waiting_code() -> None:
     cluster, leader = await led()
-
-    def broken(message: Any) -> bool:
-        raise KeyError("oops")
-
-    rule = cluster.drop(broken)
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        assert await cluster[leader].group.execute(INC()) == 1
-    assert not rule.active
-    assert any("oops" in str(w.message) and "the rule is switched off" in str(w.message) for w in caught)
+    for predicate, error in ((lambda _: {}["oops"], KeyError), (lambda _: next(iter(())), RuntimeError)):
+        rule = cluster.drop(predicate)
+        with pytest.raises(error, match=r"drop\(predicate\) raised this for <append.* the rule is switched off"):
+            await cluster[leader].group.execute(INC())
+        assert not rule.active
+    assert (await cluster[leader].group.execute(INC())).result == 3
 
 
 @virtual

@@ -8,10 +8,10 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import AppFailed, ApplyFailed, CommandError, Counter, fork, replay, run, storm
+from groupkit import AppFailed, ApplyFailed, Cluster, CommandError, Counter, StateMachine, fork, replay, run, storm
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from tests.front_end import front_end
-from tests.helpers import INC, led, others
+from tests.helpers import INC, led, others, virtual
 
 
 class Fragile(Counter):
@@ -363,3 +363,19 @@ def test_catching_app_failed_counts_as_seeing_the_machine_error_that_caused_it(w
     with pytest.raises(AppFailed):
         run(main)
     assert len(overlooked()) == (way == "another error")
+
+
+@pytest.mark.parametrize("peers", [1, 3, 5])
+@virtual
+async def test_entry_is_committed_although_its_apply_has_raised_and_the_run_replays(peers):
+    class Shares(StateMachine):
+        def apply(self, people, ctx):
+            return 100 // people
+
+    cluster = Cluster(peers, machine=Shares, seed=7)
+    leader = await cluster.when().leader_elected()
+    with pytest.raises(ApplyFailed):
+        await cluster[leader].group.execute_many([4, 0])
+    await cluster.clock.advance(30)
+    assert cluster.timeline.entries().outcome[:2].tolist() == ["committed", "committed"]
+    assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()

@@ -258,15 +258,14 @@ def check_same_run(case, cluster, plain, folder):
     assert cluster.view() == plain.view() and cluster.violations == []
 
 
-def check_dataframes_warn_if_trimmed(case, cluster, plain, folder):
+def check_dataframes_are_refused_if_trimmed(case, cluster, plain, folder):
     dropped = cluster.timeline.dropped
     for name in FRAMES:
-        frame, warns = warned(getattr(cluster.timeline, name))
-        lacks = bool(dropped.rows or (dropped.messages and name in ("messages", "timers")))
-        assert warns == bool(frame.attrs["note"]) == lacks, name
-        if lacks:
+        if dropped.rows or (dropped.messages and name in ("messages", "timers")):
+            with pytest.raises(ValueError, match=rf"the recorder has dropped .* so {name}\(\) is incomplete"):
+                getattr(cluster.timeline, name)()
             continue
-        expected = getattr(plain.timeline, name)()
+        frame, expected = (getattr(one.timeline, name)() for one in (cluster, plain))
         if name == "downtime" and dropped.messages:  # Each row says whether the messages of its outage were dropped.
             incomplete = frame.outage[frame.why.str.contains("lacks messages")]
             first_message = cluster.timeline.recorder.sent[0][1]
@@ -320,7 +319,7 @@ def check_strong_query_on_each_peer(case, cluster, plain, folder):
 
 CHECKS = [
     check_same_run,
-    check_dataframes_warn_if_trimmed,
+    check_dataframes_are_refused_if_trimmed,
     check_history_verdict,
     check_save_and_replay,
     check_fork,

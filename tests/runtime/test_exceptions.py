@@ -87,7 +87,7 @@ def test_exception_in_an_event_while_nothing_waits_is_logged_once_and_raised_by_
     in_wall_time(main)
 
 
-def test_traceback_shows_a_failing_authorize_predicate_if_warnings_are_errors() -> None:
+def test_traceback_shows_a_failing_authorize_predicate() -> None:
     def only_friends(peer: str) -> bool:
         raise LookupError(f"{peer} is not in my list")
 
@@ -95,7 +95,7 @@ def test_traceback_shows_a_failing_authorize_predicate_if_warnings_are_errors() 
         network, key = Network(), GroupKey.from_secret("demo")
         network.peer("alice").groups().with_key(key).authorize(only_friends).join()
         bob = network.peer("bob").groups().with_key(key).join()
-        with pytest.raises(RuntimeWarning, match="bob is not in my list") as caught:
+        with pytest.raises(LookupError, match="bob is not in my list") as caught:
             await bob.when().online()
         assert "in only_friends" in "".join(traceback.format_exception(caught.value))
         await network.close()

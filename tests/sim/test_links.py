@@ -107,7 +107,7 @@ def test_a_postponed_election_timer_does_not_fire_at_its_old_deadline() -> None:
 async def test_message_drop_rule_that_raises_is_switched_off_and_its_removal_is_recorded() -> None:
     cluster = Cluster(3, seed=1)
     cluster.drop(lambda message: message.payload["missing"])
-    with pytest.warns(Warning, match="switched off"):
+    with pytest.raises(KeyError, match="switched off"):
         await cluster.clock.sleep(5)
     assert [row[3] for row in cluster.recorder.rows if row[1] == "fault"] == ["drop", "undrop"]
 
@@ -118,10 +118,10 @@ async def test_message_drop_rule_that_raises_is_switched_off_and_its_removal_is_
 )
 @virtual
 async def test_drop_rule_that_reads_a_missing_attribute_of_the_message_is_told_about_payload(
-    predicate: Any, hints: int, caplog: pytest.LogCaptureFixture
+    predicate: Any, hints: int
 ) -> None:
     cluster = Cluster(3, seed=1)
     cluster.drop(predicate)
-    with pytest.warns(Warning, match="has no attribute .* the rule is switched off$"):
+    with pytest.raises(AttributeError, match="the rule is switched off") as caught:
         await cluster.clock.sleep(3)
-    assert caplog.text.count("message.payload") == hints
+    assert caught.value.__notes__[0].count("message.payload") == hints

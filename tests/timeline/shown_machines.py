@@ -1,6 +1,7 @@
 """State machines with ``shows``, and helpers that run them."""
 
 import collections
+from copy import deepcopy
 from decimal import Decimal
 
 from groupkit import Cluster, StateMachine
@@ -29,7 +30,9 @@ def deposit(number):
 
 def machine_that_shows(names, **members):
     """Returns a new class, whose ``last`` attribute is the latest command."""
+    tables = {name: members.pop(name) for name in list(members) if isinstance(members[name], dict)}
     members = {"shows": names, "apply": lambda self, command, ctx: setattr(self, "last", command), **members}
+    members.setdefault("__init__", lambda self: vars(self).update(deepcopy(tables)))
     return type("Machine", (StateMachine,), members)
 
 

@@ -16,7 +16,7 @@ import pytest
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 
-from groupkit import Cluster, Node, NodeWarning, Timeline, plot, run
+from groupkit import Cluster, Node, Timeline, plot, run
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.pictures.static import still
 from groupkit.timeline.analysis.state import RunState, summarise
@@ -143,12 +143,12 @@ def run_with_attributes(shows: tuple[str, ...] = (), **attributes: Any) -> Timel
 
 @pytest.mark.further(main=1)
 @pytest.mark.parametrize("attributes", [{}, {"term": 1}, {"role": "backup"}])
-def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
+def test_outages_and_downtime_are_refused_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
     timeline = run_with_attributes(**attributes)
-    with pytest.warns(NodeWarning, match=r"no leader in `role` or `leader`\. outages\(clients=True\)") as caught:
-        assert timeline.outages().empty
-    assert [warning.filename for warning in caught] == [__file__]
-    assert timeline.outages(clients=True).empty and timeline._repr_html_()  # without a warning
+    for frame in (timeline.outages, timeline.downtime):
+        with pytest.raises(ValueError, match=r"no leader in `role` or `leader`: use outages\(clients=True\)"):
+            frame()
+    assert timeline.outages(clients=True).empty and timeline._repr_html_()
     assert len(run_with_attributes(**attributes, leader="a").outages()) == 1
 
 

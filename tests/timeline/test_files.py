@@ -321,3 +321,17 @@ def test_election_timers_are_saved_and_files_of_format_versions_1_and_2_still_lo
     write(path, [*lines[:-2], '["waits","a",1.0,[1.0]]\n', *lines[-2:]])
     with pytest.raises(TimelineFileError, match="times come in pairs, so their count must be even, not 1"):
         Timeline.load(path)
+
+
+@pytest.mark.parametrize("name", ["run.jsonl", "RUN.JSONL", "run.ndjson", "run.json", "run.jsonl.gz", "run.dat", "run"])
+def test_suffix_decides_whether_a_saved_run_is_compressed_and_either_kind_loads(story: Make, tmp_path: Path, name: str):
+    timeline, path = story("ab").at(4.0).everybody(1, "a").timeline, tmp_path / name
+    timeline.save(path)
+    is_text = "json" in path.suffix.lower()
+    text = path.read_bytes() if is_text else gzip.decompress(path.read_bytes())
+    assert all(json.loads(line) for line in text.splitlines())
+    for content in (text, gzip.compress(text)):  # Earlier releases compressed a file of any name.
+        path.write_bytes(content)
+        assert Timeline.load(path).digest() == timeline.digest()
+    with pytest.raises(ValueError, match=r'cannot write a \.zip file: use "run\.jsonl"'):
+        timeline.save(f"{path}.zip")

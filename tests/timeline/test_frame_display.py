@@ -70,12 +70,9 @@ def test_elections_point_to_votes_below_the_table_if_one_has_failed(timeline, ou
     assert "votes()" not in frame._repr_html_()
 
 
-def test_faults_dataframe_keeps_its_stall_rows_but_displays_only_their_count_in_a_footer(timeline):
-    faults = timeline.faults()
-    html = faults._repr_html_()
-    assert re.findall("<td>(isolate|heal|stall)</td>", html) == ["isolate", "heal"] * 3
-    assert "3 stalls" in html.partition("</table>")[2]
-    assert faults.query("verb == 'stall'")._repr_html_().count("<td>stall</td>") == 3
+def test_faults_dataframe_has_and_displays_stalls_only_on_request(timeline):
+    assert timeline.faults().verb.tolist() == ["isolate", "heal"] * 3
+    assert timeline.faults(stalls=True)._repr_html_().count("<td>stall</td>") == 3
 
 
 @pytest.mark.further(main=1)
@@ -91,7 +88,7 @@ def test_timeline_methods_return_plain_dataframes_that_can_be_changed_in_place(t
 
 
 @pytest.mark.further(main=2)
-@pytest.mark.parametrize("method", ["committed", "outages", "downtime", "elections", "faults"])
+@pytest.mark.parametrize("method", ["committed", "outages", "downtime", "elections"])
 def test_dataframe_is_freed_without_the_garbage_collector_and_its_display_outlives_it(timeline, method):
     gc.disable()
     try:
@@ -111,10 +108,9 @@ def test_sampled_dataframe_without_a_reset_has_no_footer(timeline):
 
 @pytest.mark.further
 def test_faults_without_stalls_keep_their_labels_and_can_be_omitted_from_a_fork(timeline):
-    faults = timeline.faults(stalls=False)
-    pd.testing.assert_frame_equal(faults, timeline.faults().query("verb != 'stall'"))
+    faults = timeline.faults()
+    pd.testing.assert_frame_equal(faults, timeline.faults(stalls=True).query("verb != 'stall'"))
     assert len(faults) == 6 and "stall" not in faults._repr_html_()
-    assert "faults(stalls=False)" in timeline.faults()._repr_html_()
 
     async def main():
         async with fork(timeline, without=faults.iloc[2]) as other:

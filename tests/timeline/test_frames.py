@@ -21,7 +21,7 @@ from groupkit import run as run_main
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.raft.messages import Append, AppendReply, Forward, Vote, VoteReply
 from groupkit.sim.recorder import SavedMessage
-from groupkit.timeline.timeline import RowsLetGo, Timeline
+from groupkit.timeline.timeline import Timeline
 
 Make = Callable[..., Any]
 SPAN = {"start": "float64", "end": "float64", "duration": "float64"}
@@ -257,18 +257,17 @@ def test_dataframe_attrs_contain_the_seed_the_quorum_and_the_disabled_rules(stor
     assert s.timeline.roles().attrs == {"seed": 7, "quorum": "members", "rules_off": ("pre_vote",), "note": ""}
 
 
-def test_dataframes_warn_if_the_recorder_has_dropped_rows_or_messages(story: Make) -> None:
+def test_dataframes_are_refused_if_the_recorder_has_dropped_rows_or_messages(story: Make) -> None:
     s = story("ab").at(4.0).everybody(1, "a")
     s.send("a", "b", Vote(1, 0, 0))
     s.recorder.dropped_rows, s.recorder.dropped_messages = 1000, 500
     timeline = s.at(6.0).timeline
     assert (timeline.start, timeline.dropped.rows, timeline.dropped.messages) == (4.0, 1000, 500)
-    with pytest.warns(RowsLetGo, match="1,000 rows, so frames begin at 4 s and 500 messages"):
-        assert timeline.messages().attrs["note"] == timeline.note
-    with pytest.warns(RowsLetGo, match=r"1,000 rows, so frames begin at 4 s\.$"):
-        frame = timeline.committed()
-    assert frame.index[0] == 4.0
-    assert frame.attrs["note"] in timeline._repr_html_()
+    with pytest.raises(ValueError, match=r"dropped the messages before 4 s, .* timeline.between\(4.01\).messages\(\)"):
+        timeline.messages()
+    with pytest.raises(ValueError, match=r"dropped the run before 4 s, .* timeline.between\(4.01\).committed\(\)"):
+        timeline.committed()
+    assert "1,000 rows, so frames begin at 4 s." in timeline._repr_html_()
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         assert "Timeline(" in repr(timeline)

@@ -9,7 +9,6 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter, GroupKey, Network, QueryError, Timeline, replay, textbook
-from groupkit.timeline.timeline import RowsLetGo
 from tests.helpers import virtual
 
 DATA = Path(__file__).parents[1] / "data"
@@ -102,8 +101,7 @@ async def test_queries_omits_failed_reads_from_the_dropped_beginning_of_a_run():
         with cluster.client(peer="a", rate=20, reads=1):
             await cluster.clock.advance(15)
         cluster.recorder.trim()
-    with pytest.warns(RowsLetGo):
-        assert set(cluster.timeline.queries().origin) == {"a"}
+    assert set(cluster.timeline.between(cluster.timeline.start).queries().origin) == {"a"}
 
 
 @pytest.mark.further

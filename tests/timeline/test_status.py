@@ -9,7 +9,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, Counter, Node, RowsLetGo, Timeline, fork, run
+from groupkit import Cluster, Counter, Node, Timeline, fork, run
 from groupkit.sim import world
 from tests.seeds import seeds
 from tests.timeline.eventful_runs import KINDS, STEP, cluster_of, play
@@ -208,8 +208,8 @@ def test_status_of_a_trimmed_recording_equals_the_end_of_that_of_the_whole_run(m
             await play(cluster, "members", 1, 20, lambda: None)
             return cluster.timeline
 
-    with pytest.warns(RowsLetGo):
-        rest = run(lambda: main(1000)).status()
+    trimmed = run(lambda: main(1000))
+    rest = trimmed.between(trimmed.start).status().iloc[1:]  # The first row restates the earlier status.
     whole = run(lambda: main(10**6)).status().loc[rest.index[0] :]
     pd.testing.assert_frame_equal(rest.drop(columns="lag"), whole.drop(columns="lag"))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -14,7 +13,7 @@ from groupkit.plot import log_chart
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.state import summarise
-from groupkit.timeline.timeline import RowsLetGo, Timeline
+from groupkit.timeline.timeline import Timeline
 
 Make = Callable[..., Any]
 
@@ -72,16 +71,15 @@ def test_trimming_a_recording_preserves_the_remaining_cuts_of_a_partly_healed_pa
 def test_dataframes_of_a_trimmed_recording_agree_with_those_of_the_whole_run(run: Make, share: float) -> None:
     s = run(list("abcde"), 20.0)
     whole, rest = s.timeline, trimmed(s, int(len(s.recorder.rows) * share))
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", RowsLetGo)
-        for name in ("committed", "log"):
-            there = getattr(rest, name)(corners=False)
-            assert there.index[0] == rest.start > 0.0
-            expected = getattr(whole, name)(corners=False)
-            pd.testing.assert_frame_equal(there.iloc[1:], expected[expected.index > rest.start])
-        now, then = rest.roles(), whole.roles()
-        later = then[then["start"] > rest.start].reset_index(drop=True)
-        pd.testing.assert_frame_equal(now[now["start"] > rest.start].reset_index(drop=True), later)
+    rest = rest.between(rest.start)
+    for name in ("committed", "log"):
+        there = getattr(rest, name)(corners=False)
+        assert there.index[0] == rest.start > 0.0
+        expected = getattr(whole, name)(corners=False)
+        pd.testing.assert_frame_equal(there.iloc[1:], expected[expected.index > rest.start])
+    now, then = rest.roles(), whole.roles()
+    later = then[then["start"] > rest.start].reset_index(drop=True)
+    pd.testing.assert_frame_equal(now[now["start"] > rest.start].reset_index(drop=True), later)
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ FRACTION: Final = 0.123457
 class VirtualTime:
     """A value for ``Cluster(app_time=...)`` that extends the simulated ``time`` and ``random`` to more of your code.
 
-    With ``app_time="virtual"``, only apps (your coroutines that run on peers) see the simulated modules. With a
+    By default (``"virtual"``), only apps (your coroutines that run on peers) see the simulated modules. With a
     ``VirtualTime``, a state machine's ``query`` method, invariants and conditions also see them, as they do in
     ``storm()``. A state machine's ``apply`` method and the handlers of a plain ``Node`` always see the real modules.
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 import warnings
 import weakref
 from typing import TYPE_CHECKING, Any, Final
@@ -69,7 +70,7 @@ class WallClockWarnings:
 
         A script is *idle* if virtual time is not advancing, and the script is either sleeping or waiting for an app or
         a *binding* (a widget or callback that follows one of the cluster's values). Neither activity advances virtual
-        time.
+        time. If nothing else could ever wake the script, it gets ``RuntimeError`` instead of the warning.
         """
         pump = self._pump()
         if pump is None or pump.closed or loop is not self._loop:
@@ -90,12 +91,15 @@ class WallClockWarnings:
         if self._idle_checks < CHECKS_BEFORE_WARNING:
             self._plan_check(loop)
             return
-        _log.warning(
-            "virtual time is stuck at %.3f s: at pace inf, it advances only while your code awaits a cluster "
-            "operation, and %s. Use await cluster.clock.sleep(seconds) instead",
-            now,
-            "apps and bindings do not count" if waits_for_apps else "asyncio.sleep(...) does not count",
+        others = "apps and bindings do not count" if waits_for_apps else "asyncio.sleep(...) does not count"
+        text = (
+            f"virtual time is stuck at {now:.3f} s: at pace inf, it advances only while your code awaits a cluster "
+            f"operation, and {others}. Use await cluster.clock.sleep(seconds) instead"
         )
+        if waits_for_apps and (future := _endless_wait(pump, loop)) is not None:
+            future.set_exception(RuntimeError(text))
+        else:
+            _log.warning("%s", text)
 
     # -- an app that waits in wall time
 
@@ -147,6 +151,16 @@ def _check_sleep(ref: weakref.ref[WallClockWarnings], loop: asyncio.AbstractEven
         # a single ``CompatibilityWarning``.
         with asyncio_internals.WALL_CLOCK:
             checker.check_sleep(loop)
+
+
+def _endless_wait(pump: Pump, loop: asyncio.AbstractEventLoop) -> asyncio.Future[Any] | None:
+    """Returns the future that the script awaits on an idle ``loop``, unless a thread or a connection could end it."""
+    if threading.active_count() > 1 or asyncio_internals.is_connected(loop):
+        return None
+    future = pump.errors.creator()
+    while future is not None and asyncio_internals.is_task(future):
+        future = asyncio_internals.awaited_by(future)
+    return future
 
 
 def _only_sleeps(loop: asyncio.AbstractEventLoop) -> bool:

@@ -209,7 +209,7 @@ async def test_peer_rejected_by_authorize_gets_no_bond_and_an_event_says_why() -
 
 
 @virtual
-async def test_authorize_predicate_that_raises_rejects_the_peer_with_a_warning() -> None:
+async def test_authorize_predicate_that_raises_rejects_the_peer_and_fails_the_waiting_code() -> None:
     network = Network(seed=1)
 
     def broken(peer: str) -> bool:
@@ -217,10 +217,7 @@ async def test_authorize_predicate_that_raises_rejects_the_peer_with_a_warning()
 
     alice = network.peer("alice").groups().with_key(KEY).authorize(broken).join()
     network.peer("bob").groups().with_key(KEY).join()
-    with pytest.warns(
-        RuntimeWarning,
-        match=r"authorize\(predicate\) raised KeyError\('bob'\) for 'bob', so that peer is not authorized",
-    ):
+    with pytest.raises(KeyError, match=r"authorize\(predicate\) raised this for 'bob', so that peer is not authorized"):
         await network.clock.advance(5)
     assert co_members(alice) == []
 

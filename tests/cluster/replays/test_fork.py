@@ -374,7 +374,7 @@ async def test_fork_refuses_to_omit_only_a_recorded_event_loop_stall_but_accepts
     leader = await cluster.when().leader_elected()
     run_of(cluster).world.record("stall", None, 0.5)  # recorded as the pump would; a real stall would block the test
     cluster.kill(leader)
-    faults = cluster.timeline.faults()
+    faults = cluster.timeline.faults(stalls=True)
     with pytest.raises(ValueError, match=r"the stall at .* cannot be left out.*query\("):
         fork(cluster.timeline, without=faults.iloc[0])
     other = fork(cluster.timeline, without=faults)

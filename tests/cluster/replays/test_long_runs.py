@@ -53,8 +53,8 @@ def test_replay_inherits_the_recorder_limits_of_its_recording():
 
 def test_fork_can_omit_a_fault_trimmed_from_the_recording_only_by_omitting_all_faults():
     timeline = long_run().timeline
-    with pytest.warns(RowsLetGo), pytest.raises(ValueError, match=r"it began earlier.* without=\"all\""):
-        fork(timeline, without=timeline.faults())
+    with pytest.raises(ValueError, match=r"it began earlier.* without=\"all\""):
+        fork(timeline, without=timeline.between(timeline.start + 0.1).faults())
     other = fork(timeline, at=2, without="all")
     run_sync(other.clock.advance(8))
     assert other["c"].alive

@@ -220,18 +220,18 @@ class ForgetsQuietly(Forgets):
 
 
 class Shared(StateMachine):
-    seen: ClassVar[list[Any]] = []
+    SEEN: ClassVar[list[Any]] = [None]  # A cluster takes this for a constant.
 
     def apply(self, command: Any, ctx: Any) -> None:
-        self.seen.append(command)
+        self.SEEN.append(command)
 
 
 class Cached(Tickets):
-    squares: ClassVar[dict[int, int]] = {}
+    SQUARES: ClassVar[dict[int, int]] = {0: 0}
 
     def apply(self, command: Any, ctx: Any) -> Any:
         self.last = super().apply(command, ctx)
-        return self.squares.setdefault(self.last, self.last**2)
+        return self.SQUARES.setdefault(self.last, self.last**2)
 
     def snapshot(self) -> Any:
         return {"sold": self.sold}
@@ -251,7 +251,7 @@ def test_storm_fails_if_results_are_random_or_change_after_a_restart(
 
 
 @pytest.mark.parametrize(
-    ("machine", "text"), [(Shared, "all peers share Shared.seen"), (ForgetsQuietly, "reads sold, which a restart")]
+    ("machine", "text"), [(Shared, "all peers share Shared.SEEN"), (ForgetsQuietly, "reads sold, which a restart")]
 )
 def test_storm_warns_about_machine_state_that_snapshots_do_not_include(machine: Any, text: str) -> None:
     with pytest.warns(RuntimeWarning, match=text) as caught:

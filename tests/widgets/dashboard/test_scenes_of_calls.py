@@ -321,14 +321,15 @@ def test_final_slow_motion_caption_of_a_membership_change_disappears_with_the_ne
     in_wall_time(main)
 
 
-class Asked(StateMachine):
-    queries = []
+QUERIES = []
 
+
+class Asked(StateMachine):
     def apply(self, command, ctx):
         pass
 
     def query(self, query):
-        Asked.queries.append(query)
+        QUERIES.append(query)
 
 
 def test_slow_motion_makes_no_extra_query_to_a_user_defined_state_machine():
@@ -338,7 +339,7 @@ def test_slow_motion_makes_no_extra_query_to_a_user_defined_state_machine():
         cluster.isolate(behind)
         await cluster[cluster.leader()].group.execute("write")
         cluster[behind].group.query("once", "weak")
-        assert "may be stale" in slow_motion_of(cluster).sentence().text and Asked.queries == ["once"]
+        assert "may be stale" in slow_motion_of(cluster).sentence().text and QUERIES == ["once"]
         await cluster.close()
 
     in_wall_time(main)

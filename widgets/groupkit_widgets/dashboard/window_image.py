@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from groupkit.pictures.page.outline import MAX_CHANGES
 from groupkit.pictures.static.static_timeline import timeline_still
 from groupkit.timeline.content import findings
+from groupkit.timeline.timeline import beginning_of
 from groupkit_widgets.dashboard import past, static_image
 from groupkit_widgets.dashboard.view_traits import WHOLE_RUN, Window
 
@@ -55,5 +56,5 @@ class WindowStill:
 
     def _until(self, run: Timeline, time: float) -> Timeline:
         if self._kept is None or self._kept[0] != time:
-            self._kept = time, run.until(time)
+            self._kept = time, beginning_of(run, time)
         return self._kept[1]
