@@ -3,6 +3,7 @@
 - ``sweep/``: runs one scenario with many parameters and seeds, and collects the results in a DataFrame.
 - ``storm/``: runs a protocol with random faults generated from a seed, and checks safety and recovery.
 - ``explore/``: a model checker, which tries every order of events and finds the shortest path to a violation.
+- ``edited_code.py``: refuses a notebook's experiment if one of its files has been edited.
 - ``cpu_limits.py``: how many worker processes to start.
 - ``processes.py``: the pool of worker processes for sweeps and storms.
 

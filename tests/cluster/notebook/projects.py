@@ -8,6 +8,12 @@ from collections import Counter
 
 COMMANDS = [(5, "BIG"), (7, "SMALL"), (11, "BIG"), (13, "SMALL")]
 EDITS = ["comment", "comment", "fee", "bonus", "factor", "remove rule", "swap rules", "move", "move", "rename file"]
+EDITS += ["data file", "data file", "rename constant", "rename constant"]
+DATA_FILES = {  # the path of each file, and the expression that reads the tax from it
+    "tax.txt": "int(pathlib.Path(__file__).with_name('tax.txt').read_text())",
+    "data/tax.toml": "tomllib.loads((pathlib.Path(__file__).parent / 'data' / 'tax.toml').read_text())['tax']",
+    "data/tax.json": "json.loads(pathlib.Path(f'{pathlib.Path(__file__).parent}/data/tax.json').read_text())",
+}
 PARTS = ["machine", "engine", "table", "rates", "limits", "registry", "plugins", "commands", "moved", "renamed"]
 REGISTRIES = {  # the file, the statements that register a rule, and the expression that gives the rules in order
     "list": ("RULES = []\nrule = RULES.append", "@{rule}\ndef {name}(): return {digit}", "{rules}"),
@@ -52,7 +58,10 @@ class Project:
         self._package_imports_plugins = self.is_package and self._circle in (None, "sibling") and choose([True, False])
         self._declares_commands = not self.is_node and choose([True, False])
 
-        self._fee, self._factor = 1, 1
+        self._data_file = choose(list(DATA_FILES))
+
+        self._fee, self._factor, self._tax = 1, 1, 0
+        self._fee_name, self._has_discount = "FEE", True
         self._digits = {"first": 1, "second": 7} if self._registry else {}
         self._homes = {"Add": "commands", "Size": "commands", "Shop": "machine"}
         self._emptied_files = set()
@@ -61,7 +70,8 @@ class Project:
     def total(self, count):
         """Returns the total after the first ``count`` of the ``COMMANDS``."""
         bonus = int("0" + "".join(map(str, self._digits.values())))
-        prices = [amount * (100 if size == "BIG" else 1) - self._fee for amount, size in COMMANDS[:count]]
+        cost = self._fee + self._tax - 50 * self._has_discount
+        prices = [amount * (100 if size == "BIG" else 1) - cost for amount, size in COMMANDS[:count]]
         return sum(self._factor * price + 10_000 * bonus for price in prices)
 
     def edit(self):
@@ -71,6 +81,10 @@ class Project:
             self._comments[self._random.choice(sorted(self._texts()))] += 1
         elif kind == "fee":
             self._fee += 1
+        elif kind == "data file":
+            self._tax += 1000
+        elif kind == "rename constant":  # The table follows one of the two renamings.
+            self._fee_name, self._has_discount = f"NEW_{self._fee_name}", not self._has_discount
         elif kind == "factor":
             self._factor += 1
         elif kind == "bonus" and self._digits:
@@ -98,9 +112,11 @@ class Project:
         return "\n".join(f"from {self._module(home)} import {name}" for name, home in self._homes.items())
 
     def files(self):
-        """Returns the text of each file by its path, without the suffix."""
+        """Returns the text of each file by its path. The paths of Python files have no suffix."""
         prefix = "shop/" if self.is_package else "shop_"
-        return {prefix + part: text + "# a comment\n" * self._comments[part] for part, text in self._texts().items()}
+        files = {prefix + part: text + "# a comment\n" * self._comments[part] for part, text in self._texts().items()}
+        data = f"tax = {self._tax}" if self._data_file.endswith(".toml") else str(self._tax)
+        return files | {"shop/" * self.is_package + self._data_file: data}
 
     def _module(self, part):
         return f"shop.{part}" if self.is_package else f"shop_{part}"
@@ -119,7 +135,7 @@ class Project:
 
     def _texts(self):
         texts = dict.fromkeys(self._emptied_files, "")
-        texts |= {"limits": "MOST = 9\n", "rates": f"{self._circular_import()}FEE = {self._fee}\n"}
+        texts |= {"limits": "MOST = 9\n", "rates": self._rates_text()}
         for name, definition in DEFINITIONS.items():
             home = self._homes[name]
             texts[home] = (texts.get(home) or self._circular_import()) + definition
@@ -143,9 +159,16 @@ class Project:
             "sibling": "from . import limits\n" if self.is_package else "import shop_limits\n",
         }[self._circle]
 
+    def _rates_text(self):
+        """The discount applies only while its constant has the name ``DISCOUNT``."""
+        return f"""{self._circular_import()}import json, pathlib, tomllib
+{"DISCOUNT" if self._has_discount else "FORMER_DISCOUNT"} = 50
+{self._fee_name} = {self._fee} + {DATA_FILES[self._data_file]} - globals().get("DISCOUNT", 0)
+"""
+
     def _table_text(self):
         """The table keeps the classes and the fee that it has found when it was imported."""
-        import_fee, fee = self._import("table", "rates", "FEE")
+        import_fee, fee = self._import("table", "rates", self._fee_name)
         import_add, add = self._import("table", self._homes["Add"], "Add")
         import_size, size = self._import("table", self._homes["Size"], "Size")
         return f"""{import_fee}{import_add}{import_size}

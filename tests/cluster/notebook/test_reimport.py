@@ -1,4 +1,4 @@
-"""Tests that after a reload, code in several files has the values of a restarted kernel, or a note says why not.
+"""Tests that after a reload, code in several files has the values of a restarted kernel, or the reload is refused.
 
 The generated projects take their expected values from arithmetic, which one test compares with a new process.
 """
@@ -22,7 +22,11 @@ DICT_REGISTRY = "RULES = {}\ndef rule(function):\n    RULES[function.__name__] =
 LIST_REGISTRY = "RULES = []\ndef rule(function):\n    RULES.append(function)\n    return function\n"
 SUM = "sum(rule() for rule in shop_registry.RULES.values())"
 DIGITS = "int(''.join(str(rule()) for rule in shop_registry.RULES))"
-STALE = "shop_registry.py still holds earlier code of other files, so the values may be wrong: restart the kernel."
+STALE = (
+    "ERROR ValueError: shop_registry.py would keep earlier code of other files, and running it again would lose what a "
+    "cell has added to it: restart the kernel"
+)
+NO_EDITS = "No edited file was found."
 
 
 @pytest.fixture
@@ -67,7 +71,7 @@ def test_generated_project_has_the_values_of_a_new_process(workspace, seed):
 
 
 @pytest.mark.slow(ci=6)
-@pytest.mark.parametrize("seed", seeds(100))
+@pytest.mark.parametrize("seed", seeds(300))
 def test_generated_project_has_these_values_with_autoreload_too(workspace, seed):
     project = Project(seed)
     workspace.enable_autoreload(project.modules())
@@ -170,64 +174,24 @@ def with_registry(registry, amount, **more):
         plugin("promotion", 100),
         "import shop_plugin",
         "import shop_registry, shop_plain; shop_registry.rule(shop_plain.promotion)",
-        "import shop_registry; shop_registry.FEE = 100",
-        "import shop_registry; shop_registry.OPTIONS['fee'] = 100",
-        "import shop_registry; shop_registry.RATE = 100",
-        "import shop_registry; shop_registry.EXTRAS['fee'] = 100",
-        "import shop_registry; shop_registry.TIPS.append(100)",
     ],
-    ids=["rule", "imported plug-in", "registered rule", "literal", "option", "computed", "empty dict", "empty list"],
+    ids=["rule", "imported plug-in", "registered rule"],
 )
-def test_registry_keeps_what_a_cell_has_added(workspace, cell):
-    registry = DICT_REGISTRY + "FEE: int = 0\nOPTIONS = {'fee': 0}\nRATE = int()\nEXTRAS = {}\nTIPS = []\n"
-    registry += "def fees(): return FEE + RATE + sum([*OPTIONS.values(), *EXTRAS.values(), *TIPS])"
-    files = with_registry(registry, f"{SUM} + shop_registry.fees()")
+def test_registry_keeps_the_rules_that_a_cell_has_added(workspace, cell):
+    files = with_registry(DICT_REGISTRY, SUM)
     files |= {"shop_plugin": plugin("promotion", 100), "shop_plain": "def promotion(): return 100"}
     start(workspace, files, f"from shop import Shop\n{cell}")
     assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
     assert total(workspace) == 102
 
 
-@pytest.mark.parametrize(
-    ("definition", "setting"),
-    [
-        ("class Config:\n    fee = 0", "Config.fee"),
-        ("class Config:\n    fees = {}", "Config.fees['card']"),
-        ("class Config:\n    def __init__(self): self.fee = 0\nCONFIG = Config()", "CONFIG.fee"),
-        ("FEES = dict(card=0)", "FEES['card']"),
-        ("FEES: list = [int()]", "FEES[0]"),
-    ],
-)
-@pytest.mark.parametrize("home", ["shop_registry", "shop_other"])
-def test_setting_in_a_registry_or_in_an_unedited_plugin_is_kept(workspace, definition, setting, home):
-    files = with_registry(DICT_REGISTRY, "", shop_other=plugin("other", 10))
-    files["shop"] = machine("import shop_registry, shop_base, shop_other", f"{SUM} + {home}.{setting}")
-    files[home] += definition
-    start(workspace, files, f"from shop import Shop; import {home}; {home}.{setting} = 100")
-    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
-    assert total(workspace) == 112
+def test_plugin_gets_its_new_setting_into_the_registry(workspace):
+    def base(fee):
+        return f"{plugin('base', 1)}import shop_registry\nshop_registry.FEE = {fee}"
 
-
-def with_two_plugins(registry, amount):
-    shop = machine("import shop_registry, shop_base, shop_other", amount)
-    return with_registry(registry, amount, shop=shop, shop_other=plugin("other", 7))
-
-
-@pytest.mark.parametrize("reloads_before", [0, 1])
-def test_rule_that_a_later_cell_has_removed_stays_removed(workspace, reloads_before):
-    start(workspace, with_two_plugins(DICT_REGISTRY, SUM))
-    for _ in range(reloads_before):
-        reload(workspace, {"shop_base": plugin("base", 3)})
-    workspace.run("import shop_registry; del shop_registry.RULES['other']")
-    for value in (2, 4):
-        assert not has_warning(reload(workspace, {"shop_base": plugin("base", value)}))
-        assert total(workspace) == value
-
-
-def test_list_from_which_a_later_cell_has_removed_a_rule_is_reported_if_it_holds_earlier_code(workspace):
-    start(workspace, with_two_plugins(LIST_REGISTRY, DIGITS))
-    workspace.run("import shop_registry; shop_registry.RULES.pop()")
-    assert STALE in reload(workspace, {"shop_base": plugin("base", 2)})
+    start(workspace, with_registry(DICT_REGISTRY + "FEE = 0", "shop_registry.FEE", shop_base=base(5)))
+    reload(workspace, {"shop_base": base(6)})
+    assert total(workspace) == 6
 
 
 def test_list_to_which_a_later_import_has_added_a_rule_runs_again(workspace):
@@ -235,13 +199,6 @@ def test_list_to_which_a_later_import_has_added_a_rule_runs_again(workspace):
     workspace.run("import shop_other")
     assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
     assert total(workspace) == 27
-
-
-def test_registry_keeps_a_rule_from_a_library(workspace):
-    cell = "import functools, shop_registry; shop_registry.RULES['tip'] = functools.partial(int, 100)"
-    start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop; {cell}")
-    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}))
-    assert total(workspace) == 102
 
 
 def test_rules_that_the_notebook_has_imported_are_still_those_of_the_machine(workspace):
@@ -273,14 +230,16 @@ MOST = 9
     [{"shop_base": plugin("base", 3) + "NEW = 1"}, {"shop": machine("import shop_registry", DIGITS)}],
     ids=["edited plug-in", "plug-in that is no longer imported"],
 )
-def test_registry_that_cannot_run_again_is_reported_if_it_holds_earlier_code(workspace, edit, has_autoreload):
+def test_registry_that_cannot_run_again_refuses_the_reload_if_it_holds_earlier_code(workspace, edit, has_autoreload):
     if has_autoreload:
         workspace.enable_autoreload(["shop", "shop_base"])
     start(workspace, with_registry(LIST_REGISTRY, DIGITS), f"from shop import Shop\n{plugin('own', 2)}")
-    assert STALE in reload(workspace, edit)
+    assert reload(workspace, edit) == [STALE]
+    if not has_autoreload:  # It has registered the rule again before the reload.
+        assert workspace.value("[rule() for rule in sys.modules['shop_registry'].RULES]") == [1, 2]
 
 
-def test_registry_that_cannot_run_again_is_not_reported_once_its_rules_have_been_replaced(workspace):
+def test_registry_that_cannot_run_again_is_accepted_once_its_rules_have_been_replaced(workspace):
     start(workspace, with_registry(DICT_REGISTRY, SUM), f"from shop import Shop\n{plugin('own', 100)}")
     reload(workspace, {"shop_base": plugin("base", 2)})
     assert not has_warning(reload(workspace, {"shop": machine("import shop_registry, shop_base", f"2 * {SUM}")}))
@@ -342,18 +301,11 @@ def test_registry_that_a_third_file_fills_runs_again(workspace):
     assert total(workspace) == 2
 
 
-def test_registry_that_defines_a_recorded_command_is_left_alone(workspace):
+def test_recorded_and_kept_commands_follow_a_registry_that_defines_their_class(workspace):
     files = with_registry(ADD + DICT_REGISTRY, f"{SUM} * isinstance(command, shop_registry.Add)")
     start(workspace, files, "from shop import Shop; from shop_registry import Add; kept = Add(1)", "kept")
     assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}) + send(workspace, "kept"))
     assert total(workspace) == 4
-
-
-def test_registry_that_defines_a_command_that_has_yet_to_be_sent_is_left_alone(workspace):
-    files = with_registry(ADD + DICT_REGISTRY, f"{SUM} * isinstance(command, shop_registry.Add)")
-    start(workspace, files, "from shop import Shop; from shop_registry import Add; kept = Add(1)")
-    assert not has_warning(reload(workspace, {"shop_base": plugin("base", 2)}) + send(workspace, "kept"))
-    assert total(workspace) == 2
 
 
 def test_module_that_has_only_stored_a_command_does_not_run_again(workspace):
@@ -363,19 +315,6 @@ def test_module_that_has_only_stored_a_command_does_not_run_again(workspace):
 
 
 # -- a helper that the user has reloaded by hand
-
-
-@pytest.mark.parametrize("is_package", [False, True])
-def test_importers_of_a_helper_that_was_reloaded_by_hand_keep_their_commands_and_settings(workspace, is_package):
-    head = f"import shop_rates\n{ADD}\nBONUS = 0\nKINDS = tuple([Add])"
-    text = machine(head, "isinstance(command, Add) * shop_rates.FEE + BONUS")
-    files = {"shop/till": text, "shop/__init__": "from .till import Add, Shop"} if is_package else {"shop": text}
-    imports = "from shop import Add, Shop; kept = Add(1); sys.modules[Shop.__module__].BONUS = 100"
-    start(workspace, {**files, "shop_rates": "FEE = 1"}, imports, "kept")
-    workspace.save({"shop_rates": "FEE = 2"})
-    (note,) = workspace.run("importlib.reload(sys.modules['shop_rates']); cluster.reload()")
-    assert note.startswith("The past has changed")
-    assert send(workspace, "kept") == [] and total(workspace) == 204
 
 
 @pytest.mark.parametrize(
@@ -440,16 +379,17 @@ def test_circular_import_begins_at_the_same_module_as_at_first(workspace, by_han
     assert not has_warning(reload(workspace, {})) and total(workspace) == 2
 
 
-def test_package_that_only_exports_the_edited_class_keeps_its_settings_and_repeats_no_side_effect(workspace):
-    package = "from .till import Shop\nfrom .fees import FEES\nFEES.append(100)\nURL = None"
-    till = machine("from .fees import FEES", "{} + sum(FEES)").format
-    files = {"shop/__init__": package, "shop/fees": "FEES = []", "shop/till": till(1)}
-    start(workspace, files, "import shop; from shop import Shop; shop.URL = 'here'")
-    for fee in (2, 3):
-        assert reload(workspace, {"shop/till": till(fee)})[0].startswith("Imported till.py again")
-        assert total(workspace) == 100 + fee
-    assert workspace.value("shop.URL, shop.Shop is Shop") == ("here", True)
-    assert reload(workspace, {}) == ["No edited Python file was found."]
+def test_star_import_of_a_package_follows_the_submodules_in_its_all(workspace):
+    files = {"shop_tools/__init__": "__all__ = ['rates']", "shop_tools/rates": "FEE = 1"}
+    start(workspace, files | {"shop": machine("from shop_tools import *\nFEE = rates.FEE", "FEE")})
+    reload(workspace, {"shop_tools/rates": "FEE = 2"})
+    assert total(workspace) == 2
+
+
+def test_file_that_has_become_a_package_is_followed(workspace):
+    start(workspace, {"shop": machine("from shop_rates import FEE", "FEE"), "shop_rates": "FEE = 1"})
+    (workspace.folder / "shop_rates.py").unlink()
+    assert not has_warning(reload(workspace, {"shop_rates/__init__": "FEE = 2"})) and total(workspace) == 2
 
 
 @pytest.mark.parametrize(
@@ -526,11 +466,36 @@ def test_edited_module_that_only_a_new_file_imports_runs_again(workspace):
     assert total(workspace) == 2
 
 
-def test_edited_submodule_that_nothing_imports_stays_in_its_package(workspace):
-    files = {"shop/__init__": "from .till import Shop", "shop/till": machine("", "1"), "shop/plots": "N = 1"}
-    start(workspace, files, "import shop.plots; from shop import Shop")
-    reload(workspace, {"shop/till": machine("", "2"), "shop/plots": "1 / 0"})
-    assert workspace.value("shop.plots is sys.modules['shop.plots'] and shop.plots.N") == 1 and total(workspace) == 2
+def test_edited_submodule_that_is_no_longer_imported_does_not_run_and_stays_in_its_package(workspace):
+    files = {"shop/__init__": "from .till import Shop", "shop/plots": "N = 1"}
+    start(workspace, files | {"shop/till": machine("from . import plots", "1")})
+    for fee in (2, 3):
+        reload(workspace, {"shop/till": machine("", fee), "shop/plots": "1 / 0"})
+        assert workspace.value("sys.modules['shop'].plots.N") == 1 and total(workspace) == fee
+
+
+SCAN = """import importlib, pkgutil
+for module in pkgutil.iter_modules(__path__):
+    importlib.import_module(f"{__name__}.{module.name}")
+"""
+
+
+@pytest.mark.parametrize("home", ["shop_plugins/__init__", "shop"])
+def test_scan_finds_a_new_plugin_in_its_place_and_loses_a_deleted_one(workspace, home):
+    scan = (
+        SCAN
+        if home != "shop"
+        else SCAN.replace("__path__", "shop_plugins.__path__").replace("{__name__}", "shop_plugins")
+    )
+    files = {"shop_plugins/__init__": "", "shop": machine("import shop_registry, shop_plugins", DIGITS)}
+    files |= {"shop_registry": LIST_REGISTRY, "shop_plugins/b": plugin("b", 2), "shop_plugins/d": plugin("d", 4)}
+    files[home] += scan
+    start(workspace, files)
+    assert not has_warning(reload(workspace, {"shop_plugins/a": plugin("a", 1), "shop_plugins/c": plugin("c", 3)}))
+    assert total(workspace) == 1234
+    (workspace.folder / "shop_plugins" / "b.py").unlink()
+    assert not has_warning(reload(workspace, {})) and total(workspace) == 134
+    assert reload(workspace, {}) == [NO_EDITS]
 
 
 # -- removed and moved definitions
@@ -538,7 +503,7 @@ def test_edited_submodule_that_nothing_imports_stays_in_its_package(workspace):
 
 @pytest.mark.parametrize("is_nested", [False, True])
 @pytest.mark.parametrize("loader", ["nothing", "importlib", "autoreload"])
-def test_renamed_class_of_recorded_commands_is_named_until_it_is_back(workspace, loader, is_nested):
+def test_renamed_class_of_recorded_commands_refuses_the_reload_until_it_is_back(workspace, loader, is_nested):
     if loader == "autoreload":
         workspace.enable_autoreload()
     name = "Till.Add" if is_nested else "Add"
@@ -548,20 +513,52 @@ def test_renamed_class_of_recorded_commands_is_named_until_it_is_back(workspace,
     workspace.save({"shop": text.replace("Add", "Put")})
     if loader == "importlib":
         workspace.run("importlib.reload(shop)")
-    warning = (
-        f"shop.py no longer defines `{name}`, which recorded commands use, so the values may be wrong: "
-        "define a class of that name, and reload again."
+    error = (
+        f"ERROR ValueError: shop.py no longer defines {name}, which recorded commands use: define a class of that "
+        "name, or call groupkit.reload_files() and make a new cluster"
     )
-    assert warning in reload(workspace, {})
-    assert warning in reload(workspace, {"shop": text.replace("Add", "Put") + "# a comment"})
+    assert reload(workspace, {}) == [error]
+    assert reload(workspace, {"shop": text.replace("Add", "Put") + "# a comment"}) == [error]
     assert not has_warning(reload(workspace, {"shop": text})) and total(workspace) == 1
 
 
-def test_renamed_class_is_named_in_the_error_if_the_machine_refuses_its_commands(workspace):
-    text = machine(ADD, "1") + "    commands = Add"
-    start(workspace, {"shop": text}, "from shop import Add, Shop", "Add(5)")
-    error = failed_reload(workspace, {"shop": text.replace("Add", "Put")}, TypeError)
-    assert error.__notes__[0].startswith("shop.py no longer defines `Add`")
+def test_renamed_class_of_a_mutable_command_is_named_although_its_pickle_cannot_be_opened(workspace):
+    start(workspace, {"shop": machine(ADD, "isinstance(command, Add)")}, "from shop import Add, Shop", "Add([5])")
+    error = failed_reload(
+        workspace, {"shop": machine(ADD.replace("Add", "Put"), "isinstance(command, Add)")}, ValueError
+    )
+    assert str(error).startswith("shop.py no longer defines Add")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "use"),
+    [
+        ("FEE = 1", "CHARGE = 1", "shop_rates.FEE"),
+        ("from math import e", "", "int(shop_rates.e)"),
+        ("class Fee: n = 1", "class Charge: n = 1", "shop_rates.Fee.n"),
+        ("def __getattr__(name): return {'FEE': 1}.get(name) or object().name", "", "shop_rates.FEE"),
+    ],
+    ids=["constant", "import", "class", "module's __getattr__"],
+)
+def test_name_that_a_file_no_longer_defines_fails_as_in_a_new_process(workspace, before, after, use):
+    start(workspace, {"shop": machine("import shop_rates", use), "shop_rates": before})
+    failed_reload(workspace, {"shop_rates": after}, AttributeError)
+    assert send(workspace, "1") and total(workspace) in (2, 4)  # The note says that the file has changed.
+
+
+def test_deleted_all_no_longer_hides_a_name(workspace):
+    files = {"shop": machine("FEE = 1\nfrom shop_rates import *", "FEE"), "shop_rates": "__all__ = []\nFEE = 2"}
+    start(workspace, files)
+    reload(workspace, {"shop_rates": "FEE = 2"})
+    assert total(workspace) == 2
+
+
+def test_moved_enum_is_not_reported_as_a_changed_past(workspace):
+    size = "import enum\nclass Size(enum.Enum): BIG = 1\n"
+    text = machine(size, "command is Size.BIG").replace("return self.total", "return command")
+    start(workspace, {"shop": text}, "from shop import Shop, Size", "Size.BIG")
+    said = reload(workspace, {"shop": text.replace(size, "from shop_sizes import Size"), "shop_sizes": size})
+    assert said == ["Imported shop.py again, and updated `Shop` and `Size` in this notebook."]
 
 
 def test_mutable_command_follows_its_class_to_another_file_after_a_failed_attempt(workspace):
@@ -596,14 +593,14 @@ def test_renamed_file_of_the_machine_is_followed_if_the_package_imports_it(works
     start(workspace, {"shop/__init__": "from .till import Shop", "shop/till": machine("def fee(): return 1", "fee()")})
     (workspace.folder / "shop" / "till.py").unlink()
     said = reload(workspace, {"shop/__init__": "from .core import Shop" * is_exported, "shop/core": machine("", "2")})
-    assert any(line.startswith("till.py is missing") for line in said) == has_warning(said) != is_exported
+    assert any("till.py is missing" in line for line in said) == has_warning(said) != is_exported
     assert total(workspace) == (2 if is_exported else 1)
 
 
 def test_moved_class_is_not_guessed_if_two_files_define_its_name(workspace):
     start(workspace, {"shop": machine(ADD, "command.n")}, "from shop import Add, Shop", "Add(5)")
     edits = {"shop": machine("import shop_one, shop_two", "command.n"), "shop_one": ADD, "shop_two": ADD}
-    assert "no longer defines `Add`" in "".join(reload(workspace, edits))
+    assert "no longer defines Add" in "".join(reload(workspace, edits))
     assert workspace.value("Add.__module__") == "shop" and total(workspace) == 5
 
 
@@ -647,56 +644,176 @@ def test_removed_handler_is_not_found_by_its_name(workspace):
     assert total(workspace) == 0
 
 
-def test_earlier_machine_can_still_call_a_function_that_has_been_renamed(workspace):
-    text = machine("def fee(): return 1", "fee()")
-    start(workspace, {"shop": text}, "from shop import Shop; OldShop = Shop")
-    for name in ("charge", "price"):
-        reload(workspace, {"shop": text.replace("fee", name)})
-    assert workspace.value("OldShop().apply(1, None)") == 1
+# -- missing files, and files that only the notebook imports
 
 
-# -- what was not reloaded
+@pytest.mark.parametrize("text", ["", "N = 1"])
+@pytest.mark.parametrize("head", ["import shop_rates", "def unused():\n    import shop_rates"])
+def test_missing_file_refuses_the_reload_until_it_is_back(workspace, head, text):
+    start(workspace, {"shop": machine(head, "1"), "shop_rates": text}, "import shop_rates; from shop import Shop")
+    (workspace.folder / "shop_rates.py").unlink()
+    (error,) = reload(workspace, {"shop": machine(head, "2")})
+    assert error.startswith(
+        ("ERROR ModuleNotFoundError: No module named 'shop_rates'", "ERROR ValueError: shop_rates.py is")
+    )
+    assert not has_warning(reload(workspace, {"shop_rates": text})) and total(workspace) == 2
 
 
-def test_several_missing_and_unrelated_files_are_named_in_the_plural(workspace):
-    files = {"shop": machine("import shop_a, shop_b", "1"), "shop_a": "", "shop_b": "", "shop_c": "", "shop_d": ""}
-    start(workspace, files, "import shop_c, shop_d; from shop import Shop")
-    for name in ("shop_a", "shop_b"):
-        (workspace.folder / f"{name}.py").unlink()
-    assert reload(workspace, {"shop_c": "N = 1", "shop_d": "N = 1"}) == [
-        "shop_a.py and shop_b.py are missing, so the earlier code still runs, and the values may be wrong: "
-        "restart the kernel.",
-        "shop_c.py and shop_d.py have changed, but were not imported again, "
-        "because no import statement of the machine names them.",
-    ]
+def test_missing_file_that_the_cluster_does_not_use_is_imported_once_it_is_back(workspace):
+    start(workspace, {"shop": machine("", "1"), "shop_plots": "N = 1"}, "import shop_plots; from shop import Shop")
+    (workspace.folder / "shop_plots.py").unlink()
+    assert reload(workspace, {}) == [NO_EDITS]
+    assert reload(workspace, {"shop_plots": ""}) == ["Imported shop_plots.py again."]
 
 
 def test_empty_file_and_module_that_was_unloaded_need_no_warning(workspace):
     files = {"shop/__init__": "", "shop/tools": "N = 1", "shop/till": machine("import shop.tools", "1")}
     start(workspace, files, "from shop.till import Shop")
     workspace.run("del sys.modules['shop.tools']")
-    assert reload(workspace, {}) == ["No edited Python file was found."]
+    assert reload(workspace, {}) == [NO_EDITS]
 
 
-def test_machine_in_a_cell_is_told_only_about_an_edited_file(workspace):
-    start(workspace, {"shop_rates": "FEE = 1"}, machine("import shop_rates", "shop_rates.FEE"))
-    assert reload(workspace, {}) == []
-    assert reload(workspace, {"shop_rates": "FEE = 2"}) == [
-        "shop_rates.py has changed, but was not imported again, because a cell defines the machine. "
-        "If that cell uses it, the values may be wrong: restart the kernel."
-    ]
+HELPER_USES = [
+    ("import shop_rates", "shop_rates.FEE"),
+    ("from shop_rates import FEE", "FEE"),
+    ("from shop_rates import FEE as COST", "COST"),
+    ("from shop_rates import *", "FEE"),
+    ("from shop_rates import fee", "fee()"),
+    ("from shop_rates import cached as fee", "fee()"),
+]
+RATES = "import functools\nFEE = {0}\ndef fee(): return {0}\n@functools.cache\ndef cached(): return {0}".format
 
 
-def test_built_in_machine_is_not_told_about_edited_files(workspace):
-    start(workspace, {"shop_plots": ""}, "import shop_plots; Shop = Counter", "ADD")
-    assert reload(workspace, {"shop_plots": "N = 1"}) == []
+@pytest.mark.parametrize(("head", "use"), HELPER_USES)
+def test_machine_in_a_cell_gets_its_edited_helper(workspace, head, use):
+    start(workspace, {"shop_rates": RATES(1)}, machine(head, use))
+    workspace.save({"shop_rates": RATES(2)})
+    assert "shop_rates.py has changed" in workspace.run("cluster.leader()")[0]
+    assert not has_warning(reload(workspace, {})) and total(workspace) == 2
 
 
-def test_file_that_autoreload_has_patched_is_not_reported_as_left_out(workspace):
-    workspace.enable_autoreload(["shop_plots"])
-    files = {"shop": machine("", "1"), "shop_plots": "def title(): return 'old'"}
-    start(workspace, files, "import shop_plots; from shop import Shop")
-    assert "shop_plots" not in "".join(reload(workspace, {"shop_plots": "def title(): return 'new'"}))
+@pytest.mark.parametrize(("head", "use"), HELPER_USES)
+def test_machine_in_a_cell_is_not_reloaded_without_its_helper(workspace, head, use):
+    start(workspace, {"shop_rates": RATES(1)}, machine(head, use))
+    (workspace.folder / "shop_rates.py").unlink()
+    assert reload(workspace, {})[0].startswith("ERROR ValueError: shop_rates.py is missing")
+
+
+@pytest.mark.parametrize("has_autoreload", [False, True])
+def test_file_that_only_the_notebook_imports_runs_again(workspace, has_autoreload):
+    if has_autoreload:
+        workspace.enable_autoreload(["shop_plots"])
+    plots = "def title(): return {}\nTITLE = title()".format
+    start(workspace, {"shop": machine("", "1"), "shop_plots": plots(1)}, "import shop_plots; from shop import Shop")
+    reload(workspace, {"shop_plots": plots(2)})
+    assert workspace.value("shop_plots.TITLE") == 2
+
+
+@pytest.mark.parametrize("code", ["Shop", "Counter"])
+@pytest.mark.parametrize("invariant", ["is_small", "functools.partial(is_small)", "lambda nodes: is_small(nodes)"])
+def test_file_of_invariants_gets_the_edited_constant(workspace, code, invariant):
+    checks = "from shop_rates import LIMIT\ndef is_small(nodes): return LIMIT > 1"
+    workspace.save({"shop": machine("", "1"), "shop_rates": "LIMIT = 9", "shop_checks": checks})
+    workspace.run("from shop import Shop; from shop_checks import is_small")
+    workspace.run(f"cluster = Cluster(1, machine={code}, invariants=[{invariant}], pace=math.inf)")
+    workspace.run("await cluster.clock.advance(5)")
+    assert "is now violated" in reload(workspace, {"shop_rates": "LIMIT = 1"})[-1]
+
+
+# -- earlier code that a cell holds
+
+MODEL = """import enum
+class Mode(enum.Enum): SALE = 1
+class Policy:
+    def fee(self): return {0}
+def fee(): return {0}
+def factory():
+    return lambda nodes=None: {0}
+def invariant():
+    return lambda nodes: len(nodes) < {0} + 9
+""".format
+WITH_FEE = machine("", "self.fee()").replace("(self):\n", "(self, fee):\n        self.fee = fee\n", 1)
+
+
+@pytest.mark.parametrize(
+    "fee", ["model.fee", "model.factory()", "model.Policy().fee", "lambda mode=model.Mode.SALE: 1"]
+)
+def test_machine_that_would_keep_an_earlier_argument_is_not_reloaded(workspace, fee):
+    cell = f"import shop, shop_model as model; Shop = functools.partial(shop.Shop, {fee})"
+    start(workspace, {"shop": WITH_FEE, "shop_model": MODEL(1)}, cell)
+    (error,) = reload(workspace, {"shop_model": MODEL(2)})
+    assert "the cluster would keep its earlier version: call groupkit.reload_files(), define or import Shop" in error
+    workspace.run(f"from groupkit import reload_files; reload_files(); {cell}")
+    assert not has_warning(workspace.run("cluster.reload(machine=Shop)"))
+    assert total(workspace) == (1 if "lambda" in fee else 2)
+
+
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_invariant_from_a_factory_refuses_the_reload_only_if_its_code_has_changed(workspace, is_changed):
+    workspace.save({"shop_model": MODEL(1)})
+    workspace.run("import shop_model; cluster = Cluster(1, invariants=[shop_model.invariant()])")
+    (said,) = reload(workspace, {"shop_model": "\n\n" + MODEL(2 if is_changed else 1)})
+    assert ("an invariant would keep its earlier version" in said) == ("ERROR" in said) == is_changed
+
+
+# -- the commands as they were first sent
+
+
+@pytest.mark.parametrize("sent", ["execute(kept)", "execute(Add(5, 100, [0]))", "client"])
+@pytest.mark.parametrize("kind", ["dataclass", "slots", "named tuple"])
+@pytest.mark.parametrize("names_class", [False, True])
+def test_visit_to_a_branch_without_a_field_loses_no_recorded_or_kept_value(workspace, sent, kind, names_class):
+    def branch(field, amount):
+        head = f"@dataclasses.dataclass(frozen=True, slots={kind == 'slots'})\nclass Add"
+        head = "class Add(typing.NamedTuple)" if kind == "named tuple" else head
+        add = f"import dataclasses, typing\n{head}:\n    n: int\n    {field}\n    tags: object = ()"
+        return {"shop": machine(add, amount + " * isinstance(command, Add)" * names_class)}
+
+    newer, older = branch("tip: int = 0", "(command.n + command.tip)"), branch("", "command.n")
+    start(workspace, newer, "from shop import Add, Shop; kept = Add(5, 100)", "kept")
+    call = "client(every=0.5, command=kept)" if sent == "client" else f"['a'].group.{sent}"
+    workspace.run(f"cluster{'.' * (sent == 'client')}{call}; await cluster.clock.advance(2); cluster.clock.pause()")
+    recorded = total(workspace)
+    said = reload(workspace, older)
+    if kind == "named tuple" and "[0]" in sent:  # The earlier run's pickles have more fields than the class takes.
+        assert said[0].startswith("ERROR TypeError")
+    else:
+        assert "lacks the field `tip`" in said[1] and total(workspace) == recorded // 21
+        assert workspace.value("type(kept) is Add") and "past" not in "".join(reload(workspace, {}))
+    assert not has_warning(reload(workspace, newer))
+    assert total(workspace) == recorded and workspace.value("kept == Add(5, 100)")
+
+
+def test_recorded_command_gets_the_latest_default_of_a_new_field(workspace):
+    start(workspace, {"shop": machine(ADD, "command.n")}, "from shop import Add, Shop", "Add(5)")
+    for default in (10, 20):
+        reload(workspace, {"shop": machine(f"{ADD}    tip: int = {default}", "command.n + command.tip")})
+        assert total(workspace) == 5 + default
+
+
+def test_fork_keeps_the_fields_of_the_commands_that_it_has_yet_to_send(workspace):
+    newer, older = machine(f"{ADD}    tip: int = 0", "command.n + command.tip"), machine(ADD, "command.n")
+    start(workspace, {"shop": newer}, "from shop import Add, Shop", "Add(5, 100)")
+    workspace.run("cluster = fork(cluster.timeline, at=0, pace=math.inf)")
+    for text in (older, newer):
+        reload(workspace, {"shop": text})
+    workspace.run("cluster.clock.resume(); await cluster.clock.advance(10)")
+    assert total(workspace) == 105
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [
+        ("n: int; who: str", "that class has no default for the field `who`"),
+        ("amount: int = 0", "the field `n` may have been renamed to the field `amount`"),
+    ],
+)
+def test_command_that_cannot_be_converted_refuses_the_reload(workspace, fields, reason):
+    start(workspace, {"shop": machine(ADD, "isinstance(command, Add)")}, "from shop import Add, Shop", "Add(5)")
+    edited = machine(ADD.replace("n: int", fields), "isinstance(command, Add)")
+    assert reason in str(failed_reload(workspace, {"shop": edited}, ValueError))
+    send(workspace, "Add(5)")
+    assert total(workspace) == 2
 
 
 # -- a failed reload

@@ -9,19 +9,19 @@ from __future__ import annotations
 import gc
 import sys
 from collections import deque
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from contextlib import ExitStack
 from dataclasses import is_dataclass
 from enum import Enum
-from functools import cache, partial
-from types import CellType, MappingProxyType, MethodType
-from typing import Any, Final
+from functools import cache
+from types import CellType
+from typing import Any
 
+from groupkit.cluster.notebook.reimport.names import keep_items
+from groupkit.cluster.notebook.used_code import CONTAINERS, WRAPPERS
 from groupkit.cluster.notebook.user_files import user_imports, with_dependencies
 from groupkit.plain.class_versions import is_definition
 from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of
-
-CONTAINERS: Final = (list, tuple, set, frozenset, dict, deque, MappingProxyType)
-WRAPPERS: Final = (partial, MethodType, CellType)
 
 
 def held_code(name: str, subclasses: bool) -> list[Any]:
@@ -29,28 +29,31 @@ def held_code(name: str, subclasses: bool) -> list[Any]:
 
     With ``subclasses``, a class holds its subclasses too, as it does for code that calls ``__subclasses__()``.
     """
-    other_files = user_imports().keys() - {name}
+    return list(filter(is_definition, _held_values(name, subclasses)))
+
+
+def keep_contents(registry: str, undo: ExitStack) -> None:
+    """Makes ``undo`` restore the containers of a registry that does not run again, which its contributors fill."""
+    for value in _held_values(registry, subclasses=False):
+        if issubclass(type(value), list | dict | set | deque):
+            keep_items(value, undo)
+
+
+def _held_values(name: str, subclasses: bool) -> Iterator[Any]:
+    """Yields the values in the variables of a module, at any depth."""
+    is_users, seen = cache(lambda module: not is_library(module)), set()
     variables = [value for variable, value in vars(sys.modules[name]).items() if not variable.startswith("__")]
-    not_imported = [value for value in variables if not (is_definition(value) and module_of(value) in other_files)]
-    return code_in(not_imported, name, subclasses)
-
-
-def code_in(values: list[Any], name: str, subclasses: bool = False) -> list[Any]:
-    """Returns the classes and functions in these ``values`` of the module ``name``, at any depth."""
-    is_users = cache(lambda module: not is_library(module))
-    held, seen, waiting = [], set(), list(values)
+    waiting = [value for value in variables if not is_definition(value) or module_of(value) in (name, *MAIN_MODULES)]
     for value in waiting:  # The list grows during the iteration.
         if id(value) in seen:
             continue
         seen.add(id(value))
+        yield value
         kind = type(value)
         if is_definition(value):
-            held.append(value)
-            if module_of(value) == name:
-                waiting += _parts_of_definition(value, subclasses)
-        elif issubclass(kind, CONTAINERS + WRAPPERS) or is_users(module_of(kind)):
+            waiting += _parts_of_definition(value, subclasses) if module_of(value) == name else ()
+        elif issubclass(kind, (*CONTAINERS, *WRAPPERS, CellType)) or is_users(module_of(kind)):
             waiting += _parts_of_object(value)
-    return held
 
 
 def _parts_of_definition(definition: Any, subclasses: bool) -> list[Any]:
@@ -92,7 +95,7 @@ def holds_earlier_code(registry: str, held_before: list[Any], dropped: Collectio
         owner = module_of(definition)
         if id(definition) not in still_held or owner not in imports:
             continue
-        has_run_again = imports[owner].age > imports[registry].age
+        has_run_again = imports[owner].has_run_since(imports[registry])
         if owner in dropped or (has_run_again and not imports[owner].defines(definition)):
             return True
     return False
