@@ -10,6 +10,7 @@ def assert_no_verdict(result, pattern):
     assert not result
     if isinstance(result, Storm):
         assert result.unknown and str(result).startswith("NO VERDICT: "), str(result)
+        assert not result.shrunk() and repr(result).startswith("<no verdict: ")
         assert re.search(pattern, result.harm), result.harm
     else:
         assert result.verdict == "gave up" and result.why.startswith("no violation was found, but "), result.why

@@ -110,6 +110,12 @@ class InvariantMonitor:
         self.check()
         self._update_hook()
 
+    def refuse_gaps(self) -> None:
+        """Raises ``NotChecked`` if an invariant could not be checked at some point."""
+        for invariant in self._invariants:
+            if invariant.gap:
+                raise NotChecked(invariant.gap)
+
     def wait_for(self, wait: Wait[None], condition: Callable[[Nodes], Any]) -> None:
         """Resolves ``wait`` as soon as ``condition(nodes)`` is true."""
         self._conditions.append(_Condition(condition, weakref.ref(wait)))

@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import Cluster, Node, VirtualTime, fork, replay, run, storm
 from groupkit.invariants import stateless
+from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.verdicts import assert_no_verdict
 
@@ -74,6 +75,19 @@ async def test_run_in_which_an_invariant_was_skipped_can_be_replayed_and_forked(
         for repeat in replay, fork:
             async with repeat(cluster.timeline) as repeated:
                 assert repeated.clock.now == cluster.clock.now
+            with pytest.raises(RuntimeError, match="<lambda> was not checked"):
+                repeat(cluster.timeline, invariants=[lambda nodes: names_a(nodes)])
+
+
+@pytest.mark.further
+def test_cell_gets_the_error_and_the_next_cell_can_use_the_cluster(tmp_path):
+    with front_end(tmp_path) as kernel:
+        kernel.run(
+            "from groupkit import Cluster\ncluster = Cluster(3, invariants=[lambda nodes: nodes['a'].term >= 0])"
+        )
+        request = kernel.finish(kernel.start("cluster.kill('a')\nawait cluster.clock.advance(1)"))
+        assert kernel.answers(request, "error") and '"a" in nodes' in kernel.text(request)
+        assert kernel.run("print(await cluster.when().leader_elected())").strip() in ("b", "c")
 
 
 class WritesWithHelper(Writes):
