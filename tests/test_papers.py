@@ -9,6 +9,7 @@ import functools
 import pytest
 
 from groupkit import papers, rerun, sweep
+from tests import paper_scenarios
 
 quiet = functools.partial(sweep, progress=False)
 
@@ -41,7 +42,7 @@ def test_simulated_split_votes_are_as_frequent_as_the_formula_predicts():
     shares = runs.groupby("latency")["split"].mean()
     assert shares[0.01] <= 0.01
     assert shares[0.2] == pytest.approx(papers.split_probability(0.2), abs=0.07)
-    assert runs.loc[runs["latency"] == 0.01, "first"].mean() == pytest.approx(papers.first_timeout(), abs=0.03)
+    assert runs.loc[runs["latency"] == 0.01, "first"].mean() == pytest.approx(1 / 5, abs=0.03)  # 4 timers
 
 
 @pytest.mark.slow
@@ -98,7 +99,7 @@ def test_downtime_after_a_crash_grows_with_packet_loss_but_little_with_asymmetry
 
 @pytest.mark.slow
 def test_peer_with_a_fast_clock_deposes_the_leader_only_without_pre_vote():
-    fast = quiet(papers.drifting, {"rate": [1.0, 3.0], "pre_vote": [False, True]}, 4)
+    fast = quiet(paper_scenarios.drifting, {"rate": [1.0, 3.0], "pre_vote": [False, True]}, 4)
     deposed = fast.groupby(["rate", "pre_vote"])["deposed"].mean()
     assert deposed.tolist() == [0, 0, 1, 0]
 
@@ -110,7 +111,7 @@ def test_crash_scenario_refuses_a_clock_drift_above_one_third():
 
 @pytest.mark.slow
 def test_partition_loses_writes_under_bonded_quorum_and_availability_under_members_quorum():
-    runs = quiet(papers.divided, {"shape": list(papers.SHAPES), "quorum": ["members", "bonded"]}, 3)
+    runs = quiet(paper_scenarios.divided, {"shape": list(paper_scenarios.SHAPES), "quorum": ["members", "bonded"]}, 3)
     assert runs["error"].isna().all() and runs["rejoined"].notna().all()
     by = runs.groupby("quorum")[["lost", "unavailable"]].agg(["sum", "mean"])
     assert by.loc["members", ("lost", "sum")] == 0
@@ -120,14 +121,14 @@ def test_partition_loses_writes_under_bonded_quorum_and_availability_under_membe
 
 def test_partition_scenario_refuses_an_unknown_shape_and_lists_the_valid_ones():
     with pytest.warns(UserWarning, match="there is no shape 'round'; the shapes are: leader alone, "):
-        quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
+        quiet(paper_scenarios.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
-@pytest.mark.parametrize("shape", papers.SHAPES)
+@pytest.mark.parametrize("shape", paper_scenarios.SHAPES)
 def test_availability_and_recovery_time_of_the_partition_experiment_match_its_timeline(shape, quorum):
-    row = quiet(papers.divided, {"shape": [shape], "quorum": [quorum], "seconds": [2.0]}, 1).iloc[0]
+    row = quiet(paper_scenarios.divided, {"shape": [shape], "quorum": [quorum], "seconds": [2.0]}, 1).iloc[0]
     timeline = rerun(row)
     start, end = timeline.faults().loc[0, ["start", "end"]]
     stuck = timeline.outages(clients=True)[["start", "end"]].clip(start, end)

@@ -77,3 +77,9 @@ def test_command_prints_no_secret(rows, status, tmp_path, capsys):
     assert main([str(tmp_path / "calls.csv")]) == status
     printed = "".join(capsys.readouterr())
     assert "***" in printed and "hunter2x" not in printed
+
+
+def test_report_does_not_suggest_a_secret_as_the_initial_value():
+    assert "before the history began" in str(linearizable([Operation("b", 2, 3, ("get", "x"), "abcd")], KeyValueModel))
+    secret_read = Operation("b", 2, 3, ("get", "password"), "abcd")
+    assert "before the history began" not in str(linearizable([secret_read], KeyValueModel))

@@ -118,3 +118,7 @@ def test_many_clients_fit_into_20_inches_and_their_names_do_not_overlap(clients)
     assert ax.figure.get_figheight() <= 20 and len(names) >= 200
     assert names[0].get_fontsize() * ax.figure.dpi / 72 <= first - second
     plt.close(ax.figure)
+
+
+def test_figure_is_only_as_tall_as_its_rows_need(ax):
+    assert ax.figure.get_figheight() == pytest.approx(3.1)

@@ -145,3 +145,17 @@ def test_result_pickled_by_release_1_4_1_keeps_its_remarks():
     hints = {"similar_keys": "Two keys.", "rounded_starts": "Rounded.", "failed_write": "A write failed."}
     result = as_pickled_before_2_0(linearizable(LOST_WRITE, RegisterModel), **hints)
     assert all(hint in str(result) for hint in hints.values()) and hints.keys().isdisjoint(vars(result))
+
+
+@pytest.mark.parametrize("keys", ["x", "xy"])
+def test_hint_about_an_initial_value_mentions_other_keys_only_if_there_are_any(keys):
+    history = [Operation("a", time, time + 1, ("get", key), 7) for time, key in enumerate(keys)]
+    report = " ".join(str(linearizable(history, KeyValueModel)).split())
+    assert "check with KeyValueModel(7)." in report and ("That sets every key" in report) == (len(keys) > 1)
+
+
+@pytest.mark.parametrize(("count", "listed"), [(5, "(0, 1, 2, 3, 4)"), (6, "(0, 1, 2, 3, 4, ...)")])
+def test_unknown_verdict_lists_the_first_five_undecided_keys(count, listed):
+    history = [Operation(one, 0, 1, ("put", key, one)) for key in range(count) for one in range(3)]
+    result = replace(linearizable(history, KeyValueModel), linearizable=None, undecided=tuple(range(count)))
+    assert f"{count} of {count} parts undecided {listed}." in " ".join(str(result).split())
