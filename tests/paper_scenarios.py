@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any
 
-from groupkit import Cluster, CommandError, ConsensusConfig, KeyValue, Rules
+from groupkit import Cluster, CommandError, ConsensusConfig, Group, KeyValue, Rules
 from groupkit.papers import BROADCAST, raft, settled
 
 # Settings for the ``divided`` scenario, which compares Raft with Mosaik, a Rust library whose quorum counts only
