@@ -204,10 +204,11 @@ async def test_invariants_can_keep_state_raise_assertion_error_and_take_messages
 
 
 @virtual
-async def test_invariant_that_reads_the_state_of_a_killed_peer_reports_no_violation() -> None:
+async def test_invariant_that_reads_the_state_of_a_killed_peer_raises_but_reports_no_violation() -> None:
     cluster = Cluster(2, node=Count, invariants=[lambda nodes: nodes["b"].seconds == 0])
     cluster.kill("b")
-    await cluster.clock.advance(3)
+    with pytest.raises(RuntimeError, match='"b" in nodes'):
+        await cluster.clock.advance(3)
     assert not cluster.violations
 
 
