@@ -115,3 +115,58 @@ def test_button_continues_with_the_edited_file_of_the_manual(notebook, loader):
     nb.run_cell(5)
     assert nb.outputs()[5].strip() == "5" and "reload" not in nb.outputs()[4]
     expect(notice).to_be_hidden(timeout=PATIENCE)
+
+
+PRICED = """
+import pathlib, tomllib
+from groupkit import StateMachine
+
+PRICE = tomllib.loads(pathlib.Path(__file__).with_name("prices.toml").read_text())["tea"]
+
+class Cafe(StateMachine):
+    shows = ("takings",)
+    def __init__(self):
+        self.takings = 0
+    def apply(self, order, ctx):
+        self.takings += PRICE
+
+def has_no_debts(nodes):
+    return all(node.machine.takings >= 0 for node in nodes)
+"""
+START_PRICED = """
+from groupkit import Cluster, reload_files, storm
+from groupkit_widgets import Dashboard
+from priced_cafe import PRICE, Cafe, has_no_debts
+cluster = Cluster(3, machine=Cafe, seed=7, pace=20, autopause=True)
+await cluster["a"].group.execute("tea")
+Dashboard(cluster)
+"""
+STORM = "print(bool(storm(1, machine=Cafe, commands=lambda _: 'tea', invariants=[has_no_debts], seconds=3)))"
+
+
+def test_button_and_storm_use_an_edited_data_file(notebook):
+    nb = notebook([START_PRICED, 'print(PRICE, cluster["a"].node.machine.takings)', STORM, "reload_files()"])
+    prices = nb.lab.root / "prices.toml"
+    prices.write_text("tea = 3", encoding="utf-8")
+    (nb.lab.root / "priced_cafe.py").write_text(PRICED, encoding="utf-8")
+    nb.lab.resize({"width": 1366, "height": 768})
+    nb.page.evaluate("localStorage.clear()")
+    notice = nb.page.locator(".gk-side > .gk .gk-reload-notice")
+
+    def output_of(index):
+        nb.run_cell(index, wait=False)
+        nb.wait_done(check=False)
+        return nb.outputs()[index].strip()
+
+    output_of(0)
+    prices.write_text("tea = 4", encoding="utf-8")
+    output_of(2)
+    assert "prices.toml has changed, so storm would run the earlier code" in str(nb.errors())
+    expect(notice).to_contain_text("prices.toml has changed", timeout=PATIENCE)
+    notice.get_by_role("button", name="Reload cluster").click()
+    expect(notice).to_contain_text("Imported priced_cafe.py again", timeout=PATIENCE)
+    assert (output_of(1), output_of(2)) == ("4 4", "True")
+
+    prices.write_text("tea = -1", encoding="utf-8")
+    assert "Imported priced_cafe.py again" in output_of(3)
+    assert output_of(2) == "False"

@@ -797,6 +797,7 @@ def test_fork_keeps_the_fields_of_the_commands_that_it_has_yet_to_send(workspace
     workspace.run("cluster = fork(cluster.timeline, at=0, pace=math.inf)")
     for text in (older, newer):
         reload(workspace, {"shop": text})
+    assert workspace.run("import pickle; pickle.dumps(cluster.timeline)") == []
     workspace.run("cluster.clock.resume(); await cluster.clock.advance(10)")
     assert total(workspace) == 105
 
