@@ -179,6 +179,16 @@ def test_what_importlib_has_left_behind_is_refused(workspace, file, module, caus
     assert outcome(workspace, "storm") is False
 
 
+@pytest.mark.parametrize("limit", ["9", "2"])
+def test_imported_constant_that_importlib_has_left_behind_is_refused_if_it_differs(workspace, limit):
+    workspace.run("from shop.config import LIMIT\nasync def scenario(seed): return {'passed': LIMIT > 3}")
+    workspace.save({"shop/limit.txt": limit})
+    workspace.run("importlib.reload(sys.modules['shop.config'])")
+    assert ("LIMIT was imported again" in str(outcome(workspace, "sweep"))) == (limit == "2")
+    workspace.run("reload_files()")
+    assert outcome(workspace, "sweep") is (limit == "9")
+
+
 def test_subclass_in_a_cell_is_refused_until_its_cell_has_run_again(workspace):
     subclass, call = "class Mine(Shop): pass", CALLS["storm"].replace("Shop", "Mine")
     workspace.run(subclass)

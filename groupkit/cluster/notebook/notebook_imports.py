@@ -51,3 +51,8 @@ class NotebookImports:
         if candidates is None:  # For example, the import was in a cell that begins with ``%%time``.
             candidates = [Origin(module, variable) for module in self._imports]
         return [origin for origin in candidates if self._imports[origin.module].has_held(origin.name, value)]
+
+    def newer_homes(self, variable: str, value: Any) -> list[tuple[dict[str, Any], str]]:
+        """Returns the current variables of each of the ``origins`` that has run again, with the name to look up."""
+        origins = [one for one in self.origins(variable, value) if self._imports[one.module].is_newer_than_notebook]
+        return [(vars(sys.modules[origin.module]), origin.name) for origin in origins]
