@@ -12,7 +12,7 @@ from uuid import uuid4
 import pytest
 
 from groupkit import Cluster, Node, explore, run, storm
-from groupkit.cluster.invariant_checks.invariants import NotChecked
+from groupkit.cluster.invariant_checks.invariants import NotChecked, copied_invariants
 from groupkit.invariants import one_leader_a_term
 from tests.seeds import seeds
 
@@ -235,6 +235,8 @@ def test_invariants_that_share_an_object_share_its_copy_in_a_storm():
     checks = [partial(note, memory), partial(lambda memory, nodes: memory.most <= 1, memory)]
     result = storm(1, node=protocol("ab", "leader", CONDITIONS[0]), invariants=checks, faults=[], shrink=False)
     assert "violated" in result.harm and memory.most == 0
+    first, second = copied_invariants(checks)  # as for a replay
+    assert first.args[0] is second.args[0] is not memory
 
 
 @pytest.mark.filterwarnings("ignore:.* cannot fail")

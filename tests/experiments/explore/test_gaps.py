@@ -37,8 +37,10 @@ def test_explore_warns_if_a_handler_uses_the_random_module():
             self.done = draw() < 0
 
     checks = [lambda nodes: not any(node.done for node in nodes)]
-    result = explore(Draws, invariants=checks)
-    assert_no_verdict(result, "the module random was used")
+    for seed in range(8):  # The module's state may compare as smaller or as larger afterwards.
+        random.seed(seed)
+        result = explore(Draws, invariants=checks)
+        assert_no_verdict(result, "the module random was used")
     assert_no_verdict(explore(start=result), "the module random was used")
 
 

@@ -117,12 +117,15 @@ class WrongLater(Late):
         super().answer(request, 1234)
 
 
-def test_failure_in_the_calm_run_is_shrunk_and_names_the_original_call() -> None:
-    given: dict[str, Any] = {"requests": requests, "invariants": invariants, "seconds": 3}
+@pytest.mark.parametrize("deep", [False, True])
+def test_failure_in_the_calm_run_is_shrunk_and_names_the_original_call(deep: bool) -> None:
+    given: dict[str, Any] = {"requests": requests, "invariants": invariants, "seconds": 3, "deep": deep}
     assert storm(0, node=Late, **given)
     found = storm(0, node=WrongLater, **given)
     assert found.harm.startswith("Linearizable violated") and found.shrunk().harm
-    assert ", seconds=3, " in found.replay_line
+    assert ", seconds=3, " in found.replay_line and len(found.smallest.actions) == 1
+    last_kinds = [action.call[-1][0] for action in found.plan.requests[-6:]]
+    assert sorted(last_kinds) == ["get"] * 3 + ["put"] * 3  # one of each kind for each peer
 
 
 def test_calm_run_sends_each_request_once() -> None:
