@@ -87,6 +87,58 @@ def test_button_and_cell_continue_with_the_fixed_machine_also_after_a_page_reloa
     check_that_everything_continues("scone")
 
 
+ORDERS = """
+from dataclasses import dataclass
+from groupkit import Cluster, StateMachine
+
+@dataclass(frozen=True)
+class Order:
+    price: int
+
+class Cafe(StateMachine):
+    shows = ("takings",)
+    def __init__(self):
+        self.takings = 0
+    def apply(self, order, ctx):
+        if isinstance(order, Order):
+            self.takings += order.price
+"""
+TOTALS = """
+client.stop(); await cluster.clock.settle()
+print(cluster["a"].node.machine.takings == 3 * (cluster.timeline.commands().outcome == "committed").sum() > 0)
+"""
+
+
+@pytest.mark.parametrize("options", ["pace=20, autopause=True", "pace=5"])
+def test_dashboard_of_a_stopped_cluster_offers_only_the_reload_and_then_continues(notebook, options):
+    start = START.replace('"tea"', "Order(3)").replace("pace=20, autopause=True", options)
+    nb = notebook([ORDERS, start, "await cluster.clock.advance(5)", VIEWS, TOTALS])
+    nb.lab.resize({"width": 1366, "height": 768})
+    nb.page.evaluate("localStorage.clear()")
+    for index in range(4):
+        nb.run_cell(index)
+    dashboard, plot = nb.page.locator(".gk-side > .gk"), nb.locator(".gk:has(> .gk-plot-panel)")
+    actions = [dashboard.locator(f".gk-controls [data-do={name}]") for name in ("pause", "next-change", "write")]
+
+    nb.run_cell(0)
+    expect(dashboard.locator(".gk-reload-notice")).to_contain_text("this cluster has stopped", timeout=PATIENCE)
+    for action in actions:
+        expect(action).to_be_hidden()
+    nb.run_cell(2, wait=False)
+    nb.wait_done(check=False)
+    assert "run `cluster.reload()`" in nb.outputs()[2]
+    plot.scroll_into_view_if_needed()
+    expect(plot.locator(".gk-badge")).to_have_text("stopped", timeout=PATIENCE)
+
+    dashboard.get_by_role("button", name="Reload cluster").click()
+    for action in actions:
+        expect(action).to_be_visible(timeout=PATIENCE)
+    expect(plot.locator(".gk-badge")).not_to_have_text("stopped", timeout=PATIENCE)
+    nb.run_cell(2)
+    nb.run_cell(4)
+    assert nb.outputs()[4].strip() == "True"
+
+
 @pytest.mark.parametrize("loader", ["", "%load_ext autoreload\n%autoreload 2"], ids=["plain", "autoreload"])
 def test_button_continues_with_the_edited_file_of_the_manual(notebook, loader):
     manual = (Path(__file__).parents[2] / "docs" / "machines.md").read_text(encoding="utf-8")

@@ -136,6 +136,7 @@ def test_no_acknowledged_write_is_missing_in_a_real_kernel(tmp_path, autopause):
         "cluster.kill('b')",
         "cluster.add_peer()",
         "await cluster.when().leader_changed()",
+        "latest = cluster.when().latest(); latest.get(); await latest.changed()",
         "await pending",
         "await task",
     ],
