@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from groupkit.plain.class_versions import is_earlier_member, names_in_main, newer_version
@@ -70,7 +71,7 @@ class CommandClasses:
         kind = type(value)
         if is_earlier_member(value):
             return Replaced(kind, kind, kind)
-        for base in self.held.get(kind) or _replaceable_bases(kind):
+        for base in _replaceable_bases(kind):
             current = self._replacement(base)
             if current is not None and current is not self._kept.get(base):
                 if not self.used().expects(base, current):
@@ -93,11 +94,13 @@ class CommandClasses:
         return found if is_new_version else None
 
 
+@lru_cache(256)
 def _replaceable_bases(kind: type) -> list[type]:
     """Returns ``kind`` and its base classes, apart from those of Python and groupkit."""
     return [base for base in kind.__mro__ if not is_built_in(base)]
 
 
+@lru_cache(256)
 def is_built_in(kind: type) -> bool:
     """Whether a class belongs to Python or to groupkit."""
     package = package_of(kind)

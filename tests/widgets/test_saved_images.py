@@ -14,8 +14,9 @@ import pytest
 from IPython.core.events import EventManager, available_events
 from IPython.core.formatters import DisplayFormatter
 
-from groupkit import Cluster, Counter, Timeline
+from groupkit import Cluster, Counter
 from groupkit.cluster.replays import fork_description
+from groupkit.timeline.analysis import excerpts
 from groupkit_widgets import Dashboard, Logs, Replay, TimelinePlot, saved
 from groupkit_widgets.dashboard import saved_moment, static_image, timeline_plot
 from groupkit_widgets.dashboard.explanation import Explanation
@@ -169,8 +170,8 @@ def rewind(widget, time):
 def test_rewind_is_drawn_only_once_the_user_has_stayed_there_or_a_cell_ends(shell, monkeypatch, kind):
     monkeypatch.setattr(timeline_plot, "SETTLED", 0)
     monkeypatch.setattr(saved_moment, "REWIND_SECONDS_PER_ROW", 100)  # as if the run were very long
-    copies, until = [], Timeline.until
-    monkeypatch.setattr(Timeline, "until", lambda run, time: copies.append(round(time)) or until(run, time))
+    copies, until = [], excerpts.until
+    monkeypatch.setattr(excerpts, "until", lambda run, time: copies.append(round(time)) or until(run, time))
 
     async def main():
         async with Cluster(3, seed=1) as cluster:

@@ -86,9 +86,8 @@ class Masker:
             case {"numbers": numbers, "values": _}:  # a peer before the first row
                 data = {**data, "numbers": list(filterfalse(self._is_secret_number, numbers))}
                 return {key: self._masked_data(part) for key, part in data.items()}
-            case [time, "values", peer, values, numbers]:
-                numbers = list(filterfalse(self._is_secret_number, numbers))
-                return [time, "values", peer, self._masked_data(values), numbers]
+            case [time, kind, peer, list(values), list(numbers)] if kind == "values":  # see ``row_as_json``
+                return [time, kind, peer, self._masked_data(values), list(filterfalse(self._is_secret_number, numbers))]
             case dict():
                 return {key: self._masked_data(part) for key, part in data.items()}
             case [str(label), str(), *_] if label in self._labels:  # a label, followed by its single words
