@@ -68,7 +68,7 @@ class CommandClasses:
 
     def replaced_class_of(self, value: Any) -> Replaced | None:
         """Says why the code may not recognise ``value``, or returns None if its class is current or still expected."""
-        kind = type(value)
+        kind: type = type(value)
         if is_earlier_member(value):
             return Replaced(kind, kind, kind)
         for base in _replaceable_bases(kind):
