@@ -51,6 +51,7 @@ class Exploration:
 
     _replies: Mapping[int, str] = {}  # responses to clients, by step number; missing from older pickles
     _facts = ReportFacts()
+    _has_gaps = False  # whether the search has finished, and gave up only because it has left something out
 
     def __init__(self, search: Search, verdict: str, why: str, seconds: float) -> None:
         self.verdict = verdict

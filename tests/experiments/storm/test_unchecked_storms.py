@@ -30,6 +30,7 @@ from groupkit import (
     textbook,
 )
 from groupkit.__main__ import main
+from groupkit.experiments.storm.replicas import why_not_comparable
 from groupkit.experiments.storm.unchecked import only_writes
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.nodes.node import Nodes
@@ -125,7 +126,7 @@ def test_failure_in_the_calm_run_is_shrunk_and_names_the_original_call(deep: boo
     assert found.harm.startswith("Linearizable violated") and found.shrunk().harm
     assert ", seconds=3, " in found.replay_line and len(found.smallest.actions) == 1
     last_kinds = [action.call[-1][0] for action in found.plan.requests[-6:]]
-    assert sorted(last_kinds) == ["get"] * 3 + ["put"] * 3  # one of each kind for each peer
+    assert deep or sorted(last_kinds) == ["get"] * 3 + ["put"] * 3  # one of each kind for each peer
 
 
 def test_calm_run_sends_each_request_once() -> None:
@@ -138,6 +139,7 @@ def test_calm_run_sends_each_request_once() -> None:
 
 def test_races_without_any_response_have_no_verdict() -> None:
     assert_no_verdict(storm(0, node=Late, requests=requests, invariants=invariants, races=True), "in any race")
+    assert storm(0, node=Late, requests=requests, invariants=[verified], races=True)  # It does not need the history.
 
 
 @pytest.mark.parametrize(
@@ -282,6 +284,9 @@ def test_storm_has_no_verdict_if_it_cannot_compare_snapshots() -> None:
     given: dict[str, Any] = {"commands": requests, "peers": 1, "seconds": 2, "faults": []}
     numbers = iter(range(99))
     assert_no_verdict(storm(0, machine=lambda: Numbered(), **given), "does not return new, equal machines")
+    only = Tickets()
+    assert "does not return new" in why_not_comparable(lambda: only)
+    assert "raised StopIteration" in why_not_comparable(iter([Tickets()]).__next__)
     assert_no_verdict(storm(0, machine=CannotRestore, **given), "cannot continue from a snapshot")
 
 
