@@ -75,7 +75,7 @@ def show_dashboard(cluster: Cluster, frames: list[float]) -> Dashboard:
 async def measure(case: str, seed: int) -> dict[str, float]:
     """Returns the figures of one run."""
     now, chance = time.monotonic, random.Random(seed)
-    cluster = Cluster(5, machine=Counter, seed=seed, pace=1.0)
+    cluster = Cluster(5, machine=Counter, seed=seed, pace=1.0, app_time="real")
     cluster.client(every=0.2)
     await cluster.clock.advance(5)
     statuses, pictures = [], []  # a picture is the time at which it was ready, and the status in it

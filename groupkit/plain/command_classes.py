@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from groupkit.plain.class_versions import is_earlier_member, names_in_main, newer_version
+from groupkit.plain.text import short_repr
 from groupkit.plain.used_classes import UsedClasses
 from groupkit.plain.user_code import OWN_PACKAGES, package_of
 
@@ -23,6 +24,10 @@ class Replaced(NamedTuple):
     command: type
     earlier: type
     current: type
+
+    def describe(self, value: Any) -> str:
+        """Returns the start of the error message that refuses ``value``."""
+        return f"{self.earlier.__qualname__} was defined again, but {short_repr(value)} has the earlier class"
 
 
 class CommandClasses:

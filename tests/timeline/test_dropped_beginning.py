@@ -81,3 +81,7 @@ def test_run_that_cannot_be_replayed_is_told_to_keep_more_rows(trimmed, monkeypa
     monkeypatch.setitem(trimmed.meta, "cluster", False)
     with pytest.raises(ValueError, match=r"nothing is known up to 1 s: increase recorder\.keep_rows before the run$"):
         trimmed.until(1)
+
+
+def test_time_before_an_excerpt_is_clipped_rather_than_refused(trimmed):
+    assert trimmed.between(28).until(3).end == trimmed.between(28).between(1, 3).end == 28

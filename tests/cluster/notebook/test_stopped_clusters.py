@@ -220,6 +220,14 @@ await group.execute((1, 2)); await group.execute(Pay(1)); await group.execute((S
     assert notebook.peek("cluster['a'].node.machine.total") == 1005
 
 
+@pytest.mark.further
+def test_search_refuses_an_earlier_request(notebook):
+    node = "class Echo(Node):\n    def on_client_request(self, request, value): self.answer(request, None)"
+    notes_of(notebook, "from groupkit import explore" + PAY, "old = Pay(5)", PAY + node)
+    with pytest.raises(TypeError, match=r"but Pay\(amount=5\) has the earlier class. Create the request again$"):
+        notebook.run("explore(Echo, peers=1, requests={'a': (1, old)}, progress=False)")
+
+
 def test_earlier_class_that_the_machine_names_is_accepted(notebook):
     machine = BANK.replace("isinstance(part, Pay)", "isinstance(part, OldPay | Pay)")
     notes_of(notebook, PAY, "OldPay = Pay", PAY + machine, START.format("pace=math.inf"))

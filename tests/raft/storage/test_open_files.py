@@ -149,3 +149,12 @@ SqliteLog(sys.argv[1]).close()
         [sys.executable, "-c", program, tmp_path / "a.db"], capture_output=True, text=True, check=True
     )
     assert done.stdout == "database is locked\n"
+
+
+def test_closing_a_disk_releases_its_lock_although_a_copy_of_its_descriptor_is_open(tmp_path):
+    disk = SqliteLog(tmp_path / "a.db")
+    inherited = os.dup(disk._lock._file.fileno())
+    disk.close()
+    with closing(SqliteLog(tmp_path / "a.db")) as again:
+        assert again.owner is None
+    os.close(inherited)
