@@ -9,6 +9,7 @@ from contextlib import suppress
 import pytest
 
 from groupkit import AppFailed, ApplyFailed, Cluster, CommandError, Counter, StateMachine, fork, replay, run, storm
+from groupkit.cluster.protocols.old_versions import release_to_build
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from tests.front_end import front_end
 from tests.helpers import INC, led, others, virtual
@@ -365,13 +366,14 @@ def test_catching_app_failed_counts_as_seeing_the_machine_error_that_caused_it(w
     assert len(overlooked()) == (way == "another error")
 
 
+class Shares(StateMachine):
+    def apply(self, people, ctx):
+        return 100 // people
+
+
 @pytest.mark.parametrize("peers", [1, 3, 5])
 @virtual
 async def test_entry_is_committed_although_its_apply_has_raised_and_the_run_replays(peers):
-    class Shares(StateMachine):
-        def apply(self, people, ctx):
-            return 100 // people
-
     cluster = Cluster(peers, machine=Shares, seed=7)
     leader = await cluster.when().leader_elected()
     with pytest.raises(ApplyFailed):
@@ -379,3 +381,12 @@ async def test_entry_is_committed_although_its_apply_has_raised_and_the_run_repl
     await cluster.clock.advance(30)
     assert cluster.timeline.entries().outcome[:2].tolist() == ["committed", "committed"]
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
+
+
+@virtual
+async def test_run_of_an_earlier_release_does_not_record_that_commit_so_that_it_replays():
+    release_to_build.set((0, 19))
+    cluster = Cluster(1, machine=Shares)
+    with pytest.raises(ApplyFailed):
+        await cluster["a"].group.execute(0)
+    assert cluster.timeline.entries().outcome.tolist() == ["pending"]

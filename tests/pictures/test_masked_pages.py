@@ -106,3 +106,10 @@ async def test_short_secret_and_one_that_equals_a_role_are_masked_only_in_their_
     _, data = unpacked(cluster.timeline)
     assert "Q7" not in data and "password='leader'" not in data and "bob leader" not in data
     assert '"leader"' in data and "eve 5" in data
+
+
+@virtual
+async def test_command_that_only_names_a_secret_keeps_its_label():
+    cluster = Cluster(3)
+    await cluster["a"].group.execute(("forget", "password"))
+    assert '["forget password","forget","password"]' in unpacked(cluster.timeline)[1]

@@ -257,3 +257,18 @@ def test_cluster_stops_if_only_its_disks_have_provided_the_commands(notebook, tm
     notes_of(notebook, "from groupkit import SqliteLog" + PAY + BANK, start, "cluster.close()", start.splitlines()[0])
     with pytest.raises(GroupTerminated, match=r"has stopped: .* To continue, make a new cluster$"):
         notebook.run(PAY + "await cluster.clock.advance(10)")
+
+
+def test_reload_mentions_no_tasks_if_only_a_cell_was_waiting(notebook):
+    notes_of(notebook, PAY + BANK, START.format("pace=1"), PAY + BANK)
+    with pytest.raises(GroupTerminated):
+        notebook.run("await cluster.when().leader_changed()")
+    assert notes_of(notebook, "cluster.reload()") == []
+
+
+def test_advance_that_was_not_awaited_fails_and_does_not_delay_the_next_cell(notebook):
+    notes_of(notebook, PAY + BANK, START.format("autopause=True"))
+    now = notebook.peek("cluster.clock.now")
+    notes_of(notebook, "hour = cluster.clock.advance(3600)" + PAY, "pass")
+    assert isinstance(notebook.peek("hour.exception()"), GroupTerminated)
+    assert notebook.peek("cluster.clock.now") < now + 30
