@@ -1,15 +1,16 @@
 // What the controls and the status chip say about a clock that is *waiting*: it is not paused, but does not move either.
 // A clock with autopause waits between cells and clicks. A clock at the pace "max" waits unless a cell is awaiting.
+// While a cell is *advancing* the clock, it moves even if it is paused, so the controls do not offer to pause it.
 
 /** @typedef {import("../../groupkit/pictures/js/run/store.js").Store} Store */
-/** @typedef {Pick<Store, "autopause" | "maxPace" | "paused">} Clock */
+/** @typedef {Pick<Store, "advancing" | "autopause" | "maxPace" | "paused">} Clock */
 
 /** The chip does not mention a skip of fewer virtual seconds, which would be displayed as 0.0 s. */
 const MIN_SKIP_SECONDS = 0.05;
 
 /** @param {Clock} clock */
-export function isWaiting({ autopause, maxPace, paused }) {
-  return Boolean(autopause?.waiting || (maxPace?.waiting && !paused));
+export function isWaiting({ advancing, autopause, maxPace, paused }) {
+  return !advancing && Boolean(autopause?.waiting || (maxPace?.waiting && !paused));
 }
 
 /**
@@ -21,10 +22,13 @@ export function secondsToRun({ autopause, maxPace }) {
 }
 
 /**
- * Returns the label, the tooltip and the action of the main button.
+ * Returns the label, the tooltip and the action of the main button. The action is null if the button is disabled.
  * @param {Clock} clock
  */
 export function mainButton(clock) {
+  if (clock.advancing) {
+    return { label: "Pause", title: "A cell is advancing the clock. To stop it, interrupt the cell (■)", action: null };
+  }
   if (isWaiting(clock)) {
     return { label: `Run ${secondsToRun(clock)} s`, title: "Let more time pass (space)", action: "run" };
   }
@@ -35,10 +39,11 @@ export function mainButton(clock) {
 }
 
 /**
- * Returns the state and the text of the status chip, or null if the clock neither waits nor has skipped ahead.
+ * Returns the state and the text of the status chip, or null if the clock simply runs or is paused.
  * @param {Clock} clock
  */
 export function clockChip(clock) {
+  if (clock.advancing) return { state: "advancing", text: "A cell advances\nthe clock" };
   const waiting = isWaiting(clock);
   if (clock.paused && !waiting) return null;
   const skipped = clock.autopause?.skipped ?? 0;

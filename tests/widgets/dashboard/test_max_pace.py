@@ -3,6 +3,7 @@
 The real page code chooses the label and the request. The expected label follows from whether the clock then moves.
 """
 
+import asyncio
 import math
 import random
 from pathlib import Path
@@ -10,6 +11,10 @@ from pathlib import Path
 import pytest
 
 from groupkit import Cluster
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard.clock_actions import ClockActions
+from groupkit_widgets.dashboard.frame_facts import status
+from tests.helpers import virtual
 from tests.page import ask_node
 from tests.seeds import seeds
 from tests.simulated_notebook import simulated_notebook
@@ -139,3 +144,36 @@ def test_one_click_after_the_repair_leaves_one_leader_in_the_cluster_of_a_schedu
     assert notebook.peek(leaders) == ["a", "b"]
     press(notebook)
     assert notebook.peek(leaders) == ["a"]
+
+
+@virtual
+async def test_status_says_advancing_instead_of_paused_throughout_a_loop_of_advances():
+    cluster, seen = Cluster(3, seed=7), set()
+    cluster.clock.pause()
+
+    def state():
+        facts = status(cluster, cluster.view(), broken=False, caption="")
+        return facts["advancing"], facts["paused"]
+
+    async def advance_in_a_loop():
+        for _ in range(20):
+            wait = cluster.clock.advance(0.1)
+            wait.add_done_callback(lambda _: seen.add(state()))  # This runs between two advances.
+            await wait
+
+    assert state() == (False, True)
+    await advance_in_a_loop()
+    while state() == (True, False):  # The pump first waits for this task to block, which it never does.
+        await asyncio.sleep(0)
+    assert seen == {(True, False)} and state() == (False, True)
+
+
+@virtual
+async def test_slow_motion_says_that_it_has_no_effect_at_max_pace():
+    cluster = Cluster(3, seed=7)
+    dashboard = Dashboard(cluster, slow_motion=True)
+    await cluster.clock.advance(5)
+    assert ClockActions().caption(cluster) == "Slow motion has no effect at the speed max: choose 1×"
+    cluster.clock.pace = 1
+    assert "max" not in ClockActions().caption(cluster)
+    dashboard.close()
