@@ -756,6 +756,22 @@ def test_invariant_from_a_factory_refuses_the_reload_only_if_its_code_has_change
     assert ("an invariant would keep its earlier version" in said) == ("ERROR" in said) == is_changed
 
 
+def test_invariants_in_a_partial_and_in_an_object_continue_after_their_file_has_run_again(workspace):
+    checks = "def is_small(nodes, most): return {} < most\nclass Check:\n    def __call__(self, nodes): return True"
+    workspace.save({"shop_checks": checks.format(1)})
+    workspace.run("""from shop_checks import Check, is_small
+cluster = Cluster(1, invariants=[Check(), functools.partial(is_small, most=5)], pace=math.inf)
+await cluster.clock.advance(5)""")
+    assert "is now violated" in reload(workspace, {"shop_checks": checks.format(9)})[-1]
+
+
+def test_protocol_that_is_passed_is_refused_if_its_file_was_edited(workspace):
+    workspace.save({"shop": WARD})
+    workspace.run("from shop import Desk; cluster = Cluster(1, node=Desk)")
+    workspace.save({"shop": WARD + "# a comment"})
+    assert workspace.run("cluster.reload(node=Desk)")[0].startswith("ERROR ValueError: shop.py has changed")
+
+
 # -- the commands as they were first sent
 
 
@@ -789,6 +805,13 @@ def test_recorded_command_gets_the_latest_default_of_a_new_field(workspace):
     for default in (10, 20):
         reload(workspace, {"shop": machine(f"{ADD}    tip: int = {default}", "command.n + command.tip")})
         assert total(workspace) == 5 + default
+
+
+def test_field_that_comes_back_unread_is_not_reported_as_a_changed_past(workspace):
+    newer, older = machine(f"{ADD}    tip: int = 0", "command.n"), machine(ADD, "command.n")
+    start(workspace, {"shop": newer}, "from shop import Add, Shop", "Add(5, 100)")
+    reload(workspace, {"shop": older})
+    assert len(reload(workspace, {"shop": newer})) == 1
 
 
 def test_fork_keeps_the_fields_of_the_commands_that_it_has_yet_to_send(workspace):
