@@ -120,7 +120,7 @@ def forgets(nodes):
     [
         ("INVARIANTS = [few]", 2, "error: INVARIANTS is not used: rename it to invariants"),
         ("", 2, "error: no invariant was checked"),
-        ("invariants = [forgets]", 0, "warning: forgets cannot fail"),
+        ("invariants = [forgets]", 2, "error: forgets cannot fail"),
         ("invariants = [check.Linearizable(check.KeyValueModel)]", 2, "error: no request was answered"),
         ("invariants = [few]", 0, "warning: no request was answered"),
         ("invariants = []", 0, "warning: no invariant was checked"),
