@@ -5,10 +5,12 @@ committed, which does not depend on the state machine. It must include each writ
 """
 
 import random
+from unittest.mock import patch
 
 import pytest
 
 from groupkit import GroupTerminated
+from groupkit.plain.command_classes import CommandClasses
 from tests.cluster.notebook.edited_files import KernelWorkspace, SimulatedWorkspace
 from tests.cluster.notebook.rerun_cells import notebook_as_main, notes_of, remaining_notes
 from tests.front_end import front_end
@@ -272,3 +274,11 @@ def test_advance_that_was_not_awaited_fails_and_does_not_delay_the_next_cell(not
     notes_of(notebook, "hour = cluster.clock.advance(3600)" + PAY, "pass")
     assert isinstance(notebook.peek("hour.exception()"), GroupTerminated)
     assert notebook.peek("cluster.clock.now") < now + 30
+
+
+def test_code_of_the_machine_is_traversed_only_for_the_first_command_of_a_users_class(notebook):
+    notes_of(notebook, PAY + BANK, START.format("pace=math.inf"))
+    with patch.object(CommandClasses, "used", side_effect=AssertionError("this would slow down every command")):
+        notebook.run(
+            "from collections import OrderedDict\nawait cluster['a'].group.execute_many([Pay(1), ADD, OrderedDict()])"
+        )
