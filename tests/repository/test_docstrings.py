@@ -26,6 +26,7 @@ SHOWN_AT = {
     "Storm": "storm",
     "Violation": "Cluster",
 }
+ONLY_IN_NOTEBOOKS = {"reload_files"}  # A ``>>>`` example must also run in a script, so these show theirs as plain code.
 
 
 def examples(name: str) -> list[doctest.Example]:
@@ -41,7 +42,7 @@ def is_error(name: str) -> bool:
 @pytest.mark.habit
 def test_public_name_without_a_docstring_example_is_covered_by_the_example_of_another_name():
     without = {name for name in groupkit.__all__ if not examples(name) and not is_error(name)}
-    assert without <= set(SHOWN_AT)
+    assert without <= {*SHOWN_AT, *ONLY_IN_NOTEBOOKS}
     assert all(examples(name) for name in SHOWN_AT.values())
 
 
