@@ -256,7 +256,6 @@ def test_unknown(): storm(0, node=Idle)
 def test_search(): explore(Idle, invariants=[lambda nodes: False])
 def test_sync(): Cluster(1).clock.advance(10)
 async def test_future():
-    if Cluster(1)["a"].group.when().is_leader(): pass
     assert Cluster(1).when().holds(lambda nodes: False)
 async def test_task(): await in_task(AssertionError)
 def test_run(): run(in_task, KeyError)
@@ -268,8 +267,7 @@ def test_right_sync():
 async def test_right_async():
     async with Cluster(1) as cluster:
         cluster.clock.advance(1)
-        if wait := cluster.clock.sleep(2):
-            await wait
+        await cluster.clock.sleep(2)
         with pytest.raises(AssertionError):
             await asyncio.create_task(wrong())
         cluster["a"].group.execute(1)
@@ -280,10 +278,10 @@ async def test_right_async():
 def test_plugin_reports_unchecked_storms_unawaited_futures_and_errors_in_tasks(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(OVERSIGHTS, encoding="utf-8")
     printed = pytest_in(tmp_path)
-    assert "FFF..F..." in printed and "write assert explore(...)" in printed and "test_right" not in printed
+    assert "FFF.FF..." in printed and "write assert explore(...)" in printed and "test_right" not in printed
     for text in (
-        "write assert storm(...)", "advance(10) had not finished", "this assert checks nothing",
-        "in a task that the test did not await", "a task raised KeyError('wrong')", "or check group.status()",
+        "write assert storm(...)", "advance(10) had not finished", "is neither true nor false",
+        "in a task that the test did not await", "a task raised KeyError('wrong')",
     ):  # fmt: skip
         assert text in printed
 
