@@ -41,6 +41,7 @@ def get_code(loader, module, usual=SourceFileLoader.get_code):
 SourceFileLoader.get_code = get_code
 """
 PUBLIC = {"_getframe", "_fields", "_replace", "_asdict", "_make", "_field_defaults", "_exit"}  # Python documents these
+IN_OLD_PICKLES = {"_expected"}  # groupkit's own names, which it no longer defines
 
 
 def without(name, folder):
@@ -78,7 +79,7 @@ def private_names(source):
 def test_documentation_lists_exactly_the_private_names_of_other_libraries_that_groupkit_uses():
     paths = tree.sources("groupkit", "widgets")
     found = {tree.name_of(path): private_names(tree.parse(path)) for path in paths}
-    own = set().union(*(defined for defined, _ in found.values()))
+    own = IN_OLD_PICKLES.union(*(defined for defined, _ in found.values()))
     missing = {file: names for file, (_, used) in found.items() if (names := used - own - OWNERS.keys())}
     assert not missing, 'add these to the table "Borrowed internals", and let a PrivateNameGuard guard them'
     words = set(re.findall(r"\w+", " ".join(path.read_text(encoding="utf-8") for path in paths)))

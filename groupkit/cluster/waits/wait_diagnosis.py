@@ -95,7 +95,7 @@ class Outlook:
         leader, names = steady_leader(hosts), {other.id for other in hosts}
         if leader is None or (self._advances and any(client.peer in names for client in run.clients.values())):
             return ""
-        return f"{leader.id} leads, and nothing happens but the calls of clients. To wait longer, give timeout="
+        return f"{leader.id} leads, and only the calls of clients are running. To wait longer, pass timeout="
 
     @property
     def _advances(self) -> bool:

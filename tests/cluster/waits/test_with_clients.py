@@ -112,7 +112,7 @@ async def test_majority_loss_fails_commit_waits_and_fails_log_growth_waits_only_
 async def test_wait_for_a_custom_condition_that_writes_never_meet_fails_after_an_hour_unless_it_has_a_timeout():
     cluster, _, _ = await started()
     cluster.client(every=5)
-    with pytest.raises(RuntimeError, match=r"within an hour .* calls of clients\. To wait longer, give timeout="):
+    with pytest.raises(RuntimeError, match=r"within an hour .* clients are running\. To wait longer, pass timeout="):
         await cluster.when().holds(lambda nodes: nodes["a"].term > 9)
     assert cluster.clock.now > stuck_waits.OVERDUE
     await cluster.when().holds(lambda nodes: nodes["a"].committed > 100, timeout=5000)
