@@ -282,3 +282,13 @@ def test_code_of_the_machine_is_traversed_only_for_the_first_command_of_a_users_
         notebook.run(
             "from collections import OrderedDict\nawait cluster['a'].group.execute_many([Pay(1), ADD, OrderedDict()])"
         )
+
+
+def test_wait_fails_immediately_if_the_cluster_has_been_stopped_for_a_while(notebook):
+    notes_of(notebook, PAY + BANK, START.format("pace=1"), PAY + BANK)
+    for pause in (1.05, 0.1, 0.1):
+        notebook.read(pause)
+        started = notebook.loop.time()
+        with pytest.raises(GroupTerminated, match=STOPPED):
+            notebook.run("await cluster.when().leader_changed()")
+        assert notebook.loop.time() - started < 0.01
