@@ -1,7 +1,7 @@
 """Explains a violation of *Machines Equal* that follows a rerun of the cell that defines the machine.
 
 After the rerun, a restarted peer applies its log with the new code, so it can differ from the others although ``apply``
-is correct. This cause cannot be the recorded reason: a rerun is not an event of the run, so a replay would not repeat it.
+is correct. This cause cannot be the recorded reason: a rerun is not an event, so a replay would not repeat it.
 """
 
 from __future__ import annotations
