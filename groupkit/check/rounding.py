@@ -3,14 +3,15 @@
 If starts and ends are rounded in the same way, calls can only seem to overlap more than they did. That can hide a
 violation, but cannot cause one. If a table has durations, however, a rounded start moves the whole call by up to one
 step, which can also cause a violation. The checker therefore confirms a violation with the loosest reading of the times
-(``widened``), and a pass with a reading in which each client's calls follow one another (``in_client_order``).
+(``widened``). It confirms a pass with the strictest reading (``narrowed``), or, if times are tied, with a reading in
+which each client's calls follow one another (``in_client_order``).
 """
 
 from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 from itertools import pairwise
 from typing import Final
@@ -46,14 +47,33 @@ def widened(operations: Iterable[Operation]) -> list[Operation]:
     return result
 
 
-def has_overlap_through_rounding(operations: Sequence[Operation]) -> bool:
-    """Whether two calls of one client overlap by less than the step to which their starts may be rounded."""
-    return any(later.call <= end < later.call + doubts_of(later).start_step for end, later in _successions(operations))
+def narrowed(operations: Iterable[Operation]) -> list[Operation]:
+    """Returns the operations with each start delayed by the step to which it may be rounded, but not past its end."""
+    return [replace(one, call=min(_latest_start(one), math.inf if one.ret is None else one.ret)) for one in operations]
+
+
+def has_unordered_short_calls(operations: Iterable[Operation], key_of: Callable[[Operation], Hashable]) -> bool:
+    """Whether a call that is shorter than the step may follow more calls to its key than ``narrowed`` can express."""
+    ends: dict[Hashable, list[tuple[float, float]]] = defaultdict(list)
+    for operation in operations:
+        if operation.ret is not None:
+            ends[key_of(operation)].append((operation.ret, _latest_start(operation)))
+    for calls in ends.values():
+        calls.sort(key=lambda call: (call[0], -call[1]))
+        if any(next_end < latest_start for (_, latest_start), (next_end, _) in pairwise(calls)):
+            return True
+    return False
+
+
+def _latest_start(operation: Operation) -> float:
+    return operation.call + doubts_of(operation).start_step
 
 
 def has_ties(operations: Sequence[Operation]) -> bool:
     """Whether a call starts exactly when the previous call of its client ends, or the times are coarse."""
-    return any(later.call == end for end, later in _successions(operations)) or has_coarse_times(operations)
+    clients = _calls_by_client(operations, lambda _: None)
+    is_tied = any(earlier.ret == later.call for calls in clients for earlier, later in pairwise(calls))
+    return is_tied or has_coarse_times(operations)
 
 
 def has_coarse_times(operations: Sequence[Operation]) -> bool:
@@ -87,14 +107,6 @@ def in_client_order(operations: Sequence[Operation], key_of: Callable[[Operation
             result.append(replace(operation, call=start, ret=end))
             start = next_start
     return result
-
-
-def _successions(operations: Sequence[Operation]) -> Iterator[tuple[float, Operation]]:
-    """Yields the end of each call that returned, with the next such call of the same client."""
-    for calls in _calls_by_client(operations, lambda _: None):
-        for earlier, later in pairwise(calls):
-            assert earlier.ret is not None
-            yield earlier.ret, later
 
 
 def _calls_by_client(

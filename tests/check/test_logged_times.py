@@ -224,3 +224,20 @@ def test_call_that_ends_before_it_starts_gets_a_note_in_the_repeated_hour(start,
     with pytest.raises(ValueError, match="but ends earlier") as raised:
         read_history(pd.DataFrame([("a", "put x 1", start, end, "ok")], columns=COLUMNS))
     assert (NOTICE in "".join(getattr(raised.value, "__notes__", ()))) == has_note
+
+
+@pytest.mark.parametrize("time", ["10:00:00+01:00[Europe/Berlin]", "10:00:00[Europe/Berlin]", "09:00:00Z[UTC]"])
+def test_zone_in_square_brackets_is_read_as_java_writes_it(time):
+    assert starts([f"2026-01-01T{time}"]) == [datetime(2026, 1, 1, 9, tzinfo=UTC).timestamp()]
+
+
+def test_column_with_several_zones_is_refused_unless_the_times_do_not_need_it():
+    zones = ["Europe/Berlin", "Europe/London"]
+    local = ["2026-01-01 10:00:00", "2026-01-01 09:00:01"]
+    with pytest.raises(ValueError, match=r"timezone contains 'Europe/Berlin' and 'Europe/London'.* after each time"):
+        read_history(writes(local, "ab").assign(timezone=zones))
+
+    assert len(read_history(writes(local, "ab").assign(timezone=zones[0]))) == 2
+    assert len(read_history(writes([1, 2], "ab").assign(timezone=zones))) == 2
+    first, second = read_history(writes(list(map(" ".join, zip(local, zones))), "ab").assign(timezone=zones))
+    assert second.call - first.call == 1

@@ -1,4 +1,4 @@
-"""Tests that the rounding of a table's times never causes a violation, and does not hide one in a client's own calls.
+"""Tests that the rounding of a table's times never causes a violation, and that rounded starts do not hide one.
 
 A simulated server answers calls, some of them wrongly, and its log rounds their times. The expected verdicts come from
 a brute-force search on the true times.
@@ -9,7 +9,7 @@ from collections import Counter
 from dataclasses import replace
 from datetime import datetime, timedelta
 from decimal import Decimal
-from itertools import combinations
+from itertools import permutations
 from random import Random
 from typing import NamedTuple
 
@@ -89,9 +89,10 @@ def table(calls, start_name="start (ms)", write_start=int):
     return pd.DataFrame(rows, columns=["client", "call", start_name, "duration (ms)", "result"])
 
 
-def has_own_overlap(calls):
-    pairs = combinations(calls, 2)
-    return any(one.client == other.client and one.start <= other.end and other.start <= one.end for one, other in pairs)
+def is_order_certain(rounded, step):
+    """Whether the starts, however they were rounded, tell for each pair of calls whether one ends before the other."""
+    pairs = permutations(rounded, 2)
+    return all(not other.start - step < one.end < other.start + step for one, other in pairs)
 
 
 def in_one_line(text):
@@ -116,8 +117,8 @@ def test_verdict_on_rounded_starts_agrees_with_a_search_on_the_true_times(start_
         result = linearizable(table(rounded, start_name, write_start), RegisterModel)
         if not is_linearizable(longer):
             assert result.linearizable is False and not truth
-        elif is_linearizable(rounded) and not has_own_overlap(rounded):
-            assert result.linearizable is True
+        elif result.linearizable or is_order_certain(rounded, step):
+            assert result.linearizable is True and truth
         else:
             assert result.unknown and REMEDY in in_one_line(result)
         outcomes[result.linearizable] += 1
@@ -182,7 +183,12 @@ def write_file(tmp_path, columns, rows):
         ("start,duration (s)", "a,write 1,9:58,2,ok\nb,read,10:00,1,nil", 1),
         (SECONDS_AND_MS, "a,write 1,0,20,ok\na,read,0,30,nil\nb,read,1,5,1", 3),
         (SECONDS_AND_MS, "a,write 1,0,5020,ok\na,read,1,30,nil", 0),  # They overlap however they were rounded.
-        (SECONDS_AND_MS, "a,write 1,0,20,ok\nb,read,0,30,1", 0),
+        (SECONDS_AND_MS, "a,write 1,0,20,ok\nb,read,0,30,1", 3),  # The read may have ended before the write began.
+        (SECONDS_AND_MS, "a,write 1,5,20,ok\na,write 2,10,305,ok\nb,read,10,101,1", 3),
+        (SECONDS_AND_MS, "a,write 1,0,1500,ok\nb,read,1,3000,nil", 3),
+        (SECONDS_AND_MS, "a,write 1,0,2500,ok\nb,read,1,3000,nil", 0),
+        (SECONDS_AND_MS, "a,write 1,0,1200,ok\nb,read,1,200,nil", 3),
+        (SECONDS_AND_MS, "a,put x 1,0,20,ok\nb,get y,0,30,nil\nb,get x,1,30,1", 0),
         (SECONDS_AND_MS, "a,write 1,0,,timeout\na,read,1,30,1", 0),
         (SECONDS_AND_MS, "a,write 1,0,20,ok\na,write 2,1,20,fail\na,read,1,30,1", 0),
         ("start,end", "a,write 1,10:00,10:00,ok\na,write 2,10:00,10:00,ok\na,read,10:00,10:00,1", 3),

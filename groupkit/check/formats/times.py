@@ -167,6 +167,11 @@ class Times:
             time.day_first = _timestamp(day_first, fraction, zone)
         return f"{form} {'with' if zone.name else 'without'} a time zone", time
 
+    @property
+    def are_without_zone(self) -> bool:
+        """Whether the times are dates or times of day that do not name their time zone."""
+        return self._first_zone is not None and not self._first_zone[0].name
+
     def _check_zone(self, zone: Zone, text: str, name: str) -> None:
         """Rejects a time whose zone differs from that of the first time, if one of the two is known only by name."""
         self._first_zone = self._first_zone or (zone, text)

@@ -15,14 +15,15 @@ from zoneinfo import ZoneInfo, available_timezones
 
 UTC_NAMES: Final = ("UTC", "GMT", "UT", "Z")
 # The text before the zone ends with a time. 20270324:10:00 is excluded, because alone it would be read as hours.
-_LOCAL = r"(?!\d{8,}:)(?P<local>.*?(?::\d\d(?:[+-]\d{4})?|\d\s*[ap]\.?m\.?))"
+_LOCAL = r"(?!\d{8,}:)(?P<local>.*?(?::\d\d(?:[+-]\d{4}|Z)?|\d\s*[ap]\.?m\.?))"
 _OFFSET = r"(?:UTC|GMT)?(?P<sign>[+-])(?!\d{3}\b)(?P<hours>[01]?\d|2[0-3])(?::?(?P<minutes>[0-5]\d))?"
-# For example CET, Europe/Berlin, Japan or Central European Time. Go writes +04 for a zone without an abbreviation.
+# For example CET, Europe/Berlin, Japan or Central European Time. Java puts it in square brackets.
+# Go writes +04 for a zone without an abbreviation.
 _NAME = r"(?![ap]m\b)(?:utc|gmt|z|(?-i:(?:[A-Z][a-z]+ )+Time|[A-Z][\w/+-]+)|[+-]\d{2,4})"
 ABBREVIATION: Final = re.compile(r"[A-Z]{2,5}|.* Time")
 _MONOTONIC = r" m=[+-][\d.]+"  # Go appends the reading of its monotonic clock.
 WITH_ZONE: Final = re.compile(
-    rf"{_LOCAL}(?:\s+{_OFFSET})?(?:\s+\(?(?P<name>{_NAME})\)?)?(?:{_MONOTONIC})?", re.IGNORECASE
+    rf"{_LOCAL}(?:\s+{_OFFSET})?(?:(?:\s+\(?|\[)(?P<name>{_NAME})[)\]]?)?(?:{_MONOTONIC})?", re.IGNORECASE
 )
 
 
