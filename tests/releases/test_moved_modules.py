@@ -28,6 +28,13 @@ def test_pickled_exception_loads_from_the_module_that_defined_it_in_0_4_0(module
     assert type(error) is kind and "text" in str(error)
 
 
+@pytest.mark.parametrize("name", ["NotAwaitedWarning", "PredicateWarning"])
+def test_pickled_warning_loads_although_its_class_has_been_removed(name):
+    warning = pickle.loads(f"cgroupkit.internal.warning_types\n{name}\n(Vtext\ntR.".encode())
+    assert isinstance(warning, groupkit.GroupkitWarning) and str(warning) == "text"
+    assert not hasattr(groupkit, name)
+
+
 @pytest.mark.slow
 def test_leftover_pycache_folder_does_not_hide_a_moved_package(tmp_path):
     shutil.copytree(Path(groupkit.__file__).parent, tmp_path / "groupkit")
