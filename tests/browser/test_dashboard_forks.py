@@ -115,9 +115,9 @@ EXPECTED_HEADING = """
 from groupkit import fork
 other = fork(run, without=kill)
 await other.clock.advance(run.end - kill.time)
-surplus = other.timeline.committed().iloc[-1].max() - run.committed().iloc[-1].max()
+new, old = (one.entries().query("command != 'BLANK'")["committed"].count() for one in (other.timeline, run))
 assert other.timeline.outages().empty
-print(f"Without the kill of d: no outage instead of {run.outages().duration.sum():.1f} s; {surplus} more commits")
+print(f"Without the kill of d: no outage instead of {run.outages().duration.sum():.1f} s; {new - old} more commits")
 """
 
 

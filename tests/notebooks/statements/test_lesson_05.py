@@ -81,6 +81,9 @@ async def test_lesson_05_suggested_forks_have_the_stated_outcomes():
     rigged = await what_if.rigged(run, ["da", "dc", "de"], seed=0)
     first = rigged.timeline.timers().query("due > 5 and ran_out").sort_values("due").iloc[0]
     assert first["peer"] == "a" and first["time"] < 5
+    # Its new leader commits an empty entry, which the heading must not count.
+    assert reader["writes"](rigged.timeline) == 24 < rigged.timeline.committed().max(axis=None)
+    assert outages_as_json(rigged.timeline, 100)["incidents"][-1]["headline"]["texts"][0].endswith("; as many commits")
 
     reader.reads("Almost any change acts like a new seed")
     await reader.run("def next_leader")
