@@ -34,6 +34,43 @@ await cluster.clock.advance(3.4)
 await cluster[leader].group.execute(Counter.Increment(1))
 Dashboard(cluster, show="messages")
 """
+WRITER = """
+from groupkit import Cluster, Node
+from groupkit_widgets import Dashboard
+
+class Writer(Node):
+    shows = ("text",)
+    text = None
+
+    def on_start(self):
+        self.broadcast("hello")
+        self.after(0.84, self.write, "an older value")
+        self.after(0.88, self.write, "the newest value")
+
+    def on_hello(self, sender):
+        pass
+
+    def write(self, text):
+        self.text = text
+
+cluster = Cluster(2, node=Writer, latency=0.89, seed=1)
+cluster.clock.pause()
+await cluster.clock.advance(0.9)
+Dashboard(cluster, show="messages")
+"""
+# Makes each canvas record the values of ``Writer`` that it has written last, and where they end.
+KEEP_VALUES = """() => {
+  const pen = CanvasRenderingContext2D.prototype, { fillText, clip } = pen;
+  pen.clip = function (...values) {
+    this.canvas.values = [];
+    clip.apply(this, values);
+  };
+  pen.fillText = function (text, x, y) {
+    if (text.endsWith("value")) this.canvas.values?.push([text, x + this.measureText(text).width]);
+    else if (text === "a") this.canvas.nameLeft = x;
+    fillText.call(this, text, x, y);
+  };
+}"""
 BROKEN = """
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard
@@ -83,3 +120,14 @@ def test_cluster_health_summary_is_shortened_to_fit_on_one_line(notebook):
     wait_attribute(nb, ".gk-health", "data-level", "hurt")
     nb.wait_text(".gk-warning", "one more failure can stop the group$")
     assert nb.locator(".gk-health p").evaluate("e => e.scrollWidth <= e.clientWidth && e.clientHeight < 30")
+
+
+def test_messages_tab_writes_the_newest_of_two_close_values_and_keeps_it_left_of_the_peers_names(notebook):
+    nb = notebook([WRITER])
+    nb.page.evaluate(KEEP_VALUES)
+    nb.run_cell(0)
+    nb.page.wait_for_function("""() => {
+      const { values, nameLeft } = document.querySelector(".gk-spacetime canvas") ?? {};
+      const isAtEdge = (right) => nameLeft - 5 < right && right <= nameLeft;
+      return values?.length === 2 && values.every(([text, right]) => text === "the newest value" && isAtEdge(right));
+    }""")

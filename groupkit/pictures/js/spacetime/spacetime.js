@@ -217,21 +217,23 @@ export class SpaceTimePanel extends CanvasPanel {
     this.write(context, theme, message.kind, left, y + (endY - y) * 0.55, lost ? theme.harmInk : theme.faint);
   }
 
-  // New values of attributes, above the line of their peer.
+  // New values of attributes, above the line of their peer. Where their texts would overlap, the newest is written.
   drawChanges(context, theme) {
-    for (const { peer, time, text } of this.store.history.changes) {
-      if (time < this.axis.start) continue;
+    for (const { peer, time, text } of [...this.store.history.changes].reverse()) {
+      if (time < this.axis.start || time > this.axis.end) continue;
       const [x, y] = [this.axis.x(time), this.lanes.get(peer)];
       drawCircle(context, x, y, 2.5, theme.ink);
       this.write(context, theme, text, x + 3, y - 9, theme.ink);
     }
   }
 
-  // Leaves the text out where another one stands.
-  write(context, theme, text, x, y, colour) {
+  // Moves the text left if the edge of the plot would cut it, and leaves it out where another one stands.
+  write(context, theme, text, left, y, colour) {
     context.font = `11px ${theme.font}`;
     const shown = shorten(context, text, 110);
-    const right = x + context.measureText(shown).width;
+    const { width } = context.measureText(shown);
+    const x = Math.min(left, this.axis.right + 5 - width);
+    const right = x + width;
     if (this.texts.some((box) => x < box.right + 3 && box.x < right + 3 && Math.abs(box.y - y) < 12)) return;
     this.texts.push({ x, right, y });
     label(context, shown, x, y, context.font, colour, "left", theme.paper);
