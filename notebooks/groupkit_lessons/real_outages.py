@@ -126,7 +126,7 @@ class Lesson(BaseLesson):
         verdict = verdict_of(judge_cause, run, answers)
         report = None
         if is_right(verdict):
-            run.plot()
+            plot_overview(run)
             card = run.explain()
             report = {"text/plain": repr(card), "text/html": f"<details>{CARD_SUMMARY}{card._repr_html_()}</details>"}
         show_verdict(verdict, report)
@@ -153,7 +153,8 @@ class Lesson(BaseLesson):
         if (case, setting) == ("nats", "sync_delay") and value and value < 0.5:  # The run may be lucky.
             return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
 
-        (run := await self.record(case, **cure)).plot()
+        run = await self.record(case, **cure)
+        plot_overview(run)
         outages, lost = run.outages()["duration"], sum(run.commands()["outcome"] == "reverted")
         measured = f"Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
         if lost or (len(outages) and case != "nats"):
@@ -161,6 +162,11 @@ class Lesson(BaseLesson):
         if case == "etcd" and value < 4.1:
             return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
         return f"Right. {measured}"
+
+
+def plot_overview(run: Timeline) -> None:
+    """Plots a run without close-ups, so that its heading and the verdict below it fit on a laptop's screen together."""
+    run.plot(figsize=(8, 4), closeups=False)
 
 
 def draw_commits(run: Timeline) -> None:

@@ -2,10 +2,11 @@
 
 import re
 
+import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Counter, Timeline
-from groupkit_lessons import checks
+from groupkit_lessons import checks, real_outages
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
@@ -88,7 +89,7 @@ async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct
     says(15, "Once your diagnosis is right, the check plots the run and offers the card", "of the longest outage")
     lesson, cards, plotted = definitions(15), [], []
     monkeypatch.setattr(checks, "display", lambda output, raw: cards.append(output))
-    monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
+    monkeypatch.setattr(Timeline, "plot", lambda run, **options: plotted.append(run))
     run = await lesson["lesson"].record(case)
     lesson["lesson"].check_cause(run, **wrong)
     assert not cards and not plotted
@@ -98,3 +99,14 @@ async def test_lesson_15_shows_the_plot_and_the_outage_card_only_after_a_correct
     assert card["text/plain"].startswith(f"Outage of {run.outages()['duration'].max():.2f} s") and plotted == [run]
     visible = re.sub("(?s)</summary>.*</details>", "", card["text/html"])
     assert "Outage of" in card["text/html"] and "Outage of" not in visible, "the card gives the fix away"
+
+
+@pytest.mark.parametrize("case, answer", [("cloudflare", {"link": {"a", "b"}}), ("nats", {"age": 120})])
+@virtual
+async def test_lesson_15_plot_of_a_right_diagnosis_fits_above_its_verdict_on_a_laptop(case, answer, monkeypatch):
+    heights = []
+    monkeypatch.setattr(real_outages, "show_verdict", lambda *_: heights.append(plt.gcf().bbox.height))
+    lesson = real_outages.Lesson()
+    lesson.check_cause(await lesson.record(case), **answer)
+    assert plt.gcf().axes and heights[0] <= 420  # pixels above the verdict, in a window of 1366 by 768
+    plt.close("all")

@@ -16,7 +16,7 @@ def check(monkeypatch):
 
     async def check(case, **cure):
         plotted = []
-        monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
+        monkeypatch.setattr(Timeline, "plot", lambda run, **options: plotted.append(run))
         with captured_output() as printed:
             await Lesson().check_cure(case, cure)
         return printed.getvalue(), plotted[0] if plotted else None
