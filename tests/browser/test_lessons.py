@@ -6,6 +6,8 @@ cell, there must be no error, each new widget must have its data, and a verdict 
 The screen after each code cell is saved in ``.screens/lessons/``, for people to look at.
 """
 
+import re
+
 import nbformat
 import pytest
 from playwright.sync_api import TimeoutError as PageTimeout
@@ -150,7 +152,10 @@ def test_lesson_02_link_with_a_message_on_it_can_be_cut_as_the_text_says(noteboo
 @pytest.mark.browser
 @pytest.mark.further
 def test_lesson_04_outage_is_on_the_screen_and_a_click_on_it_opens_the_card_as_the_text_says(notebook):
-    says(4, "Click the grey outage in the dashboard's timeline, at about 6 seconds", "Click the first step")
+    says(
+        4, "Click the grey outage in the dashboard's timeline, at about 6 seconds", "rewinds the ring to the first step"
+    )
+    says(4, "Click each step in turn", "*Client 4* is therefore the customer of `d`")
     sources = [cell.source for cell in cells_of(4) if cell.cell_type == "code"]
     needed = ("# Set-up", "def bad_day", "bad_cluster = ", "Dashboard(copy")
     nb = notebook([source for source in sources if any(code in source for code in needed)])
@@ -168,8 +173,10 @@ def test_lesson_04_outage_is_on_the_screen_and_a_click_on_it_opens_the_card_as_t
     nb.page.mouse.click(x, y)
 
     dashboard.locator(".gk-card", has_text="d was killed").wait_for()
-    dashboard.locator(".gk-card-steps > button").first.click()
+    dashboard.locator(".gk-card", has_text=re.compile("Client 4 had no success.*using d")).wait_for()
     dashboard.locator(".gk-leader", has_text="No leader").wait_for()
+    dashboard.locator(".gk-card-steps > button").last.click()
+    dashboard.locator(".gk-card-steps > button:last-child[aria-current=step]").wait_for()
 
 
 def centre_of(element):
