@@ -10,7 +10,7 @@ import math
 import matplotlib.pyplot as plt
 import pytest
 
-from groupkit import Timeline
+from groupkit import Exploration, Timeline
 from groupkit_lessons import base
 from groupkit_widgets.dashboard.actions import Actions
 from tests.notebooks.definitions import cells_of
@@ -66,7 +66,10 @@ class SlowReader:
                 await result
         self.printed = printed.getvalue()
         await self.wait()
-        return self.names.pop("cell_value", None)
+        value = self.names.pop("cell_value", None)
+        if isinstance(value, Exploration):
+            repr(value)  # Jupyter displays it. The pytest plugin would fail the test if nothing read a violation.
+        return value
 
     async def wait(self):
         if "cluster" in self.names:

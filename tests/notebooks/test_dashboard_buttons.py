@@ -1,25 +1,30 @@
-"""Presses *Play*, *Recover* and *Write* before and during each cell of each experiment that a dashboard shows.
+"""Presses *Play*, *Pause*, *Recover* and *Write* before and during each cell of each experiment in a dashboard.
 
 The experiments are found by running the lesson without clicks. The student always chooses the answer that ``claims/``
 lists. No cell may hang or raise, and a reveal must either mark that answer as right, or name the button and a cell.
-Rerunning the lesson from that cell must then lead to the mark.
+Rerunning the lesson from that cell must then lead to the mark. The same holds after each change that a lesson invites.
 """
 
 import ast
+import logging
 import re
-from itertools import product
 from typing import NamedTuple
+from unittest.mock import patch
 
 import pytest
 
+from tests.notebooks.changes import CHANGES
 from tests.notebooks.clicking_student import clicking_student
 from tests.notebooks.lesson_cells import LESSONS
+from tests.notebooks.reading import captured_output
 
-BUTTONS = ("Play", "Recover", "Write")
+BUTTONS = ("Play", "Pause", "Recover", "Write")
 SHARES_OF_A_CELL = (0.3, 0.7)  # when a click comes while a cell is awaiting
 MIN_CLICKABLE_SECONDS = 0.5
+PLAY_OUT_SECONDS = 0.3  # when *Pause* comes after the end of a cell, while the clock is still running
 # How many experiments of each lesson a click can reach. This keeps the test from passing because it finds none.
-EXPERIMENTS = {1: 1, 2: 5, 3: 2, 7: 2, 9: 2, 10: 3, 11: 1, 12: 1, 13: 1, 16: 1}
+EXPERIMENTS = {1: 1, 2: 5, 3: 2, 7: 2, 9: 2, 10: 3, 11: 1, 12: 1, 13: 1, 16: 2}
+LESSONS_WITH_CLICKABLE_CHANGE = {1, 2, 3, 7, 9, 13, 16}  # The other changes affect no experiment in a dashboard.
 ADVICE = re.compile(r"To get a mark, rerun (?:this cell|from the first cell of section (\d))\.$")
 
 
@@ -56,6 +61,8 @@ def find_experiments(student):
             possible += offered if cluster is before else []
             if seconds >= MIN_CLICKABLE_SECONDS:  # While the clock runs, the button *Play* says *Pause*.
                 possible += [Click(one, position, share * seconds) for one in BUTTONS[1:] for share in SHARES_OF_A_CELL]
+            if student.can_press("Pause"):
+                possible.append(Click("Pause", position, seconds + PLAY_OUT_SECONDS))
             if position in student.answers:
                 last_reveals[cluster] = position
         student.read()
@@ -76,6 +83,8 @@ def run_cells(student, positions, click=None):
             if click.seconds is None:
                 student.press(click.button)
                 student.read()
+            elif click.button == "Pause":
+                student.pause_during_next_cell(click.seconds)
             else:
                 student.press_during_next_cell(click.seconds, click.button)
         printed, _ = student.run(position)
@@ -91,35 +100,62 @@ def advised_cells(student, position, printed):
     return range(first, position + 1)
 
 
-def problems_after(student, experiment, click, follows_advice):
-    """Yields what goes wrong in an experiment with this click."""
+def problems_after(student, experiment, click, evidence, follows_advice=False):
+    """Yields what goes wrong in an experiment with this click. A mark at its last reveal must match ``evidence``.
+
+    If there is advice, the experiment runs a second time, for a student who follows it.
+    """
+    has_ignored_advice = False
     for position, printed in run_cells(student, experiment.cells, click):
         if is_marked_right(printed):
-            continue
-        if "You chose" in printed or click.button not in printed or not ADVICE.search(printed):
+            if position == experiment.cells[-1] and not re.search(evidence, printed):
+                yield f"cell {position} explains another run: {printed!r}"
+        elif "You chose" in printed or click.button not in printed or not ADVICE.search(printed):
             yield f"cell {position} prints {printed!r}"
         elif follows_advice:
             for again, output in run_cells(student, advised_cells(student, position, printed)):
                 if not is_marked_right(output):
                     yield f"after the advice of cell {position}, cell {again} prints {output!r}"
+        else:
+            has_ignored_advice = True
+    if has_ignored_advice:
+        yield from problems_after(student, experiment, click, evidence, follows_advice=True)
+
+
+def try_each_click(student, experiments, evidence=""):
+    problems = []
+    for experiment in experiments:
+        for click in experiment.clicks:
+            try:
+                found = list(problems_after(student, experiment, click, evidence))
+            except Exception as error:
+                found = [repr(error)]
+            problems += [f"{click}: {problem}" for problem in found]
+    if problems:
+        pytest.fail("\n".join(dict.fromkeys(problems)), pytrace=False)
 
 
 @pytest.mark.further
 @pytest.mark.parametrize("number", range(1, len(LESSONS) + 1), ids="lesson_{:02}".format)
 def test_after_a_button_a_right_prediction_is_marked_right_or_the_advice_leads_to_that_mark(number):
-    problems = []
     with clicking_student(number) as student:
         experiments = [experiment for experiment in find_experiments(student) if experiment.clicks]
         assert len(experiments) == EXPERIMENTS.get(number, 0)
-        for experiment in experiments:
-            for click, follows_advice in product(experiment.clicks, [True, False]):
-                try:
-                    found = list(problems_after(student, experiment, click, follows_advice))
-                except Exception as error:
-                    found = [repr(error)]
-                problems += [f"{click}: {problem}" for problem in found]
-    if problems:
-        pytest.fail("\n".join(dict.fromkeys(problems)), pytrace=False)
+        try_each_click(student, experiments)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "change",
+    [change for change in CHANGES if change.lesson in LESSONS_WITH_CLICKABLE_CHANGE],
+    ids=lambda change: f"lesson_{change.lesson:02}",
+)
+def test_after_a_button_in_a_changed_experiment_the_explanation_fits_or_the_advice_leads_to_a_mark(change):
+    with clicking_student(change.lesson) as student:
+        reveal = student.make(change)
+        (experiment,) = [experiment for experiment in find_experiments(student) if experiment.cells[-1] == reveal]
+        assert experiment.clicks
+        try_each_click(student, [experiment], evidence="|".join(filter(None, [change.measured, change.after_write])))
 
 
 def marks_after(number, button, before):
@@ -175,10 +211,18 @@ def test_lesson_01_marks_the_prediction_after_pause_and_play_during_the_election
 
 
 @pytest.mark.further
-def test_lesson_01_does_not_wait_for_ever_if_the_old_leader_wins_again_after_recover():
+def test_lesson_01_says_why_it_waits_if_the_old_leader_wins_again_after_recover_and_a_kill_ends_the_wait(monkeypatch):
+    monkeypatch.setattr(logging.getLogger("groupkit"), "propagate", False)  # A handler would get the note instead.
     with clicking_student(1) as student:
         student.sources = [source.replace("seed=98", "seed=49") for source in student.sources]
-        crash = student.position_of("reveal_outage")
-        printed = dict(run_cells(student, range(crash + 1), Click("Recover", crash, 0.01)))[crash]
-        assert student.shown.timeline.leadership()["leader"].nunique() == 1
-    assert "The wait has timed out" in printed and "Nothing is marked, because Recover" in printed
+        crash = student.position_of('print("new leader:", await group.when().leader_changed())')
+        dict(run_cells(student, range(crash)))
+        old = student.shown.leader()
+        student.press_during_next_cell(0.01, "Recover")
+        student.notebook.click_during_next_cell(60, "cluster.kill(cluster.leader())")
+        with captured_output() as output, patch("IPython.display.display", student.notebook.display):
+            seconds = student.notebook.run(student.sources[crash])
+        printed, (note,) = output.getvalue(), student.notebook.notes
+        new = student.shown.leader()
+    assert any(f"{old} still leads; click it to kill it" in text for text in note.texts) and note.delay < 60 < seconds
+    assert new != old and f"new leader: {new}\n" in printed and "Nothing is marked, because Recover" in printed

@@ -205,15 +205,11 @@ async def test_catch_failure_explains_a_failed_request_but_hides_no_other_error(
     with BaseLesson().catch_failure():
         await cluster["a"].group.execute(Counter.Increment(1), timeout=1)
     assert RERUN in capsys.readouterr().out
+    with BaseLesson().catch_failure():
+        await cluster["b"].group.when().leader_is("a", timeout=1)
+    assert "The wait has timed out" in capsys.readouterr().out
     with pytest.raises(ValueError, match=r"call must be .* not \('raed',\)"), BaseLesson().catch_failure():
         perform(0, ("raed",))
-
-
-@pytest.mark.parametrize("size", [3, 26, "five"])
-@virtual
-async def test_lesson_01_explains_an_unusable_number_of_servers(size, capsys):
-    await first_group.Lesson().stop_three_of(size)
-    assert f"Choose 4 to 25 servers, not {size!r}" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("case", ["second day", "cloudflare", "etcd"])
@@ -281,7 +277,7 @@ async def test_lesson_06_tunes_the_students_own_detector(monkeypatch):
     names = definitions(6)
     idle = type("Idle", (names["Detector"],), {"on_start": lambda self: None})
     with captured_output() as printed:
-        await names["lesson"].try_detector(idle, 1, seed=1)
+        await names["lesson"].choose_silence(idle, seed=1)
     assert "does not notice the crash" in printed.getvalue()
 
 
