@@ -3,7 +3,16 @@
 Each test puts a known string into one section, and searches the report for it.
 """
 
-from groupkit import Node, check, explore, storm
+import pickle
+import random
+import string
+from unittest.mock import patch
+
+import cloudpickle
+import pytest
+
+from groupkit import Node, Stepping, check, explore, storm
+from groupkit.experiments.explore.search import Search
 from groupkit.experiments.storm.details import Details
 
 PIN = 90417  # A number is masked only by its position, whereas a string would also be masked by its value.
@@ -49,3 +58,48 @@ def test_verdict_of_a_search_is_escaped_in_html():
 
     html = explore(Flagged, peers=1, requests={"a": 1}, invariants=[never_flagged], progress=False)._repr_html_()
     assert "&lt;i&gt;flagged" in html and "<i>flagged" not in html
+
+
+class Saving(Node):
+    saved = None
+
+    def on_client_request(self, request, value):
+        self.saved = value["password"]
+        self.answer(request, self.saved)
+
+
+def saves_nothing(nodes):
+    assert nodes[0].saved is None, f"holds {nodes[0].saved}"
+
+
+def search_with(password):
+    return explore(Saving, peers=1, requests={"a": {"password": password}}, invariants=[saves_nothing])
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_why_and_steps_of_a_search_are_masked_also_after_pickling(seed):
+    password = "".join(random.Random(seed).choices(string.ascii_letters, k=6 + 9 * seed))
+    result = search_with(password)
+    for copy in [pickle.loads(cloudpickle.dumps(result)), result, pickle.loads(cloudpickle.dumps(result))]:
+        assert copy.why.endswith("holds ***")
+        assert len(copy.steps) == 1 and "{'password': ***}" in copy.steps[0]
+        assert password[:5] not in f"{copy.why} {copy.steps} {copy}"
+
+
+def test_stepping_takes_the_masked_steps_of_a_search():
+    play = Stepping(Saving, peers=1, requests={"a": {"password": "hunter2"}}, invariants=[saves_nothing])
+    play.take(*search_with("hunter2").steps)
+    assert play.nodes["a"].saved == "hunter2"
+
+
+def test_search_that_gives_up_masks_the_violation_that_it_could_not_reproduce():
+    with patch.object(Search, "happens_live", return_value=False):
+        result = search_with("hunter2")
+    assert result.verdict == "gave up" and "holds ***" in result.why
+    assert "hunter2" not in str(result)
+
+
+def test_why_of_a_search_masks_a_wrong_response_to_a_request_with_a_secret_key():
+    invariants = [check.Linearizable(check.KeyValueModel)]
+    result = explore(WrongStore, peers=1, requests={"a": ("get", "password")}, invariants=invariants)
+    assert result.verdict == "broken" and str(PIN) not in result.why

@@ -86,10 +86,10 @@ def _remarks(result: Exploration) -> list[str]:
         remarks.append(f"never ran: {', '.join(result.unused)}")
     # After random walks, the first note describes them. ``_settings`` reports the same facts.
     notes = result.notes if result._facts.walks is None else result.notes[1:]
-    remarks += [f"note: {note}" for note in notes if note not in result.why]
+    remarks += [f"note: {note}" for note in notes if note not in result._why]
     if result._facts.copied_arguments:
         remarks.append(f"note: {result._facts.copied_arguments}")
-    if result._facts.walks is not None and result._facts.depth + 1 < len(result.steps):
+    if result._facts.walks is not None and result._facts.depth + 1 < len(result._steps):
         remarks.append("note: a random walk found these steps, so a shorter counterexample may exist")
     if result._facts.met_limit:
         remarks += _next_steps(result)

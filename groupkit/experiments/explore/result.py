@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any
@@ -16,6 +17,8 @@ from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.experiments.explore.sequence.picture import as_figure
 from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
 from groupkit.internal.formulas import without_formulas
+from groupkit.internal.secrets import Secrets, except_in_names, masked, secret_strings
+from groupkit.plain import short_repr
 from groupkit.timeline.timeline import Timeline
 
 
@@ -45,6 +48,8 @@ class Exploration:
     - ``unused``: the names of the handlers that never ran.
     - ``notes``: further details about the search, including reasons not to rely on the result.
 
+    ``why`` and ``steps`` mask passwords, as the printed result does. ``notes``, ``cluster`` and ``timeline`` do not.
+
     If the result is the last expression in a notebook cell, its counterexample is displayed as a sequence diagram, like
     the one that ``plot()`` draws.
     """
@@ -67,9 +72,9 @@ class Exploration:
         self._left, self._earlier = search.left, search.earlier
         self._invariants = search.invariants
         self._actions = search.way() if verdict == "broken" else []
-        self.steps = [self._model.sentence(action) for action in self._actions]
+        self._steps = [self._model.sentence(action) for action in self._actions]
         self._replies = self._model.replies(self._actions) if self._actions else {}
-        self.why = self._model.with_steps(why, self._actions, self._invariants.of_history, search.space.exact_order)
+        self._why = self._model.with_steps(why, self._actions, self._invariants.of_history, search.space.exact_order)
         self._search = search if verdict == "gave up" else None  # kept so that ``start=`` can resume it
         self._stopped = search.stopped  # whether the violation is an exception in a handler
         wrong = None
@@ -78,6 +83,34 @@ class Exploration:
             wrong = self._model.wrong_response(why, self._actions, of_history, exact_order)
         walks = None if search.walks is None else search.walks.count
         self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth)
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if "_why" not in state:  # Pickles of earlier releases have the unmasked texts under the public names.
+            self._why, self._steps = vars(self).pop("why"), vars(self).pop("steps")
+
+    @cached_property
+    def why(self) -> str:
+        """A sentence that explains the verdict. Passwords are masked."""
+        if self.verdict != "broken":  # It may quote a violation that a live cluster has not reproduced.
+            return masked(self._why, self._secrets_in_requests())
+        _, steps, mask = self._masked()
+        wrong = self._facts.wrong_response
+        if wrong and steps != self._steps_with_replies():  # Only this wording masks a response to a secret request.
+            return mask.text(f"{wrong.invariant} does not hold: {wrong.text}")
+        return mask.text(self._why)
+
+    @cached_property
+    def steps(self) -> list[str]:
+        """The counterexample, as a list of sentences. Passwords are masked."""
+        if not self._steps:
+            return []
+        _, _, mask = self._masked()
+        return [mask.text(step) for step in self._steps]
+
+    def _secrets_in_requests(self) -> Secrets:
+        found = secret_strings([short_repr(self._limits.requests, sys.maxsize)])
+        return except_in_names(found, [*self._model.peers, *map(name_of, self._limits.invariants)])
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"
@@ -122,23 +155,23 @@ class Exploration:
         matplotlib.axes.Axes
         """
         if options:
-            return plot_steps(self.timeline, len(self.steps), options)
+            return plot_steps(self.timeline, len(self._steps), options)
         self._check_broken()
         diagram, steps, _ = self._masked()
         return as_figure(diagram, steps)
 
     def _diagram(self) -> Diagram:
         wrong = self._facts.wrong_response
-        violation = wrong.text if wrong else self.why
+        violation = wrong.text if wrong else self._why
         return diagram_of(self._model, self._actions, self._subject.ignore, violation, masked_result)
 
     def _steps_with_replies(self) -> list[str]:
-        return with_replies(self.steps, self._replies)
+        return with_replies(self._steps, self._replies)
 
     def _masked(self) -> tuple[Diagram, list[str], Mask]:
         """Returns the diagram and the steps without their passwords, and the mask for any further text."""
         replies = self._model.replies(self._actions, masked_result) if self._replies else {}
-        diagram, steps = self._diagram(), with_replies(self.steps, replies)
+        diagram, steps = self._diagram(), with_replies(self._steps, replies)
         mask = Mask(diagram, steps, map(name_of, self._limits.invariants))
         return mask.diagram(diagram), [mask.text(step) for step in steps], mask
 
