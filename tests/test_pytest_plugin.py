@@ -459,3 +459,53 @@ def test_plugin_writes_a_separate_html_page_for_each_failed_test_even_with_simil
     pages = re.findall(r"^watch: (.*)", pytest_in(tmp_path), re.MULTILINE)
     assert len({page.lower() for page in pages}) == 17 and all((tmp_path / page).exists() for page in pages)
     assert pages[-1].endswith("test-only.html")
+
+
+WITH_PASSWORDS = """
+from functools import partial
+from groupkit import Node, check, explore, storm
+
+PASSWORD = "hunter" + "2Zq"
+LOGIN = {"password": PASSWORD}
+# pytest cuts the middle out of this text, so that the end of the password appears without its name.
+LONG_LOGIN = {"a": "x" * 200, "password": "y" * 20 + PASSWORD, "z": "z" * 92}
+
+class Saving(Node):
+    saved = None
+
+    def on_client_request(self, request, value):
+        self.saved = value
+
+def empty(nodes):
+    return all(node.saved is None for node in nodes)
+
+def test_explore():
+    assert explore(Saving, invariants=[empty], requests={"a": LOGIN})
+
+def test_shortened_argument():
+    assert explore(Saving, invariants=[empty], requests={"a": LONG_LOGIN})
+
+def login(random, password):
+    return {"password": password}
+
+def test_storm():
+    assert storm(0, node=Saving, invariants=[empty], requests=partial(login, password=PASSWORD))
+
+def test_linearizable():
+    history = [check.Operation(1, 0, 1, ("put", "password", PASSWORD), None)]
+    history.append(check.Operation(1, 2, 3, ("get", "password"), PASSWORD))
+    history.append(check.Operation(1, 4, 5, ("get", "password"), None))
+    assert check.linearizable(history, check.KeyValueModel)
+
+def test_without_groupkit():
+    assert {"password": "un" + "related"} == {}
+"""
+
+
+def test_failed_assertion_about_a_result_masks_the_passwords_in_its_arguments(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(WITH_PASSWORDS, encoding="utf-8")
+    printed = pytest_in(tmp_path, "--junitxml=report.xml")
+    assert "5 failed" in printed and "TypeError" not in printed
+    for text in [printed, (tmp_path / "report.xml").read_text(encoding="utf-8")]:
+        assert [line for line in text.splitlines() if "2Zq" in line] == []
+        assert "requests={'a': {'password': ***}}" in text and "'unrelated'" in text
