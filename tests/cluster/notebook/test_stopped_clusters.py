@@ -257,8 +257,12 @@ def test_fork_stops_if_only_the_calls_that_it_has_yet_to_repeat_have_the_class(n
 def test_cluster_stops_if_only_its_disks_have_provided_the_commands(notebook, tmp_path):
     start = START.format(f"pace=math.inf, storage=lambda name: SqliteLog({str(tmp_path)!r} + f'/{{name}}.db')")
     notes_of(notebook, "from groupkit import SqliteLog" + PAY + BANK, start, "cluster.close()", start.splitlines()[0])
-    with pytest.raises(GroupTerminated, match=r"has stopped: .* To continue, make a new cluster$"):
+    with pytest.raises(GroupTerminated, match=r"stopped: .* make a new cluster after calling `cluster.close\(\)`$"):
         notebook.run(PAY + "await cluster.clock.advance(10)")
+    with pytest.raises(ValueError, match=r": close it, and make a new cluster instead"):
+        notebook.run("cluster.reload()")
+    notes_of(notebook, "cluster.close()", start)
+    assert notebook.peek("max(peer.node.machine.total for peer in cluster)") == 10
 
 
 def test_reload_mentions_no_tasks_if_only_a_cell_was_waiting(notebook):

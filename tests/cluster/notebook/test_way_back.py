@@ -157,7 +157,8 @@ async def test_reload_is_not_offered_if_it_would_be_refused(notebook, obstacle):
     if obstacle == "drop rule":
         shop.drop(lambda message: False)
     error = await write(shop, shop.leader(), -4)
-    assert way_back(error).endswith("you wrote to.\nFix Stock or the command, and make a new cluster.")
+    closing = " after calling `shop.close()`" if obstacle == "storage" else ""
+    assert way_back(error).endswith(f"you wrote to.\nFix Stock or the command, and make a new cluster{closing}.")
     assert str(error).endswith("create a new cluster. A restart of the peer runs the same code again")
     if obstacle != "no recording":
         assert not (await page_of(Wire(Dashboard(shop))))["advice"]["has_button"]
