@@ -178,6 +178,8 @@ def marks_after(number, button, before):
         (9, "Recover", "reveal_copy"),
         (3, "Write", "KeyValue.Items()"),
         (13, "Play", "fence = "),
+        (2, "Write", "reveal_deposed"),
+        (2, "Pause", "reveal_counter"),
     ],
 )
 def test_each_prediction_is_marked_after_a_click_that_does_not_affect_it(number, button, before):
