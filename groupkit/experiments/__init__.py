@@ -19,7 +19,7 @@ Design decisions
 - **A failed storm has a single report** (``storm/report.py``), which is used in notebooks, in pytest and on the command
   line. Shrinking the failing run is limited by a number of events rather than by wall-clock time, so it gives the same
   result on every computer (``storm/shrink.py``).
-- **An inconclusive pass comes with a warning or a note** (``storm/unchecked.py``, ``explore/notes.py``).
+- **A check with a known gap has no verdict** (``storm/unchecked.py``, ``explore/notes.py``).
 - **A search caches the results of handlers.** ``explore`` assigns numbers to node states and messages, and caches
   how a node in a given state reacts to a given message. The state of the whole system is packed into one integer
   (``explore/space.py``), which includes whatever the nodes and invariants remember. Liveness goals, random draws and
