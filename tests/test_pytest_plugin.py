@@ -184,6 +184,13 @@ def test_unread_without_mark():
 async def test_read():
     assert (await kill()).violations
 
+def test_read_from_the_timeline():
+    assert run(kill).timeline.violations
+
+def test_read_from_another_timeline():
+    run(kill)
+    assert run(kill).timeline.violations
+
 @pytest.fixture(scope="module")
 def database():
     yield
@@ -201,7 +208,7 @@ def test_pytest_plugin_reports_failures_after_skipped_seeds_or_in_teardown_and_u
 ) -> None:
     (tmp_path / "test_own.py").write_text(UNNOTICED, encoding="utf-8")
     printed = pytest_in(tmp_path)
-    assert ".FFs.FFF..E" in printed and "warning" not in printed
+    assert ".FFs.FFF..F.E" in printed and "warning" not in printed
     assert 'again: pytest "test_own.py::test_hidden[a skip]" --groupkit-seed 3\n' in printed
     assert re.search(r"test_last_step - seed 0: \S*SafetyViolated: all_up", printed)
     assert re.search(r"FAILED \S*test_unread - seed 0: .*all_up violated", printed)

@@ -17,11 +17,11 @@ from groupkit.experiments.explore.deadline import Deadline, TooLate
 from groupkit.experiments.explore.liveness.goal import Goal
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.internal.printing import silence
-from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
 from groupkit.runtime.diagnostics.pending_errors import pending_errors
 from groupkit.runtime.event_loop.defaults import default_pace
 from groupkit.sim import links
 from groupkit.sim.world import World
+from groupkit.timeline.unread_violations import unread_violations
 
 STEP: Final = 0.0125  # virtual seconds between two steps
 STUCK_EVENTS: Final = 5_000  # a live cluster counts as stuck if it does not reach the goal within this many events

@@ -7,7 +7,7 @@ Each of these files can be read on its own:
 - ``wall_clock.py``: warns about code that uses wall time where it needs virtual time.
 - ``pending_errors.py``: keeps an error until the main task (the user's script or test) has received it.
 - ``unseen_errors.py``: detects whether an error reached the main task, or only background tasks.
-- ``overlooked_by_tests.py``: collects failed storms, failed tasks and violations that a test never checked.
+- ``overlooked_by_tests.py``: collects failed storms and failed tasks that a test never checked.
 - ``seed_run.py``: the state of the test that the pytest plugin is running, including its seed.
 - ``seed_use.py``: detects whether the runs of a sweep depend on their seeds.
 """

@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 
 from groupkit import Cluster, Node, ReplayDiverged, Rules, fork
-from groupkit.runtime.diagnostics.overlooked_by_tests import unread_violations
+from groupkit.timeline.unread_violations import unread_violations
 from tests.helpers import virtual
 
 TWO_VOTES = Rules().without("one_vote_a_term")

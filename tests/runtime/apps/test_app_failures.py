@@ -19,7 +19,7 @@ from unittest.mock import Mock
 import pytest
 
 from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
-from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadViolations
+from groupkit.timeline.unread_violations import UnreadViolations
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.runtime.apps.app_programs import judge
