@@ -97,7 +97,7 @@ def test_long_peer_names_do_not_overflow_the_dashboard_and_a_standalone_plot_use
     nb.run_cell(1)
     nb.locator(".gk").last.scroll_into_view_if_needed()
     nb.locator(".gk-badge[data-state='paused']").last.wait_for()
-    alone, plot = nb.locator(".gk").last, nb.locator(".gk-timeline").last
+    alone, plot = nb.locator(".gk").last, nb.locator(".gk-plot").last
     assert plot.bounding_box()["width"] > 0.9 * alone.bounding_box()["width"], "a dashboard's columns are not for it"
 
 

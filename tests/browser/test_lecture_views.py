@@ -110,7 +110,7 @@ def lose_packets_and_add_a_client(lecture):
     now = lecture.run("cluster.client(every=0.5); await cluster.clock.advance(6)", "cluster.clock.now")
     for widget in lecture.both:
         _, high = lecture.shows(widget, "^(Client started|With 30 % packet loss)")
-        assert high == pytest.approx(now, abs=0.001)
+        assert now - 0.001 <= high < now + 0.1  # The client's last write may play out after ``now`` has been read.
     lecture.both_note("Still on: 30 % packet loss")
 
 

@@ -45,6 +45,8 @@ def test_plot_of_a_run_with_many_faults_can_be_navigated_from_its_summary_by_mou
     chart.click(position={"x": 90, "y": 100})
     wait_attribute(nb, CHART, "data-window", "0.000 30.000")
     expect(nb.locator(".gk-summary-hint")).to_be_hidden()
+    nb.click("Clear window")
+    wait_attribute(nb, CHART, "data-window", "0.000 300.000")
     strip = nb.locator(".gk-strip")
     strip.click(position={"x": strip.bounding_box()["width"] / 2, "y": 10})
     expect(chart).to_have_attribute("data-window", re.compile(r"^1[2-4]\d\.\d+ 1[5-8]\d\."), timeout=30_000)

@@ -403,14 +403,6 @@ def test_rewound_plot_announces_a_new_fault_and_grows_in_presentation_mode(noteb
     plot.shows(0, 20)
     notice = plot.root.locator(".gk-news")
 
-    nb.command("application:toggle-presentation-mode")
-    try:
-        expect(plot.root).to_have_css("zoom", "1.2")
-        assert plot.root.bounding_box()["width"] <= plot.root.locator("..").bounding_box()["width"] + 1
-    finally:
-        nb.command("application:toggle-presentation-mode")
-    expect(plot.root).to_have_css("zoom", "1")
-
     plot.drag(15, 4, on_axis=True)
     expect(plot.root).to_have_attribute("data-state", "past", timeout=PATIENCE)
     expect(notice).to_be_hidden()  # The first crash came before the rewind.
@@ -420,3 +412,12 @@ def test_rewound_plot_announces_a_new_fault_and_grows_in_presentation_mode(noteb
     assert float(ask(nb, "plot.time")) == pytest.approx(4, abs=0.2)
     nb.click("Back to now")
     expect(notice).to_be_hidden()
+
+    # This comes last, because a drag could begin before the plot has been redrawn at its usual size.
+    nb.command("application:toggle-presentation-mode")
+    try:
+        expect(plot.root).to_have_css("zoom", "1.2")
+        assert plot.root.bounding_box()["width"] <= plot.root.locator("..").bounding_box()["width"] + 1
+    finally:
+        nb.command("application:toggle-presentation-mode")
+    expect(plot.root).to_have_css("zoom", "1")

@@ -80,7 +80,9 @@ def test_class_command_needs_a_valid_moodle_worksheet_to_export_group_grades(tmp
     assert command.main([*call, "--worksheet", "sheet.csv"]) == 0
     assert table("grades-moodle.csv")[1:] == [["Participant 3", "Bo", "10", ""]]
     assert "Allow updating records" in capsys.readouterr().out
-    for wrong, words in {"all.zip": "column 'Identifier'", "grades-moodle.csv": "would be overwritten"}.items():
+    Path("names.csv").write_text("Full name\nAl\n", encoding="utf-8")
+    refusals = {"all.zip": "CSV UTF-8", "names.csv": "column 'Identifier'", "grades-moodle.csv": "would be overwritten"}
+    for wrong, words in refusals.items():
         with pytest.raises(SystemExit):
             command.main([*call, "--worksheet", wrong])
         assert words in capsys.readouterr().err

@@ -103,7 +103,8 @@ def test_storm_report_lists_the_requests_if_the_built_in_raft_is_not_linearizabl
     query = KeyValue.query
     monkeypatch.setattr(KeyValue, "query", lambda self, q: "?" if isinstance(q, KeyValue.Get) else query(self, q))
     result = storm(1, peers=1, **CALM)
-    assert result.harm.startswith("the history is not linearizable: Not linearizable") and "fits no" in result.harm
+    assert result.harm.startswith("the history is not linearizable: Not linearizable")
+    assert "returned '?'; expected" in result.harm
     assert re.search(r"> .* get 'k\d' +'\?' +expected", section(report_of(result), "requests"))
     assert re.search(r"query\(KeyValue.Get\(key='k\d'\)\) returned '\?'", report_of(result))
 

@@ -253,8 +253,10 @@ def test_each_fault_is_labelled_and_keeps_its_lane_while_the_commit_plot_scrolls
                 check_labels(shapes)
                 for peer in (peer for peer, start in starts.items() if low <= start < low + 16):
                     (y,) = (shape["y"] for shape in shapes if shape.get("text", "").endswith(f"{peer} down"))
-                    heights[peer].add(y)
-            assert all(len(ys) == 1 for ys in heights.values())
+                    # The lanes as a whole are higher up in a window that needs more of them.
+                    (first_lane,) = (shape["y"] for shape in shapes if shape.get("text") == "Leader")
+                    heights[peer].add(y - first_lane)
+            assert all(len(ys) == 1 for ys in heights.values()), heights
 
     run(main, seed=seed)
 

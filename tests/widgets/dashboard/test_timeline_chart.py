@@ -82,7 +82,9 @@ def test_timeline_chart_of_five_peers_fits_a_laptop_screen_and_keeps_all_row_lab
     check_layout(chart, WIDTH)
 
     in_rows = [shape for shape, names in zip(chart["shapes"], chart["named"]) if names]
-    assert labels_between(in_rows, 0, HEIGHT) == labels_between(page.leadership, 22, 22 + 5 * 26)
+    alone = drawn(failover(), 13, 28, show="leadership").combined
+    in_rows_alone = [shape for shape, names in zip(alone["shapes"], alone["named"]) if names]
+    assert labels_between(in_rows, 0, HEIGHT) == labels_between(in_rows_alone, 0, HEIGHT)
     assert {"times", "out", "cut off"} <= set(texts_of(in_rows))
     assert [names for shape, names in zip(chart["shapes"], chart["named"]) if shape.get("size") == 12] == [
         [name] for name in "abcde"
