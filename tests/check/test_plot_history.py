@@ -1,5 +1,6 @@
 """Tests that ``plot_history`` draws the operations of a history without a verdict, by inspecting its artists."""
 
+import io
 import re
 from random import Random
 
@@ -122,3 +123,24 @@ def test_many_clients_fit_into_20_inches_and_their_names_do_not_overlap(clients)
 
 def test_figure_is_only_as_tall_as_its_rows_need(ax):
     assert ax.figure.get_figheight() == pytest.approx(3.1)
+
+
+def test_plot_of_a_pass_marks_when_each_call_took_effect_and_fades_no_label():
+    history = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 4, 7, ("read",), 1)]
+    ax = linearizable(history, RegisterModel).plot()
+    (marks,) = (line for line in ax.lines if line.get_marker() == "^")
+    first, second = marks.get_xdata()
+    assert 0 <= first <= 3 and 4 <= second <= 7
+
+    picture = io.StringIO()
+    with plt.rc_context({"svg.fonttype": "none"}):
+        ax.figure.savefig(picture, format="svg")
+    (label,) = (line for line in picture.getvalue().splitlines() if "> write 1" in line)
+    assert "opacity" not in label
+    plt.close(ax.figure)
+
+
+def test_names_of_very_many_clients_stay_readable():
+    ax = plot_history([Operation(f"c{number}", number, number + 1, ("read",)) for number in range(600)])
+    assert min(label.get_fontsize() for label in ax.get_yticklabels()) >= 5
+    plt.close(ax.figure)

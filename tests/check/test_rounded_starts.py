@@ -174,6 +174,8 @@ def write_file(tmp_path, columns, rows):
         (SECONDS_AND_MS, STALE_READ.format(20, 3), 3),
         (SECONDS_AND_MS, STALE_READ.format(20, 3.5), 1),
         (SECONDS_AND_MS, STALE_READ.format(1000, 4), 1),
+        (SECONDS_AND_MS, "a,write 1,-1,1000,ok\nb,read,0,20,1\nb,write 2,3,20,ok\nb,read,6,20,1", 1),
+        (SECONDS_AND_MS, "a,read,0,0,1\nb,write 1,1,20,ok", 3),
         ("start (ms),duration (us)", STALE_READ.format(20, 3), 3),
         ("start (min),duration (s)", STALE_READ.format(20, 3), 3),
         ("start (ticks),duration (ticks)", STALE_READ.format(0.5, 3), 3),

@@ -116,6 +116,7 @@ def test_command_checks_a_workbook(tmp_path, capsys):
         ({"a": [["Title"], [], HEADER, ["ann", "put x 1", 0, "#DIV/0!", "ok"]]}, "line 4: end is '#N/A'"),
         ({"a": [HEADER, ["ann", "put x 1", 0, "=C2+1", "ok"]]}, r"line 2: the formula '=C2\+1' has no result"),
         ({"a": [HEADER, ["ann", "get x", 0, 1, "=1"]]}, "line 2: the formula '=1' has no result"),
+        ({"a": [HEADER, ROWS[0], ["=1"] * 5]}, "line 3: the formula '=1' has no result"),
         ({"a": []}, "the file must be a Jepsen history"),
     ],
 )
