@@ -17,7 +17,7 @@ dependencies:
   - matplotlib-base >=3.9
   - nest-asyncio >=1.6
   - nest-asyncio2 >=1.7.3
-  - openpyxl >=3.1.2
+  - openpyxl >=3.1.3
   - pandas >=2.2.1
   - psutil >=5.9
   - python-tzdata >=2024.1
