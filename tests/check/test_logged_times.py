@@ -241,3 +241,10 @@ def test_column_with_several_zones_is_refused_unless_the_times_do_not_need_it():
     assert len(read_history(writes([1, 2], "ab").assign(timezone=zones))) == 2
     first, second = read_history(writes(list(map(" ".join, zip(local, zones))), "ab").assign(timezone=zones))
     assert second.call - first.call == 1
+
+
+@pytest.mark.parametrize(("time", "is_about_zone"), [("2026-01-01 10:00:00 Europe/Berln", True), ("soon", False)])
+def test_error_for_an_unreadable_time_mentions_the_zone_only_if_there_may_be_one(time, is_about_zone):
+    with pytest.raises(ValueError, match="write a number such as") as raised:
+        starts([time])
+    assert ("check that name" in " ".join(getattr(raised.value, "__notes__", []))) == is_about_zone
