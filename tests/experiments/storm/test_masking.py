@@ -146,14 +146,13 @@ class Unreplicated(Node):
         pass
 
 
-def test_explore_masks_passwords_in_its_report_and_diagram_but_not_in_the_steps_attribute():
+def test_explore_masks_passwords_in_its_report_its_diagram_and_its_steps():
     requests = {"a": ("put", "db password", PASSWORD), "b": ("get", "db password")}
     result = explore(Unreplicated, 2, requests=requests, invariants=[check.Linearizable(check.KeyValueModel)])
     html = result._repr_html_()
     image = base64.b64decode(re.search(r'base64,([^"]+)', html)[1]).decode()
-    for text in (str(result), html, image):
+    for text in (str(result), html, image, result.steps[0]):
         assert "***" in text and "hunt" not in text
-    assert PASSWORD in result.steps[0]
 
 
 class Sharing(Node):
