@@ -2,7 +2,7 @@
 
 An interpretation is called a *reading*. It is represented as a ``Table`` with one ``Row`` per peer, whose ``cells`` are
 the terms of its entries. In the *plain* reading, each row of the input is a peer, and each number is an entry.
-``Situation`` lists the possible readings in a warning or an error.
+``Situation`` lists the possible readings in an error.
 
 No list of keywords could cover every heading that appears on lecture slides. Instead, each detector in this module
 looks for one pattern (a *sign*) in the structure of the rows, and returns the readings that this pattern suggests.

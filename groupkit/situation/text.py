@@ -27,7 +27,7 @@ from groupkit.situation.remarks import term_in
 from groupkit.situation.rows import BLANK, LONGEST_ROW, plain
 
 MAX_LINES: Final = 3 * MAX_PEERS  # This only bounds the work. The rows are counted later.
-MAX_CALL_CHARS: Final = 1000  # the maximum length of a call that an error or warning suggests
+MAX_CALL_CHARS: Final = 1000  # the maximum length of a call that an error suggests
 
 SPREADSHEET_ERROR: Final = re.compile(r"#N/A|#[A-Z/0]{3,6}[!?]")  # such as #REF! or #DIV/0!
 MARKDOWN_RULE: Final = re.compile(r"(?=.*\|)(?=.*-)[-|: ]+")  # the line below the heading of a table: |---|:-:|

@@ -1,6 +1,6 @@
 """Tests how ``Situation`` parses logs in many text layouts, especially ambiguous ones.
 
-The tests format known logs as text. The parser must either return exactly those logs, or give a warning or an error
+The tests format known logs as text. The parser must either return exactly those logs, or raise an error
 that suggests the intended call.
 """
 
@@ -67,10 +67,10 @@ def random_layout(random):
 
 
 def parse_or_suggestions(text):
-    """Returns the parsed situation, or the list of situations that a warning or an error suggests."""
+    """Returns the parsed situation, or the list of situations that an error suggests."""
     try:
         return Situation(text)
-    except (ValueError, ReadingWarning) as message:
+    except ValueError as message:
         return [eval(call) for call in re.findall(r"^  (Situation\(.*\))$", str(message), re.MULTILINE)]
 
 
@@ -103,11 +103,11 @@ def test_log_parser_reads_each_text_layout_exactly_or_suggests_the_intended_call
         ("S1: 1\nS2: 1\nLeader: 2", "{'S1': '1', 'S2': '1', 'Leader': '2'}", "{'S1': '1', 'S2': '1'}"),
     ],
 )
-def test_ambiguous_log_text_is_parsed_literally_with_a_warning_that_shows_both_interpretations(text, plain, other):
-    with pytest.warns(ReadingWarning, match="The first of these interpretations was used") as caught:
-        given = Situation(text)
-    assert str(caught[0].message).splitlines()[1:-1] == [f"  Situation({plain})", f"  Situation({other})"]
-    assert given == eval(f"Situation({plain})") and caught[0].filename == __file__
+def test_ambiguous_log_text_is_refused_with_the_call_for_each_interpretation(text, plain, other):
+    with pytest.raises(ValueError, match="Use the call that you intended") as error:
+        Situation(text)
+    assert str(error.value).splitlines()[1:] == [f"  Situation({plain})", f"  Situation({other})"]
+    assert eval(f"Situation({plain})") != eval(f"Situation({other})")
 
 
 @pytest.mark.parametrize(
@@ -189,6 +189,23 @@ def test_hand_written_raft_state_can_be_recreated_from_its_str_and_its_repr():
         assert repr(Situation(str(given))) == repr(given) and eval(repr(given)) == given, str(given)
 
 
+@pytest.mark.parametrize("names", ["leader a b c d", "L F1 F2 F3 F4", "al bert cy dominic eve", "eu us asia af sa"])
+def test_str_of_a_situation_is_accepted_even_if_a_peer_looks_like_a_heading(names):
+    random = Random(0)
+    for _ in range(100):
+        logs = random_logs(random, names.split()[: random.choice((3, 5))])
+        given = Situation(logs, first=random.choice((1, 1, 9)), term=random.choice((None, 30)))
+        assert repr(Situation(str(given))) == repr(given), str(given)
+
+
+def test_comments_set_the_terms_of_only_some_peers_and_two_leaders_are_refused():
+    assert Situation("a: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 1})
+    assert Situation("# term 2\na: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 2})
+    with pytest.raises(ValueError, match="a and b have the comment 'leads': choose one of them with leader="):
+        Situation("a: 1  # leads\nb: 1  # leads", term=2)
+    assert Situation("a: 1  # leads\nb: 1  # leads", leader="b").leader == "b"
+
+
 def test_log_parser_lets_arguments_override_comments_and_warns_about_an_ignored_comment():
     text = str(Situation(["1 2", "1", "1"], leader="a", down="c"))
     assert repr(Situation(text, down="a", term=3)) == "Situation(['1 2', '1', '1'], term=3, down=['a'])"
@@ -230,8 +247,8 @@ def test_log_parser_does_not_silently_read_a_row_of_indexes_below_the_logs_as_a_
 
 
 def suggested_logs(text):
-    """Returns the logs of each call that the warning or the error for ``text`` suggests."""
-    with pytest.raises((ReadingWarning, ValueError)) as caught:
+    """Returns the logs of each call that the error for ``text`` suggests."""
+    with pytest.raises(ValueError, match=r"Situation\(") as caught:
         Situation(text)
     calls = re.findall(r"Situation\(.*\)", str(caught.value))
     return [list(eval(call, {"Situation": Situation}).logs.values()) for call in calls]

@@ -128,6 +128,6 @@ def test_hand_written_raft_state_keeps_its_details_in_repr_pickle_and_plot_and_e
     assert {r"\$x\$ leads", "c is down", "12", "term 12, committed 1", "term 3"} <= set(texts)
 
 
-def test_log_parser_warns_if_the_only_number_on_a_line_could_be_a_peer_name_or_a_term():
-    with pytest.warns(Warning, match="could be a name or a term"):
+def test_log_parser_refuses_a_line_whose_only_number_could_be_a_peer_name_or_a_term():
+    with pytest.raises(ValueError, match="could be a name or a term"):
         assert list(Situation("11 11\n12\n13 13").logs.values()) == [(11, 11), (12,), (13, 13)]
