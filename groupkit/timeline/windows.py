@@ -39,18 +39,38 @@ def check_kept(run: Recording, end: float) -> None:
 
 def check_complete(run: Recording, call: str, *, needs_messages: bool = False) -> None:
     """Raises ``ValueError`` if the result of ``call``, such as "outages()", would lack dropped data."""
-    if needs_messages and run.dropped.messages and not run.meta.get(EXCERPT):
-        sent = run.recorder.sent
-        lost, kept_from = "messages", max(run.start, sent[0][SENT_AT] if sent else run.end)
-    elif _lacks_rows(run):
-        lost, kept_from = "run", run.start
-    else:
+    gap = _gap(run, needs_messages)
+    if gap is None:
         return
+    kept_from, lost = gap
     if kept_from < run.end:
         remedy = f"use timeline.between({_round_time_after(kept_from, run.end)}).{call} for the part that is kept"
     else:
         remedy = f"use replay(timeline, until={run.end:g}).timeline.{call}"
     raise ValueError(f"the recorder has dropped the {lost} before {kept_from:.6g} s, so {call} is incomplete: {remedy}")
+
+
+def check_comparable(ours: Recording, theirs: Recording) -> None:
+    """Raises ``ValueError`` if the first difference between two runs could be in a part that has been dropped."""
+    gaps = [gap for run in (ours, theirs) if (gap := _gap(run, needs_messages=True))]
+    if not gaps:
+        return
+    kept_from, lost = max(gaps)
+    remedy = "recreate the beginning with replay(timeline, until=...).timeline"
+    if kept_from < (end := min(ours.end, theirs.end)):
+        start = _round_time_after(kept_from, end)
+        remedy = f"use timeline.between({start}).diff(other.between({start})) for the part that is kept, or {remedy}"
+    raise ValueError(
+        f"the recorder has dropped the {lost} before {kept_from:.6g} s, so the first difference is not known: {remedy}"
+    )
+
+
+def _gap(run: Recording, needs_messages: bool) -> tuple[float, str] | None:
+    """Returns the time from which the data is complete, and what is missing before it. None if nothing is missing."""
+    if needs_messages and run.dropped.messages and not run.meta.get(EXCERPT):
+        sent = run.recorder.sent
+        return max(run.start, sent[0][SENT_AT] if sent else run.end), "messages"
+    return (run.start, "run") if _lacks_rows(run) else None
 
 
 def _lacks_rows(run: Recording) -> bool:

@@ -11,7 +11,6 @@ function to ``CHECKS``. New DataFrames of ``Timeline`` are found automatically.
 
 import math
 import random
-import warnings
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -27,7 +26,6 @@ from groupkit import (
     GroupkitError,
     KeyValue,
     Register,
-    RowsLetGo,
     Timeline,
     check,
     fork,
@@ -38,6 +36,7 @@ from groupkit import (
 )
 from groupkit.runtime.event_loop.sync_waits import fallback_loop
 from groupkit.sim import world
+from groupkit.timeline.compare import difference
 from tests import interrupts
 from tests.seeds import seeds
 
@@ -232,16 +231,9 @@ class Script:
         return self.cluster.clock.advance(seconds)
 
 
-def warned(function, *arguments, **named):
-    """Returns the result of a call, and whether it gave the warning ``RowsLetGo``."""
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always", RowsLetGo)
-        return function(*arguments, **named), bool(caught)
-
-
 def assert_same_run(whole, other):
-    """Compares a complete recording with one that may be trimmed, both with ``diff`` and row by row."""
-    assert not warned(whole.diff, other)[0]
+    """Compares a complete recording with one that may be trimmed, both with ``difference`` and row by row."""
+    assert not difference(whole.recorder, other.recorder)
     rows, other_rows = (
         [row[:3] for row in run.recorder.rows if row[0] > other.start and row[1] not in ("pace", "call")]
         for run in (whole, other)
@@ -275,11 +267,14 @@ def check_dataframes_are_refused_if_trimmed(case, cluster, plain, folder):
 
 
 def check_history_verdict(case, cluster, plain, folder):
-    history, warns = warned(cluster.history)
-    assert warns == (history != plain.history()) or (warns and cluster.timeline.dropped.rows)
+    try:
+        history = cluster.history()
+    except ValueError:
+        assert cluster.timeline.dropped.rows
+    else:
+        assert history == plain.history()
     if case.protocol.model is not None:
         assert check.linearizable(plain.history(), case.protocol.model).linearizable is True
-        assert check.linearizable(history, case.protocol.model).linearizable is (None if warns else True)
 
 
 def check_save_and_replay(case, cluster, plain, folder):

@@ -3,12 +3,14 @@
 ``test_together.py`` compares such runs with complete recordings.
 """
 
-import warnings
+import math
+import re
+from itertools import permutations
 
 import matplotlib.pyplot as plt
 import pytest
 
-from groupkit import Cluster, Counter, ReplayDiverged, RowsLetGo, check, fork, plot, replay, run_sync, textbook
+from groupkit import Cluster, Counter, ReplayDiverged, check, fork, plot, replay, run_sync, textbook
 from groupkit.sim import world
 
 
@@ -71,13 +73,43 @@ def test_replay_does_not_diverge_if_a_message_delay_was_trimmed_from_the_recordi
     assert replay(cluster.timeline).clock.now == cluster.clock.now
 
 
-def test_history_of_a_trimmed_recording_warns_and_its_linearizability_is_undecided():
+def test_history_of_a_trimmed_recording_is_refused():
     cluster = long_run()
-    with pytest.warns(RowsLetGo, match=f"lacks the calls before {cluster.timeline.start:.4g} s") as caught:
-        history = cluster.history(failed=True)
-    assert caught[0].filename == __file__
-    with pytest.raises(check.Undecided, match="which the recorder has dropped"):
-        bool(check.linearizable(history, check.CounterModel))
+    with pytest.raises(ValueError, match=f"lacks the calls before {cluster.timeline.start:.4g} s.* increase"):
+        cluster.history()
+
+
+def test_failed_requests_of_trimmed_nodes_are_refused_but_their_history_is_complete():
+    cluster = Cluster(3, node=textbook.Raft, seed=1)
+    cluster.recorder.keep_rows = 20
+    leader = run_sync(cluster.when().leader_elected())
+    for number in range(50):
+        run_sync(cluster[leader].request(number))
+    cluster.recorder.trim()
+    assert [operation.input for operation in cluster.history()] == list(range(50))
+    with pytest.raises(ValueError, match=r"dropped the failed requests before .* omit failed=True"):
+        cluster.history(failed=True)
+
+
+@pytest.mark.parametrize("limit", ["keep_rows", "keep_messages"])
+@pytest.mark.parametrize("kills", [False, True])
+def test_diff_of_a_trimmed_recording_is_refused_with_a_call_that_compares_the_rest(limit, kills):
+    ours, theirs = (Cluster(3, machine=Counter, seed=1) for _ in range(2))
+    setattr(theirs.recorder, limit, 400)
+    for cluster in (ours, theirs):
+        cluster.client(every=0.1)
+        run_sync(cluster.clock.advance(20))
+    if kills:
+        theirs.kill("a")
+    theirs.recorder.trim()
+    for timeline, other in permutations([ours.timeline, theirs.timeline]):
+        with pytest.raises(ValueError, match="the first difference is not known") as error:
+            timeline.diff(other)
+        call = re.search(r"use (\S+) for the part", str(error.value))[1]
+        assert eval(call, {"timeline": timeline, "other": other}).time == (20 if kills else math.inf)
+    with pytest.raises(ValueError, match="not known: recreate the beginning"):
+        ours.timeline.until(1).diff(theirs.timeline)
+    assert not ours.timeline.until(1).diff(replay(theirs.timeline, until=1).timeline)
 
 
 def test_linearizability_check_has_no_false_alarm_if_the_recording_is_trimmed_during_an_outage():
@@ -107,9 +139,7 @@ def test_only_the_spacetime_plot_says_that_old_messages_were_trimmed():
         plot.elections,
         plot.spacetime,
     ):
-        with warnings.catch_warnings():
-            warnings.simplefilter("error", RowsLetGo)
-            figure = draw(timeline).figure
+        figure = draw(timeline).figure
         texts = " ".join(text.get_text() for text in figure.findobj(plt.Text))
         plt.close(figure)
         assert ("dropped the oldest" in texts or "was dropped" in texts) == (draw is plot.spacetime), draw

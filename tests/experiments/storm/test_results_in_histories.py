@@ -19,6 +19,7 @@ import pytest
 
 from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
 from groupkit.cluster.client_history import OrderedHistory
+from groupkit.cluster.network import protocol_of
 from tests.helpers import led, others, virtual
 from tests.seeds import seeds
 
@@ -208,7 +209,6 @@ async def test_a_stale_read_after_a_compare_and_set_is_not_linearizable():
     assert not check.linearizable(cluster.history(), check.RegisterModel)
 
 
-@pytest.mark.filterwarnings("ignore::groupkit.RowsLetGo")
 @virtual
 async def test_trimming_a_recording_also_drops_the_results_of_the_dropped_commands():
     cluster, leader = await led(machine=Echo)
@@ -216,8 +216,9 @@ async def test_trimming_a_recording_also_drops_the_results_of_the_dropped_comman
         await cluster[leader].group.execute(number)
     cluster.recorder.keep_rows = 100
     cluster.recorder.trim()
-    assert 0 < len(cluster.history()) <= len(cluster.recorder.results) < 10
-    assert all(one.output == [one.input] for one in cluster.history())
+    history = protocol_of(cluster).history()
+    assert 0 < len(history) <= len(cluster.recorder.results) < 10
+    assert all(one.output == [one.input] for one in history)
 
 
 @pytest.mark.slow
