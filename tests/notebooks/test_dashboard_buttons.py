@@ -51,6 +51,8 @@ def find_experiments(student):
     for position in range(max(student.answers) + 1):
         source, before = student.sources[position], student.shown
         offered = [Click(button, position, None) for button in BUTTONS if student.can_press(button)]
+        if student.can_press("Play") and not student.can_press("Pause"):  # ``press`` then presses *Play* first.
+            offered.append(Click("Pause", position, None))
         printed, seconds = student.run(position)
         assert is_marked_right(printed) or position not in student.answers, printed
 
@@ -106,11 +108,13 @@ def problems_after(student, experiment, click, evidence, follows_advice=False):
     If there is advice, the experiment runs a second time, for a student who follows it.
     """
     has_ignored_advice = False
+    # A waiting clock has to be started before it can be paused, so a reveal may blame either button.
+    buttons = ("Play", "Pause") if click.button == "Pause" and click.seconds is None else (click.button,)
     for position, printed in run_cells(student, experiment.cells, click):
         if is_marked_right(printed):
             if position == experiment.cells[-1] and not re.search(evidence, printed):
                 yield f"cell {position} explains another run: {printed!r}"
-        elif "You chose" in printed or click.button not in printed or not ADVICE.search(printed):
+        elif "You chose" in printed or not any(one in printed for one in buttons) or not ADVICE.search(printed):
             yield f"cell {position} prints {printed!r}"
         elif follows_advice:
             for again, output in run_cells(student, advised_cells(student, position, printed)):
