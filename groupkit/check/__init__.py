@@ -46,7 +46,7 @@ The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel`
 
 from groupkit.check.checker import Linearizable, linearizable
 from groupkit.check.formats import read_history
-from groupkit.check.history_warnings import HistoryWarning, ModelWarning
+from groupkit.check.history_warnings import HistoryWarning
 from groupkit.check.models import IMPOSSIBLE, CounterModel, KeyValueModel, Model, Operation, RegisterModel
 from groupkit.check.picture import plot_history
 from groupkit.check.result import LinearizabilityResult, Undecided
@@ -65,7 +65,6 @@ __all__ = [
     "LinearizabilityResult",
     "Undecided",
     "HistoryWarning",
-    "ModelWarning",
 ]
 
 

@@ -29,7 +29,7 @@ class HistoryWarning(RuntimeWarning, GroupkitWarning):
 
 
 class ModelWarning(RuntimeWarning, GroupkitWarning):
-    """A model seems to have a bug, such as returning ``(state, ok)`` instead of ``(ok, state)``."""
+    """No longer issued or exported. Pickles from before 2.0 can contain this warning."""
 
 
 def name_of_call(input: object) -> str:

@@ -201,12 +201,10 @@ def test_refusal_names_the_line_of_an_unsupported_event_even_if_it_never_returns
     assert status == 2 and text.startswith("groupkit check: history, line 3, event 3: no built-in model")
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "expected"), [("put 3", "read", 2), ("put 3", "get", 2), ("write k 3", "read k", 0)]
-)
-def test_unused_key_column_is_reported_once(check: Check, first: str, second: str, expected: int) -> None:
+@pytest.mark.parametrize(("first", "second"), [("put 3", "read"), ("put 3", "get"), ("write k 3", "read k")])
+def test_unused_key_column_is_refused(check: Check, first: str, second: str) -> None:
     status, text = check(f"key,{HEADER}x,a,{first},0,1,ok\ny,a,{second},2,3,3\n")
-    assert status == expected and text.count("the column key is not read") == 1
+    assert status == 2 and text.count("the column key is not read") == 1
 
 
 def test_refusal_names_the_line_of_a_call_that_its_process_abandoned(check: Check) -> None:

@@ -51,10 +51,10 @@ def test_csv_key_may_contain_punctuation_if_it_is_quoted_or_spelled_consistently
     assert linearizable(table(tmp_path, *rows), KeyValueModel).linearizable
 
 
-def test_unused_key_column_in_a_csv_file_raises_or_warns_if_the_keys_would_be_merged(tmp_path: Path) -> None:
+def test_unused_key_column_in_a_csv_file_raises_if_the_keys_would_be_merged(tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="line 2: key is 'x', but the column key is not read: write the key in each"):
         table(tmp_path, "a|write 1|0|1|ok|x", "b|read|2|3|1|y", more="|Key")
-    with pytest.warns(RuntimeWarning, match="the column key is not read"):
+    with pytest.raises(ValueError, match="the column key is not read"):
         table(tmp_path, "a|lock|0|1|ok|x", "b|lock|2|3|ok|y", more="|key")
     assert len(table(tmp_path, "a|write 1|0|1|ok|x", "b|read|2|3|1|x", more="|key")) == 2
     assert len(table(tmp_path, "a|put x 1|0|1|ok|x", "b|get y|2|3||y", more="|key")) == 2
@@ -83,14 +83,14 @@ def test_times_that_were_rounded_to_scientific_notation_get_no_verdict(tmp_path:
         bool(linearizable(history, KeyValueModel))
 
 
-def test_linearizable_warns_if_step_seems_to_return_the_state_before_the_ok_flag() -> None:
+def test_linearizable_refuses_a_step_that_returns_the_state_before_the_ok_flag() -> None:
     class Swapped:
         init = 0
 
         def step(self, state: Any, input: Any, output: Any) -> tuple[Any, Any]:
             return state + 1, output == state
 
-    with pytest.warns(RuntimeWarning, match=r"Swapped.step seems to return \(state, ok\)"):
+    with pytest.raises(TypeError, match=r"Swapped.step returned \(1, False\), which looks like \(state, ok\)"):
         linearizable([Operation("a", 0, 1, ("next",), 9)], Swapped)
 
 

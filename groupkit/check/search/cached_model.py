@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Hashable
 from functools import partial
 from typing import Any
 
-from groupkit.check.history_warnings import ModelWarning
 from groupkit.check.models import IMPOSSIBLE, NO_HINT, Model, Operation, OperationHint, hints_of, start_of
 from groupkit.check.search.state_contents import SCALARS, StateBefore
 from groupkit.history.operation import model_input
@@ -108,8 +106,10 @@ class CachedModel:
         if ok is IMPOSSIBLE or new_state is IMPOSSIBLE:
             raise TypeError(f"{self._name()}.step returns check.IMPOSSIBLE alone, not {brief_repr(answer)}")
         if returned and type(ok) is not bool and _looks_swapped(state, ok, new_state):
-            text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
-            warnings.warn(text, ModelWarning, stacklevel=1)
+            raise TypeError(
+                f"{self._name()}.step returned {brief_repr(answer)}, which looks like (state, ok): return (ok, state), "
+                "with True or False first"
+            )
         self._check_unchanged(number, before, operation)
         if returned and not ok:
             return WRONG_OUTPUT
