@@ -13,6 +13,7 @@ from groupkit import Cluster, Counter, KeyValue, Register, Timeline, run
 from groupkit.pictures.page.json_data import message_as_json
 from groupkit.plain import Names, Voters
 from groupkit.plain.encoding import decode, encode
+from groupkit.timeline.protocols import recorded
 from groupkit.timeline.schema import NODE_ROWS, ROWS
 from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
 from groupkit.timeline.short_texts import command_text, voter_sets_of
@@ -239,6 +240,6 @@ def test_label_of_a_refused_vote_says_whether_the_refusing_peer_is_the_leader(se
         for reply in replies:
             assert answers.message(cluster, reply.number)["lines"][0] == reply.brief
             (record,) = [record for record in stored.messages if record[0] == reply.number]
-            assert reply.brief in message_as_json(record, stored, brief=True)
+            assert reply.brief in message_as_json(record, recorded(stored), brief=True)
 
     run(main)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from enum import Enum, auto
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from groupkit.internal.colours import colour_of_leader
 from groupkit.pictures.shapes import Scale
@@ -131,18 +131,10 @@ LOOKS: Final = {
 }
 
 
-def _like_a_fault(look: Look) -> Look:
-    return look._replace(paint=AMBER, severity=1)
-
-
-def _with_good_second_text(look: Look) -> Look:
-    return look._replace(equally_good_texts=2)
-
-
-# Maps a subject to a function that adjusts the look of the bar's style.
-VARIANTS: Final[dict[str, Callable[[Look], Look]]] = {
-    WIPE: _like_a_fault,
-    **dict.fromkeys([SPLIT, STUCK, DISCARD, *LINK_SETTINGS], _with_good_second_text),
+# Maps a subject to the fields of ``Look`` in which its bars differ from the rest of their style.
+VARIANTS: Final[dict[str, dict[str, Any]]] = {
+    WIPE: {"paint": AMBER, "severity": 1},  # like a fault
+    **{subject: {"equally_good_texts": 2} for subject in (SPLIT, STUCK, DISCARD, *LINK_SETTINGS)},
 }
 
 
@@ -150,7 +142,7 @@ def look_of(bar: Bar) -> Look:
     """Returns how a bar is drawn and labelled."""
     look = LOOKS[bar.style]
     if bar.subject in VARIANTS:
-        return VARIANTS[bar.subject](look)
+        return look._replace(**VARIANTS[bar.subject])
     return look
 
 

@@ -82,9 +82,8 @@ class ValueNews:
 
     def __init__(self) -> None:
         self._fields = _Fields([], [])
-        self._time = (
-            0.0  # The time of the last update. While the clock is paused, values can still change at this time.
-        )
+        # The time of the last update. While the clock is paused, values can still change at this time.
+        self._time = 0.0
         self._added_steps = 0  # since the whole run was last sent
 
     def take(self, run: Recording) -> dict[str, Any] | None:

@@ -19,7 +19,7 @@ from groupkit.timeline.analysis.state import PeerState
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.clients import ClientSign
 from groupkit.timeline.content.feed import QUIET_ROLES
-from groupkit.timeline.content.health import Health
+from groupkit.timeline.content.health import Health, sides_of
 from groupkit.timeline.content.names import short_name
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
@@ -48,7 +48,8 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     """
     present = present_of(timeline.recorder)
     peers, links = present.peers(), present.state.links
-    count, sides = len(peers), _sides(list(peers), links)
+    count, names = len(peers), list(peers)
+    sides = [sorted(side, key=names.index) for side in sides_of(names, links)]
     size = RADIUS if count <= MAX_PEERS_WITH_LABELS else CROWD_RADIUS
     radius = max(2.5, min(22.0, size * math.sin(math.pi / max(2, count)) * (0.7 if size == RADIUS else 0.85)))
     side_of = {name: number for number, side in enumerate(sides) for name in side}
@@ -87,18 +88,6 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MAX_CLIENTS]):
         elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
     return elements
-
-
-def _sides(names: Sequence[str], links: Links) -> list[list[str]]:
-    """Returns the sides of a partition: groups of peers between which all links are cut.
-
-    If there is no partition, all peers are in one group.
-    """
-    sides: list[list[str]] = []
-    for name in names:
-        linked = [side for side in sides if any({(name, peer), (peer, name)} - links.cut.keys() for peer in side)]
-        sides = [side for side in sides if side not in linked] + [[*chain(*linked), name]]
-    return sorted((sorted(side, key=names.index) for side in sides), key=lambda side: names.index(side[0]))
 
 
 def _first_of_sides(seats: Sequence[str], side_of: Mapping[str, int]) -> list[str]:

@@ -232,13 +232,10 @@ class Entries:
         elif kind == "leave":
             self._leave(self.peers[row[PEER]], row[TIME])
         elif kind == "voters":
-            self._take_voters(row)
+            _, _, name, voters, _ = row
+            self.peers[name].voters = frozenset(voters)
         elif kind in READ_KINDS:
             self._take_read(row)
-
-    def _take_voters(self, row: Row) -> None:
-        _, _, name, voters, _ = row
-        self.peers[name].voters = frozenset(voters)
 
     def _take_read(self, row: Row) -> None:
         match row:

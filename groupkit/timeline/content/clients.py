@@ -80,11 +80,7 @@ class Clients:
         self.states: dict[int, ClientState] = {}
         self._callers: dict[tuple[str, int], int] = {}  # Maps each pending request to its client's number.
 
-    def take(self, row: Row) -> None:
-        """Applies the next row."""
-        self.step(row)
-
-    def step(self, row: Row) -> int | None:
+    def take(self, row: Row) -> int | None:
         """Applies the next row. If the row starts or ends a request, returns the number of the client that made it."""
         if row[KIND] not in CLIENT_KINDS:
             return None

@@ -39,7 +39,7 @@ class _Callers:
         self.waiting: dict[str, list[StartAndEnd]] = defaultdict(list)  # The end is inf while a call is pending.
 
     def take(self, row: Row) -> None:
-        if self._clients.step(row) != USER:
+        if self._clients.take(row) != USER:
             return
         match row:
             case (time, "command", peer, number, "indexed", _):

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import periods_of
+from groupkit import Timeline
 from groupkit.timeline.analysis.state import committed_steps, entries_at, log_steps
 from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.content.chart import Fall, content_of
 
 Make = Callable[..., Any]
 
@@ -45,9 +46,9 @@ def test_commit_index_that_resets_to_0_on_restart_is_not_reported_as_reverted(st
     s.at(4.0).committed(6)
     lines = committed_steps(s.recorder.rows, "ab")
     assert lines["b"] == Steps([0.0, 1.0, 3.0, 4.0], [0, 5, 0, 6])
-    assert periods_of(s.recorder).reverted == []
+    assert content_of(Timeline(s.recorder), 0.0, 10.0).commits.falls == []
     s.at(5.0).committed(4, "b")
-    assert periods_of(s.recorder).reverted == [(5.0, 6, 4, "b")]
+    assert content_of(Timeline(s.recorder), 0.0, 10.0).commits.falls == [Fall(5.0, "b", 6, 4)]
 
 
 def logs_at(s: Any, time: float) -> dict[str, list[Any]]:

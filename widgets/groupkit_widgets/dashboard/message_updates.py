@@ -20,6 +20,7 @@ from typing import NamedTuple
 from groupkit import Network
 from groupkit.pictures.page.json_data import fate_as_json, late_as_json, message_as_json
 from groupkit.sim.recorder import Recorder, Row, Sent
+from groupkit.timeline.protocols import recorded
 from groupkit.timeline.schema import SENT_AT
 from groupkit_widgets.dashboard.update_schema import TIME_DIGITS, JsonList
 
@@ -117,7 +118,7 @@ class MessageTracker:
 
         if arrival > now or number in recorder.fates:
             self._tracked[number] = _Tracked(arrival)
-        return message_as_json(message, recorder, with_text)
+        return message_as_json(message, recorded(recorder), with_text)
 
     def _take_delays(self, rows: Iterable[Row]) -> JsonList:
         delays = late_as_json(rows)

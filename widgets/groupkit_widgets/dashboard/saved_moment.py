@@ -41,6 +41,7 @@ class _ClusterImages:
     """The state that the widgets of one cluster share."""
 
     def __init__(self) -> None:
+        # The most recently displayed widget of each kind.
         self.newest: weakref.WeakValueDictionary[Parts, SavedClusterWidget] = weakref.WeakValueDictionary()
         self.outdated: weakref.WeakSet[SavedClusterWidget] = weakref.WeakSet()  # They have asked for a redraw.
         self.redraw_at = -math.inf  # The earliest wall time for the next redraw.
@@ -69,13 +70,9 @@ class SavedClusterWidget(SavedWidget):
         self._rows_drawn = -1  # The number of recorded rows at the last redraw.
         super().__init__(**options)
 
-    def _newest_by_parts(self) -> weakref.WeakValueDictionary[Parts, SavedClusterWidget]:
-        """Returns the most recently displayed widget of each kind for this cluster."""
-        return self._cluster_images.newest
-
     def _ipython_display_(self) -> None:
         super()._ipython_display_()
-        newest = self._newest_by_parts()
+        newest = self._cluster_images.newest
         earlier = newest.get(self.parts)
         if earlier is not None and earlier is not self:
             earlier._back_to_own_moment()
@@ -95,7 +92,7 @@ class SavedClusterWidget(SavedWidget):
         click_was_last_call = self._calls_at_click == len(network.recorder.inputs)
         is_own_moment = self._in_its_cell or click_was_last_call
         in_a_box = not self._shown  # It was never displayed directly, only inside a container such as an ``HBox``.
-        if is_own_moment or in_a_box or self._newest_by_parts().get(self.parts) is self:
+        if is_own_moment or in_a_box or self._cluster_images.newest.get(self.parts) is self:
             super()._update_still()
         if is_own_moment:
             self._own_picture = self._drawn

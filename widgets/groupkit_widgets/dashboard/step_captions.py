@@ -9,15 +9,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from groupkit.internal.wording import counted, listed
+from groupkit.internal.wording import counted
 from groupkit.plain import cut
 from groupkit.raft import messages as raft
 from groupkit.sim.recorder import Row, Sent
+from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.feed import FeedWriter, is_in_feed
 from groupkit.timeline.protocols import kind_of
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import feed_sentence
-from groupkit_widgets.dashboard.scenes.words import MAX_NAMES
 
 MAX_EFFECTS: Final = 3  # in one caption
 MAX_MESSAGE_LENGTH: Final = 90  # characters, for a message of a user's node
@@ -165,13 +165,9 @@ def _sending_texts(sent: Sequence[Sent]) -> list[str]:
 
     sentences = []
     for src, by_noun in receivers.items():
-        parts = [f"{noun} to {_peers_text(names)}" for noun, names in by_noun.items()]
+        parts = [f"{noun} to {named_peers(names)}" for noun, names in by_noun.items()]
         sentences.append(f"{src} sends {', and '.join(parts)}")
     return sentences
-
-
-def _peers_text(names: Sequence[str]) -> str:
-    return listed(sorted(names)) if len(names) <= MAX_NAMES else counted(len(names), "peer")
 
 
 def _noun(message: Any) -> str:

@@ -10,8 +10,7 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-WINNABLE_ELECTIONS = 2  # The number of elections in a full budget whose candidate can reach a majority.
-HOPELESS_ELECTIONS = 1  # The number of those whose candidate cannot.
+FULL_BUDGET = {True: 2, False: 1}  # The number of elections, keyed by whether the candidate can reach a majority.
 CALM_TIMEOUTS = 5  # A group is calm once no peer has won an election for this many election timeouts.
 
 SERIES_GAP = 5.0  # Requests from one cell form a series if they are less than this far apart.
@@ -22,20 +21,17 @@ class ElectionBudget:
     """Counts how many more elections may be shown. A fault or a victory in a calm group refills the budget."""
 
     def __init__(self) -> None:
-        self._winnable = WINNABLE_ELECTIONS
-        self._hopeless = HOPELESS_ELECTIONS
+        self._left = dict(FULL_BUDGET)
         self._calm_from = -math.inf
 
     @property
     def is_exhausted(self) -> bool:
         """Whether no election of either kind is left."""
-        return self._winnable == 0 and self._hopeless == 0
+        return not any(self._left.values())
 
     def allows(self, *, can_win: bool) -> bool:
         """Whether another election may be shown. ``can_win`` says whether its candidate can reach a majority."""
-        if can_win:
-            return self._winnable > 0
-        return self._hopeless > 0
+        return self._left[can_win] > 0
 
     def is_calm(self, time: float) -> bool:
         """Whether a victory at ``time`` would be the first since a fault, or the first for a long time."""
@@ -43,30 +39,22 @@ class ElectionBudget:
 
     def spend(self, *, can_win: bool) -> None:
         """Counts an election that is being shown. Call ``allows`` first."""
-        if can_win:
-            self._winnable -= 1
-        else:
-            self._hopeless -= 1
+        self._left[can_win] -= 1
 
     def exhaust(self) -> None:
         """Allows no election until the budget is refilled."""
-        self._winnable = 0
-        self._hopeless = 0
+        self._left = dict.fromkeys(self._left, 0)
 
     def note_fault(self) -> None:
         """Refills the budget, since the viewer wants to see how the group reacts to a fault."""
-        self._refill()
+        self._left = dict(FULL_BUDGET)
         self._calm_from = -math.inf
 
     def note_victory(self, time: float, election_timeout: float) -> None:
         """Refills the budget if the group was calm, and restarts the wait until it counts as calm again."""
         if self.is_calm(time):
-            self._refill()
+            self._left = dict(FULL_BUDGET)
         self._calm_from = time + CALM_TIMEOUTS * election_timeout
-
-    def _refill(self) -> None:
-        self._winnable = WINNABLE_ELECTIONS
-        self._hopeless = HOPELESS_ELECTIONS
 
 
 class _Call(NamedTuple):

@@ -11,7 +11,7 @@ from groupkit.raft.messages import TimeoutNow
 from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import agree_at
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
+from groupkit_widgets.dashboard.scenes.scene import CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, named
 
 HANDOVER_FLIGHTS = 3  # Enough for the successor to get the last entries, respond, and be told to take over.
@@ -37,7 +37,7 @@ class Handover(CallScene):
                 self.has_outcome = True  # The election, or the countdown after a crash, shows the rest.
 
     def is_being_read(self) -> bool:
-        return self._target is not None and self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
+        return self._target is not None and super().is_being_read()
 
     def is_over(self) -> bool:
         if self._target is None:

@@ -27,9 +27,8 @@ from groupkit_widgets.dashboard.scenes.words import Sentence
 FLIGHT_WALL_SECONDS = 1.5  # The wall-clock duration of one flight, unless a caption needs more time.
 READING_FLIGHTS = 0.02  # The virtual duration of an opening sentence or a notice, for which the clock nearly stops.
 
-Kind = Literal[
-    "timers", "votes", "won", "write", "read", "change", "repair", "notice"
-]  # The page chooses which symbols to draw by the kind.
+# The page chooses which symbols to draw by the kind.
+Kind = Literal["timers", "votes", "won", "write", "read", "change", "repair", "notice"]
 
 
 class Scene(ABC):
@@ -100,6 +99,15 @@ class CallScene(Scene):
 
     outlasts_faults = True
     has_outcome = False
+    outcome: Sentence | None = None
+
+    def conclude(self, outcome: Sentence) -> None:
+        """Records how the request has ended."""
+        self.outcome = outcome
+        self.has_outcome = True
+
+    def is_being_read(self) -> bool:
+        return self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
 
     def is_over(self) -> bool:
         return self.has_outcome or super().is_over()

@@ -17,7 +17,7 @@ from groupkit.raft.messages import Append, AppendReply
 from groupkit.sim.recorder import Row
 from groupkit.timeline.sentences import reason_text
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
+from groupkit_widgets.dashboard.scenes.scene import CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, named
 
 ENTRY_FLIGHTS = 3  # The time allowed for an entry to be committed. It usually takes two flights.
@@ -36,7 +36,6 @@ class VoterChange(CallScene):
         self._added = tuple(added)
         self._removed = tuple(removed)
         self._indexes: list[int] = []  # The indexes of this change's entries in the leader's log.
-        self._outcome: Sentence | None = None
         self._result: set[str] | None = None  # The voters, once the change is committed.
 
     def take(self, row: Row) -> None:
@@ -47,20 +46,13 @@ class VoterChange(CallScene):
             case (_, "changed", _, voters, old_voters) if self._is_result(voters) and not old_voters:
                 self._result = set(voters)
                 majority = f"A majority is {majorities_of([voters])}"
-                self._note_outcome(f"The change is committed: {self._who_changes(is_done=True)}. {majority}.")
+                self.conclude(Sentence(f"The change is committed: {self._who_changes(is_done=True)}. {majority}."))
             case (_, "change", self._leader, self._added, self._removed, reason) if reason:
-                self._note_outcome(f"{named(self._leader)} refused the change: {_why_refused(reason)}.")
+                self.conclude(Sentence(f"{named(self._leader)} refused the change: {_why_refused(reason)}."))
 
     def _is_result(self, voters: Sequence[str]) -> bool:
         """Whether these voters result from this change, rather than from an earlier one that was still in progress."""
         return set(voters).issuperset(self._added) and set(voters).isdisjoint(self._removed)
-
-    def _note_outcome(self, text: str) -> None:
-        self._outcome = Sentence(text)
-        self.has_outcome = True
-
-    def is_being_read(self) -> bool:
-        return self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
 
     def pace(self) -> float:
         return super().pace() if self._indexes else math.inf
@@ -129,8 +121,8 @@ class VoterChange(CallScene):
     def ending(self) -> Sentence | None:
         if self._is_outdated():
             return None
-        if self._outcome is not None:
-            return self._outcome
+        if self.outcome is not None:
+            return self.outcome
         if not self._indexes or not self.facts.leads(self._leader, self._term):
             return None
 
