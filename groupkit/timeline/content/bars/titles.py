@@ -24,7 +24,6 @@ class Titles:
         self.lasting: dict[str, Bar] = {}
 
     def take(self, row: Row) -> None:
-        """Applies the next row."""
         if row[KIND] != "state":
             return
         time, _, peer, role, term, _ = row

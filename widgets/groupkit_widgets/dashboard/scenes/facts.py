@@ -108,7 +108,6 @@ class Facts:
 
     @property
     def peers(self) -> dict[str, PeerState]:
-        """All peers, by name."""
         return self.state.peers
 
     @property
