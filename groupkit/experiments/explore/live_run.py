@@ -85,7 +85,6 @@ def stays_stuck(cluster: Any, goal: Goal) -> bool:
 
 
 def _live_number(model: ProtocolModel, world: World, action: Action) -> int:
-    """Returns the live cluster's number for the message of ``action``."""
     for message in links.in_flight(world):
         if (message.src, message.dst) == (action.sender, action.peer) and model.find(message) == action.number:
             return message.number

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.experiments.explore.masking import masked_result
-from groupkit.experiments.explore.models.model import Action, ProtocolModel, WrongResponse
+from groupkit.experiments.explore.models.model import MESSAGE_FATES, PEER_EVENTS, Action, ProtocolModel, WrongResponse
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.notes import limits_text
 from groupkit.experiments.explore.sequence import picture
@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from groupkit.experiments.explore.result import Exploration
 
 FAULT_LIMITS: Final = ("losses", "duplicates", "crashes", "down")
-PEER_EVENTS: Final = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
-MESSAGE_FATES: Final = {"lose": ", which is lost", "repeat": ", which will arrive again"}
 
 
 class ReportFacts(NamedTuple):

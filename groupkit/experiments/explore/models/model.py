@@ -34,6 +34,8 @@ if TYPE_CHECKING:
     from groupkit.sim import links
 
 Link = tuple[str, str]
+PEER_EVENTS: Final = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
+MESSAGE_FATES: Final = {"lose": ", which is lost", "repeat": ", which will arrive again"}
 # The clients' history. Each request and each reply is a *call*, and has a number. Groups of requests alternate with
 # groups of replies: in ((0, 1), (2,), (3,)), requests 0 and 1 came first, then reply 2, and then request 3. The order
 # within a group does not affect linearizability, so each group is sorted, which makes more states equal. Users' own
@@ -312,13 +314,11 @@ class ProtocolModel(Protocol):
         """Returns the sentence that describes ``action`` in a result's steps."""
         if action.draws:
             return f"{self.sentence(action.event)}; {action.peer} draws {action.drawn}"
-        verbs = {"start": "starts", "restart": "crashes and restarts", "stop": "crashes and stays down"}
-        if action.kind in verbs:
-            return f"{action.peer} {verbs[action.kind]}"
+        if action.kind in PEER_EVENTS:
+            return f"{action.peer} {PEER_EVENTS[action.kind]}"
         described = self.describe(action)
         if action.sender:
-            fate = {"lose": ", which is lost", "repeat": ", which will arrive again"}.get(action.kind, "")
-            return f"{action.sender} -> {action.peer}: {described}{fate}"
+            return f"{action.sender} -> {action.peer}: {described}{MESSAGE_FATES.get(action.kind, '')}"
         return f"a client asks {action.peer} for {described}" if action.kind == "request" else described
 
     def replies(self, way: Sequence[Action], show: ShowResult = unmasked) -> Mapping[int, str]:

@@ -7,7 +7,7 @@ responses. In the second case, ``Storm.further`` holds the counts of the other r
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import fields, replace
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from groupkit.experiments.explore.models.global_state import Outside
@@ -71,8 +71,7 @@ def empty_plan(usual: NodePlan, allowed: Sequence[str]) -> RacePlan:
     kinds = [kind for kind in VERBS if kind in allowed]
     if "restarts" in kinds and "crash" in kinds:
         kinds.remove("crash")
-    plan = RacePlan(**{field.name: getattr(usual, field.name) for field in fields(usual)})
-    return replace(plan, latency=(LATENCY, LATENCY), kinds=tuple(kinds), actions=(), settled=None)
+    return replace(RacePlan(**vars(usual)), latency=(LATENCY, LATENCY), kinds=tuple(kinds), actions=(), settled=None)
 
 
 async def _run_race(empty: RacePlan, next_request: NextRequest | None) -> RaceResult:

@@ -43,9 +43,7 @@ def compare_twins(
         with silence(logs=True):  # The search for the cause runs the steps dozens of times.
             finding = find_failure(machine, trial)
 
-    if finding is None:
-        return ""
-    return failure_text(machine, finding)
+    return "" if finding is None else failure_text(machine, finding)
 
 
 def twins_code(machine: MakeMachine, trial: Trial) -> Code:

@@ -107,9 +107,8 @@ def _last_call(finding: Finding) -> str:
     step = finding.trial.steps[-1]
     if step.verb == "snapshot":
         return "snapshot()"
-    if step.verb == "query":
-        return f"query({short_repr(step.value)})"
-    return f"apply({short_repr(step.value)})"
+    method = "query" if step.verb == "query" else "apply"
+    return f"{method}({short_repr(step.value)})"
 
 
 @dataclass(frozen=True, kw_only=True)
