@@ -70,17 +70,6 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
     return reader.history(weak=weak)
 
 
-def failed_calls(recorder: Recorder, *, weak: bool, requests: Requests | None = None) -> Iterator[Operation]:
-    """Yields an operation for each command, query or request that is known to have had no effect.
-
-    These operations are not part of the normal history. Pass ``requests`` for a cluster of nodes, and None for Raft.
-    ``weak`` says whether to include weak queries.
-    """
-    if requests is None:
-        return _failed_raft_calls(recorder, weak=weak)
-    return _failed_node_requests(recorder, requests)
-
-
 class _Failure(NamedTuple):
     """A call that had no effect."""
 
@@ -94,8 +83,8 @@ class _Failure(NamedTuple):
 _Writes = dict[int, tuple[str, float, Any]]  # call number -> (client, submission time, commands)
 
 
-def _failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
-    """Yields the failed commands and queries of a Raft cluster, in the form that the checker's models expect."""
+def failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
+    """Yields the commands and queries of a Raft cluster that had no effect. With ``weak``, weak queries count too."""
     failures, _ = _failures_in_rows(recorder.rows, weak=weak)
     failures += _queries_without_rows(recorder, weak=weak)
     for client, call, ret, values, outcome in failures:
@@ -105,8 +94,8 @@ def _failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]
                 yield FailedOperation(client, call, ret, input, outcome)
 
 
-def _failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Operation]:
-    """Yields the failed requests of a cluster of nodes.
+def failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Operation]:
+    """Yields the requests to a cluster of nodes that had no effect, and so are not part of the normal history.
 
     Most failures are found in the rows, but two kinds of refusal are not recorded there and come from ``requests``. An
     operation's ``counts`` is False if it was refused, and no node has answered it or is still holding it.

@@ -21,10 +21,7 @@ if TYPE_CHECKING:
 
 def served_peers(world: World) -> set[str]:
     """Returns the names of the served peers of a cluster. The set is empty if no leader can commit."""
-    hosts = [host for process in world.processes.values() for host in process.hosts.values()]
-    raft_hosts = [host for host in hosts if isinstance(host, RaftHost)]
-    node_hosts = [host for host in hosts if isinstance(host, NodeHost)]
-    return {*_served_by_raft(world, raft_hosts), *_served_by_nodes(world, node_hosts)}
+    return {*_served_by_raft(world, world.hosts(RaftHost)), *_served_by_nodes(world, world.hosts(NodeHost))}
 
 
 def _served_by_raft(world: World, hosts: Sequence[RaftHost]) -> Iterator[str]:

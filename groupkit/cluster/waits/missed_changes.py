@@ -208,9 +208,8 @@ class MissedChangeSearch:
         return self.change.includes_bonds and obstacles.bond_may_change(self._group_hosts(), self.host)
 
     def _group_hosts(self) -> list[RaftHost]:
-        hosts = [host for process in self.run.world.processes.values() for host in process.hosts.values()]
         group = None if self.host is None else self.host.group
-        return [host for host in hosts if isinstance(host, RaftHost) and group in (None, host.group)]
+        return [host for host in self.run.world.hosts(RaftHost) if group in (None, host.group)]
 
     def _find(self, *, beyond_causes: bool) -> str:
         """Returns a message about the most recent missed change, or "" if there is none.

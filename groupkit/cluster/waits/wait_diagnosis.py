@@ -155,12 +155,10 @@ def _in_step(host: RaftHost, leader: RaftHost) -> bool:
     transfer leadership.
     """
     node, leader_node = host.node, leader.node
-    # ``before`` holds the old voters during joint consensus, and is otherwise empty.
-    same_voters = (node.voters, node.outgoing_voters) == (
-        leader_node.voters,
-        leader_node.outgoing_voters,
-    ) and not host.requests.admin_queue
-    return same_voters and leader_node.log.term_including_compacted(node.log.last_index) == node.log.last_term
+    # ``outgoing_voters`` holds the old voters during joint consensus, and is otherwise empty.
+    same_voters = node.voters == leader_node.voters and node.outgoing_voters == leader_node.outgoing_voters
+    same_log = leader_node.log.term_including_compacted(node.log.last_index) == node.log.last_term
+    return same_voters and same_log and not host.requests.admin_queue
 
 
 def _has_unfinished_writes(host: RaftHost, leader: RaftHost) -> bool:
