@@ -5,9 +5,9 @@ from __future__ import annotations
 import inspect
 from collections.abc import Iterable, Iterator
 from types import FunctionType
-from typing import Any
 
 from groupkit import textbook
+from groupkit.experiments.explore.models.copies import in_cell
 from groupkit.internal.bytecode import does_nothing, same_instructions
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
@@ -74,7 +74,7 @@ def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[st
     the class that defines the function is examined too.
     """
     names = function.__code__.co_names
-    cells = [cell.cell_contents for cell in function.__closure__ or () if _has_value(cell)]
+    cells = [value for cell in function.__closure__ or () for value in in_cell(cell)]
     values = [Raft if value is textbook else value for value in map(function.__globals__.get, names)] + cells
     classes = [value for value in values if isinstance(value, type) and issubclass(value, Raft)]
     if "super" in names:
@@ -84,11 +84,3 @@ def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[st
         original = _textbook_method(name)
         if original is not None and any(inspect.getattr_static(cls, name, None) is original for cls in classes):
             yield name
-
-
-def _has_value(cell: Any) -> bool:
-    """Whether a closure cell holds a value other than None."""
-    try:
-        return cell.cell_contents is not None
-    except ValueError:
-        return False

@@ -379,9 +379,7 @@ async def only_old_answers(run: Peers) -> None:
     a, b, c = "cba" if run.seed % 2 else "abc"
     first = [Turn(c, b, None), Turn(c, b, "")]  # in the second case, only c's late promise reports a value
     second = [Turn(a, b + c, b, answered=answered) for answered in (False, True)]
-    old = [OldAnswers(a, b + c, asked) for asked in (False, True)] + [
-        OldAnswers(a, c, asked) for asked in (False, True)
-    ]
+    old = [OldAnswers(a, reaches, asked) for reaches, asked in product((b + c, c), (False, True))]
     await _play_each(run, 3, product(first, second, old, [Turn(b, c, c)]), twice=True)
 
 

@@ -89,7 +89,6 @@ def _read_receipts(uploads: Mapping[Name, Upload], files: Mapping[Name, Path]) -
 
 
 def _latest_times(uploads: Iterable[Upload]) -> dict[str, str]:
-    """Returns the time of the latest attempt for each prefix."""
     oldest_first = sorted(uploads, key=lambda upload: upload.time)
     return {upload.prefix: upload.time for upload in oldest_first}
 

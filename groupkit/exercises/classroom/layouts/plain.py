@@ -64,9 +64,7 @@ def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner
         if len(unlikely) >= len(students) / 2:
             raise Doubt(f"the students' names would include {first_few(unlikely)}")
 
-    if in_folders:
-        return "folders", owner_of
-    return "files", owner_of
+    return "folders" if in_folders else "files", owner_of
 
 
 def _owners_of_folders(files: Collection[Name], wrappers: int) -> dict[Name, Owner]:

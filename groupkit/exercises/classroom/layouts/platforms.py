@@ -93,10 +93,7 @@ class Platform(ABC):
         for name in files:
             for depth, text in enumerate(name):
                 below = name[depth + 1 :]
-                if not self._may_have_named(below):
-                    continue
-                match = self.PATTERN.fullmatch(text)
-                if match:
+                if self._may_have_named(below) and (match := self.PATTERN.fullmatch(text)):
                     parts[name] = _Part(above=name[:depth], match=match, below=below)
                     break
         return parts
