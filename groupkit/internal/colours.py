@@ -87,6 +87,7 @@ ALARM: Final = f"color:#fff;background:{LIGHT.red};border-radius:3px;padding:0 .
 
 
 def theme(dark: bool) -> Theme:
+    """Returns the theme for a dark or a light background."""
     return DARK if dark else LIGHT
 
 

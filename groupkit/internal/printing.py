@@ -92,6 +92,7 @@ def silence(logs: bool = False) -> Iterator[None]:
 
 
 def silenced() -> bool:
+    """Whether the caller is inside ``silence``."""
     return _silent.get()
 
 

@@ -70,6 +70,7 @@ Shape = Area | Line | Ring | Label
 
 
 def rectangle(left: float, top: float, right: float, bottom: float) -> list[Point]:
+    """Returns the corners of a rectangle."""
     return [(left, top), (right, top), (right, bottom), (left, bottom)]
 
 

@@ -33,6 +33,7 @@ def styles(theme: Theme) -> dict[str, str]:
 
 
 def element(shape: Shape) -> str:
+    """Returns a shape as an SVG element."""
     match shape:
         case Area(points, colour, opacity):
             return f'<path class="fill-{colour}" fill-opacity="{opacity:g}" d="{_path(points)}z"/>'
@@ -57,6 +58,7 @@ def _path(points: Iterable[Point]) -> str:
 
 
 def heading_elements(lines: Iterable[HeadingLine], x: float, top: float) -> Iterator[str]:
+    """Yields the lines of a heading as SVG elements."""
     for parts, size, bold in lines:
         spans = "".join(f'<tspan class="fill-{colour}">{escape(text)}</tspan>' for text, colour in parts)
         y, weight = top + (LEADING / 2 + 0.35) * size, ' font-weight="700"' * bold

@@ -26,6 +26,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(","
 
 
 def json_line(data: Any) -> str:
+    """Returns ``data`` as a line of JSON."""
     return _to_json(data) + "\n"
 
 
@@ -92,6 +93,7 @@ class _Texts:
         return ",".join(self.of(values))
 
     def of(self, values: Iterable[Any]) -> list[str]:
+        """Returns the JSON of each value."""
         texts = []
         for value in values:
             kind = type(value)

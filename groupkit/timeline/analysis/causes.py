@@ -45,6 +45,7 @@ def rows_leading_to(broken: BrokenProperty, rows: Sequence[Row]) -> list[Row]:
 
 
 def _weights(rows: Sequence[Row], broken: BrokenProperty) -> Iterator[int]:
+    """Yields the weight of each row."""
     involved = {*broken.peers, *_first_to_commit(rows, broken.index)}
     committed: dict[str, int] = {}  # by peer
     for row in rows:

@@ -47,6 +47,7 @@ class Silence:
         self._answered: dict[tuple[str, float], float] = {}  # when a majority last answered, by leader and term
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         match row:
             case (time, "state", peer, _, _, _) if time == self._first_time != 0:
                 # The recording begins in the middle of a run. If the peer has contact, an "online" row follows.

@@ -123,6 +123,7 @@ class Elections:
             self._win(candidacy)
 
     def take_vote(self, row: Row) -> None:
+        """Counts a vote."""
         _, _, voter, candidate, term, pre, granted, reason = row
         candidacy = self._by_request.get((candidate, term, pre))
         if candidacy is None or reason == ABSTAINS:

@@ -207,6 +207,7 @@ class Entries:
         return self._has_snapshots or (bool(self.leaders) and not self.is_compacted)
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         kind = row[KIND]
         if kind == "log":
             self._take_log(row)

@@ -40,6 +40,7 @@ class OnlyGrowth:
         self._longest_log = _LongestLog()
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         if not self.holds:
             return
 

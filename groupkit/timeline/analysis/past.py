@@ -51,6 +51,7 @@ class Past(NamedTuple):
         return [list(self.voters), list(self.removed), self.had_leader, self.title, self.violation]
 
     def after(self, row: Row) -> Past:
+        """Returns the past after one more row."""
         if row[KIND] not in PAST_KINDS:
             return self
         match row:

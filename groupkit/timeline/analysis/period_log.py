@@ -39,6 +39,7 @@ class Period:
     details: tuple[Any, ...] = ()  # They depend on the kind, as listed above.
 
     def end_or(self, now: float) -> float:
+        """Returns the end of the period, or ``now`` if it is still open."""
         return now if self.end is None else self.end
 
     def as_json(self, number: int) -> list[Any]:

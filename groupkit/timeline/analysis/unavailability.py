@@ -57,6 +57,7 @@ class UnavailablePeriod:
     is_dated_back: bool = False  # If true, the rows at ``start`` still show a leader with a majority.
 
     def until(self, now: float) -> float:
+        """Returns the end of the period, or ``now`` if it is still open."""
         return now if self.end is None else self.end
 
 
@@ -92,6 +93,7 @@ class Unavailability:
         self._had_majority = False  # computed only while a period is open
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         kind = row[KIND]
         if kind == "committed":
             time, _, peer, _ = row
@@ -151,6 +153,7 @@ class Unavailability:
         return None
 
     def open_period(self) -> UnavailablePeriod | None:
+        """Returns the period that is currently open, or None."""
         return self.periods[-1] if self.periods and self.periods[-1].end is None else None
 
     def period_at(self, time: float) -> UnavailablePeriod | None:

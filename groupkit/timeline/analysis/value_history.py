@@ -34,6 +34,7 @@ class PeerValues:
         self.values: list[Values] = []
 
     def at(self, time: float) -> Values:
+        """Returns the values at ``time``."""
         position = bisect_right(self.times, time)
         return self.values[position - 1] if position else GAP
 
@@ -69,6 +70,7 @@ class ValueHistory:
         return list(self.number_keys)
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         kind, name = row[KIND], row[PEER]
         if kind not in _KINDS or name is None:
             return

@@ -63,6 +63,7 @@ def _unbroken(text: str) -> str:
 
 
 def as_markdown(card: Card) -> str:
+    """Returns the card as Markdown."""
     blocks = [f"**{card.title}** ({card.when})", _markdown(card.cause)]
     blocks += [_markdown(note.text) for note in _alarms(card)]
     if card.steps:
@@ -94,6 +95,7 @@ def _code_span(code: str) -> str:
 
 
 def as_html(card: Card) -> str:
+    """Returns the card as HTML."""
     parts = [
         _div(escape(card.when), f"float:right;margin-left:8px;line-height:24px;{QUIET}"),
         _div(escape(card.title), "font-size:17px;line-height:24px;font-weight:600"),

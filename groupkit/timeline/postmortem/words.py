@@ -29,6 +29,7 @@ def names(peers: Collection[str]) -> str:
 
 
 def were(subjects: Collection[object]) -> str:
+    """Returns "was" or "were"."""
     return "was" if len(subjects) == 1 else "were"
 
 

@@ -59,6 +59,7 @@ class TimeTrait(TraitType):  # type: ignore[type-arg]
     default_value = PRESENT
 
     def validate(self, obj: object, value: object) -> float:
+        """Returns the time as a float."""
         if value is None:
             return PRESENT
         if not _is_number(value) or value < 0:

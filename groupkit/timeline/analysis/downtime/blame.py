@@ -33,10 +33,12 @@ class Share(NamedTuple):
 
     @property
     def kind(self) -> str:
+        """The kind of the phases."""
         return self.phases[0].kind
 
     @property
     def seconds(self) -> float:
+        """The total duration of the phases."""
         return sum(phase.duration for phase in self.phases)
 
 

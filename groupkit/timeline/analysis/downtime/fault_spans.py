@@ -63,6 +63,7 @@ class FaultSpans:
         self._spans: dict[int | None, FaultSpan] = {}  # by the number of the fault
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         before = self._history.lasting
         self._history.take(row)
         new = self._faults.newest

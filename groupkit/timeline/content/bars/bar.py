@@ -124,6 +124,7 @@ class Bar(NamedTuple):
         return self._replace(labels=filled(self.labels, f"{DURATION} in all"))
 
     def without_causes(self) -> Bar:
+        """Returns this bar without the labels that name a cause."""
         return self._replace(labels=self.labels[len(self.causes) :], causes=())
 
     def with_shortest_cause(self) -> Bar:
@@ -143,4 +144,5 @@ def filled_since(labels: Sequence[str], since: str) -> list[str]:
 
 
 def untimed(labels: Sequence[str]) -> list[str]:
+    """Returns the labels that have no ``DURATION`` to fill in."""
     return [label for label in labels if DURATION not in label]

@@ -63,6 +63,7 @@ class RunBars:
         return self._leaders.first_served
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         self.periods.take(row)  # This must come first, because it advances the log to the row's time.
 
         kind = row[KIND]

@@ -24,6 +24,7 @@ class Titles:
         self.lasting: dict[str, Bar] = {}
 
     def take(self, row: Row) -> None:
+        """Applies the next row."""
         if row[KIND] != "state":
             return
         time, _, peer, role, term, _ = row

@@ -108,6 +108,7 @@ class Facts:
 
     @property
     def peers(self) -> dict[str, PeerState]:
+        """All peers, by name."""
         return self.state.peers
 
     @property
