@@ -6,7 +6,6 @@ See the package docstring for the terms *twin* and *trial*.
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -22,7 +21,7 @@ from groupkit.experiments.storm.twins.trials import Step, Trial, draw_trials, ha
 from groupkit.experiments.storm.twins.verdict import Finding, certain_difference, find_failure, with_cause
 from groupkit.experiments.storm.twins.workload import Workload
 from groupkit.internal.signal_errors import check_signals
-from groupkit.runtime.notebook.interrupts import catch_interrupts
+from groupkit.runtime.notebook.interrupts import Interrupts, catch_interrupts
 from groupkit.sim.world import Seeds
 
 SEEDS_PER_HASH_TRIAL: Final = 10  # New processes take as long as several storms, so only some seeds start them.
@@ -112,40 +111,62 @@ def _shrink(finding: Finding, difference_in: Callable[[Trial], Difference | None
 
     Returns the smallest finding, and a note for the report, which is "" unless the user interrupted the shrinking.
     """
-    best, budget = finding, MAX_SHRINKING_STEPS
-
-    def try_steps(steps: tuple[Step, ...]) -> None:
-        nonlocal best, budget
-        interrupts.check()
-        budget -= len(steps)
-        trial = replace(best.trial, steps=steps)
-        with suppress(NotCompared):  # A command depends on one that was removed, so it raises in both processes.
-            if difference := difference_in(trial):
-                best = Finding(trial.up_to(difference.place), difference)
-
-    def remove_chunks(length: int) -> None:
-        """Tries removing each chunk of ``length`` consecutive steps, working backwards. The last step is kept."""
-        end = len(best.trial.steps) - 1
-        while end > 0 and budget > 0:
-            start = max(0, end - length)
-            try_steps(best.trial.steps[:start] + best.trial.steps[end:])
-            end = min(start, len(best.trial.steps) - 1)
-
     with catch_interrupts() as interrupts:
+        shrinker = _Shrinker(finding, difference_in, interrupts)
         try:
-            # Most failures do not need steps of these kinds, except possibly as the last step.
-            for verb in ("clock", "election", "query", "snapshot"):
-                kept = [step for step in best.trial.steps[:-1] if step.verb != verb]
-                try_steps((*kept, best.trial.steps[-1]))
-            length_before = 0
-            while len(best.trial.steps) != length_before:
-                length_before = len(best.trial.steps)
-                for power in reversed(range(length_before.bit_length())):
-                    remove_chunks(2**power)
+            shrinker.shrink()
         except KeyboardInterrupt:
             check_signals()
-            return best, INTERRUPTED
-    return best, ""
+            return shrinker.best, INTERRUPTED
+    return shrinker.best, ""
+
+
+class _Shrinker:
+    """Shrinks a failing trial. ``best`` holds the shortest one in which ``difference_in`` has found a difference."""
+
+    def __init__(
+        self, finding: Finding, difference_in: Callable[[Trial], Difference | None], interrupts: Interrupts
+    ) -> None:
+        self.best = finding
+        self._interrupts = interrupts
+        self._difference_in = difference_in
+        self._budget = MAX_SHRINKING_STEPS
+
+    @property
+    def _steps(self) -> tuple[Step, ...]:
+        return self.best.trial.steps
+
+    def shrink(self) -> None:
+        # Most failures do not need steps of these kinds, except possibly as the last step.
+        for verb in ("clock", "election", "query", "snapshot"):
+            kept = [step for step in self._steps[:-1] if step.verb != verb]
+            self._try((*kept, self._steps[-1]))
+
+        while True:
+            length_before = len(self._steps)
+            for power in reversed(range(length_before.bit_length())):
+                self._remove_runs(2**power)
+            if len(self._steps) == length_before:
+                return
+
+    def _remove_runs(self, length: int) -> None:
+        """Tries removing each chunk of ``length`` consecutive steps, working backwards. The last step is kept."""
+        end = len(self._steps) - 1
+        while end > 0 and self._budget > 0:
+            start = max(0, end - length)
+            self._try(self._steps[:start] + self._steps[end:])
+            end = min(start, len(self._steps) - 1)
+
+    def _try(self, steps: tuple[Step, ...]) -> None:
+        self._interrupts.check()
+        self._budget -= len(steps)
+        trial = replace(self.best.trial, steps=steps)
+        try:
+            difference = self._difference_in(trial)
+        except NotCompared:  # A command depends on one that was removed, so it raises an error in both processes.
+            return
+        if difference is not None:
+            self.best = Finding(trial.up_to(difference.place), difference)
 
 
 def _similar_difference(make: MakeMachine, finding: Finding, trial: Trial) -> Difference | None:
