@@ -78,8 +78,8 @@ def returned_text(result: object) -> str:
     if isinstance(result, LinearizabilityResult):
         return cut(f"<LinearizabilityResult: {summary(result)}>", MAX_TEXT_LENGTH)
     if isinstance(result, Exploration):
-        headline = f"{result.verdict}: {result._why} ({result.states:,} states, {result.seconds:.1f} s)"
-        steps = [f"  {number}. {step}" for number, step in enumerate(result._steps_with_replies(), 1)]
+        headline = f"{result.verdict}: {result.why} ({result.states:,} states, {result.seconds:.1f} s)"
+        steps = [f"  {number}. {step}" for number, step in enumerate(result._masked_steps(), 1)]
         unused = [f"never ran: {', '.join(result.unused)}"] if result.unused and result.verdict != "broken" else []
         return cut("\n".join([headline, *steps, *result.notes, *unused]), MAX_TEXT_LENGTH)
     return short_repr(result)

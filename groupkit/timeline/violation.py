@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Callable
 from dataclasses import dataclass, field, fields
+from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.internal.formulas import without_formulas
+from groupkit.internal.secrets import is_secret, masked
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.analysis.reloaded_logs import sentence_in
+from groupkit.timeline.recorded_secrets import recorded_secrets
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,
@@ -54,7 +58,7 @@ class Violation(BrokenProperty):
 
     ``property`` is the name of the property, ``time`` is when it was violated (in virtual seconds), and ``text``
     describes the violation. ``peers``, ``index`` and ``term`` identify the peers, log index and term involved.
-    ``index`` and ``term`` are 0 if they do not apply.
+    ``index`` and ``term`` are 0 if they do not apply. Passwords are masked only when a violation is displayed.
 
     To investigate, use ``events`` to list the events that led to the violation, ``timeline`` to get the run up to that
     time, or ``plot()`` to draw the messages around it. All three raise ``LookupError`` if the cluster was created with
@@ -70,7 +74,7 @@ class Violation(BrokenProperty):
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
                 place, ours, theirs = self._closer_look or (place, ours, theirs)
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
-                if ours == theirs:
+                if ours == theirs or is_secret(place):
                     difference = f"{place} differs between {peer} and {other}"
 
                 cause = self._why_machines_differ()
@@ -98,7 +102,14 @@ class Violation(BrokenProperty):
 
     def __str__(self) -> str:
         by = f" by {' and '.join(self.peers)}" if self.peers else ""
-        return f"{self.property} violated at {self.time:.3f} s{by}: {self.text}"
+        text = self.text
+        return f"{self.property} violated at {self.time:.3f} s{by}: {self._mask(text)(text)}"
+
+    def _mask(self, *texts: str) -> Callable[[str], str]:
+        """Returns a function that masks passwords. The run is searched only if a name in ``texts`` suggests one."""
+        if self.recorder is None or not any(map(is_secret, texts)):
+            return masked
+        return partial(masked, secrets=recorded_secrets(self.recorder))
 
     @classmethod
     def of(cls, broken: BrokenProperty, recorder: Recorder | None) -> Violation:

@@ -1,9 +1,9 @@
-"""Tests that a solution loses no points if an exercise's storm or search could not check everything."""
+"""Tests that a solution neither loses nor earns points because an exercise's storm or search was incomplete."""
 
 import pytest
 
 from groupkit import Node
-from groupkit.exercises import Exercise, Section
+from groupkit.exercises import Exercise, NotReached, Section
 
 pytestmark = pytest.mark.further
 
@@ -19,8 +19,8 @@ def forgets_return(nodes):
     len(nodes)
 
 
-def grade_of(test):
-    return Exercise("one", "", "", parts=[Section("x", "", [test])]).check(Stamps)
+def grade_of(*tests):
+    return Exercise("one", "", "", parts=[Section("x", "", tests)]).check(Stamps)
 
 
 @pytest.mark.parametrize(
@@ -30,10 +30,34 @@ def grade_of(test):
         (lambda run: run.storm(1, seconds=1, requests=lambda _: 1, invariants=[forgets_return]), "cannot fail"),
     ],
 )
-def test_solution_keeps_its_points_and_the_grade_says_what_was_not_checked(test, text):
-    with pytest.warns(RuntimeWarning, match=text):
-        grade = grade_of(test)
-    assert grade and text in " ".join(grade.warnings)
+def test_solution_is_not_graded_if_the_only_test_of_a_part_was_incomplete(test, text):
+    grade = grade_of(test)
+    assert not grade and text in grade.doubt
+
+
+def search(run):
+    run.explore(requests={"a": 1})
+
+
+def test_incomplete_search_is_listed_and_the_other_tests_decide():
+    grade = grade_of(search, lambda run: run.start())
+    assert grade.points() == 1 and "Not reached: a complete search" in str(grade)
+    assert "Stamps uses self.now" in grade.parts[0].missed[0]
+
+    def search_and_fail(run):
+        search(run)
+        return False
+
+    assert grade_of(search_and_fail, lambda run: run.start()).points() == 0
+
+
+def test_incomplete_search_does_not_excuse_another_test_that_was_not_reached():
+    grade = grade_of(search, lambda run: run.start(), never_reached)
+    assert not grade and "a leader" in grade.doubt
+
+
+def never_reached(run):
+    raise NotReached("a leader")
 
 
 def test_solution_is_not_graded_if_an_invariant_of_the_exercise_looks_up_a_dead_peer():

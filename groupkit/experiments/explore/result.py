@@ -96,7 +96,8 @@ class Exploration:
             return masked(self._why, self._secrets_in_requests())
         _, steps, mask = self._masked()
         wrong = self._facts.wrong_response
-        if wrong and steps != self._steps_with_replies():  # Only this wording masks a response to a secret request.
+        # Only this wording masks a response to a secret request.
+        if wrong and steps != with_replies(self._steps, self._replies):
             return mask.text(f"{wrong.invariant} does not hold: {wrong.text}")
         return mask.text(self._why)
 
@@ -165,8 +166,9 @@ class Exploration:
         violation = wrong.text if wrong else self._why
         return diagram_of(self._model, self._actions, self._subject.ignore, violation, masked_result)
 
-    def _steps_with_replies(self) -> list[str]:
-        return with_replies(self._steps, self._replies)
+    def _masked_steps(self) -> list[str]:
+        """Returns the steps with the responses that clients receive, without passwords."""
+        return self._masked()[1] if self._steps else []
 
     def _masked(self) -> tuple[Diagram, list[str], Mask]:
         """Returns the diagram and the steps without their passwords, and the mask for any further text."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.invariant_checks.invariants import name_of
 from groupkit.internal.secrets import MIN_SECRET_CHARS, Secrets, secret_numbers, secret_strings
@@ -12,6 +12,7 @@ from groupkit.nodes.lost_state import LostState
 from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import short_repr
 from groupkit.plain.text import full_repr
+from groupkit.timeline.recorded_secrets import MAX_SEARCHED, texts_in_rows
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -19,9 +20,6 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
     from groupkit.nodes.shared import Trigger
     from groupkit.sim.recorder import Recorder, Row
-
-# A report shows only the end of a long run, and each message or state may contain a whole log.
-MAX_SEARCHED: Final = 500  # how many of the last messages, and of the last states of nodes, are searched
 
 
 def secrets_in_values(values: Iterable[Any]) -> Secrets:
@@ -47,20 +45,8 @@ def secret_numbers_in_run(rows: Iterable[Row], recorder: Recorder) -> Secrets:
 
 def _texts_in_run(rows: Iterable[Row], recorder: Recorder) -> tuple[list[str], list[str]]:
     """Returns the texts of the clients' recorded values, and all other texts that may contain a secret."""
-    values, texts, states = [], [], []
-    for row in rows:
-        match row:
-            case (_, "call" | "command", _, _, "submitted", (_, requests)):
-                values += requests
-            case (_, "query", _, _, _, value) | (_, "answer", _, _, value):
-                values.append(value)
-            case (_, "print", _, text) | (_, "call", _, _, "answered", text):
-                texts.append(text)
-            case (_, "values", _, state):
-                states.append(dict(state))
-    values += [result for results in recorder.results.values() for result in results]
-    texts += map(full_repr, [*states[-MAX_SEARCHED:], *_last_messages(recorder)])
-    return [short_repr(value, sys.maxsize) for value in values], texts
+    of_clients, others = texts_in_rows(rows, recorder)
+    return of_clients, [*others, *map(full_repr, _last_messages(recorder))]
 
 
 def secrets_in_triggers(triggers: Sequence[Trigger]) -> Secrets:
