@@ -37,25 +37,13 @@ LETTERS_FROM_TO: Final = re.compile(r"([a-zA-Z]) *(?:[-–—]|\.\.+| to ) *([a-
 
 
 class Ambiguity(NamedTuple):
-    """The alternative readings that one detector has found, and the reason for them.
-
-    ``certain`` is true if the user cannot have meant the reading that the detector examined.
-    """
+    """The alternative readings of a table, and the reason for them."""
 
     why: str
     readings: list[Table]
-    certain: bool = False
 
 
-class Readings(NamedTuple):
-    """The possible interpretations of the input."""
-
-    reasons: list[str]  # why it is ambiguous
-    others: list[Table]  # all readings but the plain one
-    may_be_plain: bool  # False if the user cannot have meant the plain reading
-
-
-def readings(plain: Table, are_lines: bool) -> Readings:
+def readings(plain: Table, are_lines: bool) -> Ambiguity:
     """Returns the alternatives to the ``plain`` reading.
 
     ``are_lines`` is true if the rows come from a string or a list rather than a dict, so that a row might not represent
@@ -67,22 +55,11 @@ def readings(plain: Table, are_lines: bool) -> Readings:
     reasons: list[str] = []
     tables = [plain]
     for sign in [_grouped_numbers, *signs, _dashes_between, _glued_digits, _skipped_columns]:
-        kept: list[Table] = []
-        found: list[Ambiguity] = []
-        for table in tables:
-            ambiguity = sign(table)
-            if ambiguity is not None:
-                found.append(ambiguity)
-            if ambiguity is None or not ambiguity.certain:
-                kept.append(table)
-        for ambiguity in found:
-            kept += ambiguity.readings
-        if found:
+        if found := list(filter(None, map(sign, tables))):
             reasons.append(found[0].why)
-        tables = kept[:MAX_READINGS]
-
-    others = [table for table in tables if table is not plain]
-    return Readings(reasons, others, may_be_plain=len(others) < len(tables))
+            tables += [table for ambiguity in found for table in ambiguity.readings]
+            del tables[MAX_READINGS:]
+    return Ambiguity("; ".join(reasons), tables[1:])
 
 
 def counts(cells: Sequence[Any] | None) -> bool:
@@ -335,10 +312,8 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
                 for row, groups in zip(table.rows, grouped)
             ]
             others.append(table._replace(rows=rows))
-        # Brackets rule out the plain reading, unless they group equal terms: [1,1] [2,2] may be four entries.
-        by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)
         why = f"in {_quoted(table.rows[position])}, each group could be one entry, with any of its numbers as the term"
-        return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
+        return Ambiguity(why, others)
     return None
 
 
@@ -364,7 +339,7 @@ def _glued_digits(table: Table) -> Ambiguity | None:
             return False
         if alone:  # "12" next to the log "11 12" is one term, because its number of digits is in ``widths``
             return len(str(_numbers(row.cells)[0])) not in widths
-        return _has_long_term_that_falls(row)
+        return any(term > max(9, later) for term, later in pairwise(_numbers(row.cells)))  # a long term that falls
 
     glued = [row for row, alone in zip(rows, is_alone) if looks_glued(row, alone)]
     if not glued:
@@ -374,10 +349,6 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     return Ambiguity(
         f"{_quoted(glued[0])} could mean one entry per number or one entry per digit", [table._replace(rows=split)]
     )
-
-
-def _has_long_term_that_falls(row: Row) -> bool:
-    return any(term > max(9, later) for term, later in pairwise(_numbers(row.cells)))
 
 
 def _skipped_columns(table: Table) -> Ambiguity | None:

@@ -120,8 +120,7 @@ def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
     lines: list[_Line] = []
     common_term = None
     for line in plain(text, MAX_PEERS * LONGEST_ROW).splitlines():
-        error = SPREADSHEET_ERROR.search(line)
-        if error:  # Its "#" would turn the rest of the log into a comment.
+        if error := SPREADSHEET_ERROR.search(line):  # Its "#" would turn the rest of the log into a comment.
             raise ValueError(f"a cell contains the spreadsheet error {error[0]}: replace it with the term of the entry")
 
         if not line.lstrip().startswith("#"):
@@ -153,8 +152,7 @@ def _split_single_line(line: _Line) -> list[_Line]:
         return [_Line(line.content.strip(), line.comment)]
 
     quoted = short_repr(line.content.strip())
-    logs = logs_on_one_line(line.content)
-    if logs:
+    if logs := logs_on_one_line(line.content):
         call = shortened(f"Situation({logs})")
         raise ValueError(
             f"{quoted} seems to have {len(logs)} logs on one line: put each log on its own line, or write {call}"
@@ -171,9 +169,7 @@ def _without_decoration(lines: list[_Line]) -> list[_Line]:
 def _trimmed(lines: list[_Line]) -> list[_Line]:
     """Returns the lines without the blank ones at both ends."""
     filled = [position for position, line in enumerate(lines) if not line.is_blank]
-    if not filled:
-        return []
-    return lines[filled[0] : filled[-1] + 1]
+    return lines[filled[0] : filled[-1] + 1] if filled else []
 
 
 # -- from lines to rows

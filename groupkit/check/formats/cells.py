@@ -182,8 +182,10 @@ class Cells:
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
         if model == "key-value":
             key, key_word = arguments.pop(0)
-            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the key's punctuation is intentional
-                self._check_key(key_word)
+            # The keys of ``put x, 1`` and ``get x`` would be checked separately, which could hide a violation. In
+            # ("get", (1,)), however, the key's punctuation is intentional.
+            if (not is_literal or isinstance(key, str)) and (other := other_spelling(key_word, self._key_words)):
+                raise two_keys(other, key_word)
             self._keys.add(key, key_word)
             if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
@@ -191,14 +193,6 @@ class Cells:
             for value, word in arguments:
                 written.add(value, word)
         return tuple(parts)
-
-    def _check_key(self, word: str) -> None:
-        """Rejects keys that differ only in the punctuation around them, as in ``put x, 1`` and ``get x``.
-
-        They would be checked as two separate keys, which could hide a violation.
-        """
-        if other := other_spelling(word, self._key_words):
-            raise two_keys(other, word)
 
     def _written(self, call: Call) -> WrittenValues:
         """Returns the values recorded for the call's key. All calls without a key share one ``WrittenValues``."""

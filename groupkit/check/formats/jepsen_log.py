@@ -34,9 +34,7 @@ ANSI_COLOUR: Final = re.compile(r"\x1b\[[\d;]*+m")
 
 def has_events(text: str) -> bool:
     """Whether any line of the text is an event."""
-    return bool(
-        re.search(TYPE_AND_FUNCTION, text, re.IGNORECASE) and EVENT.search(text)
-    )  # the first search is much faster
+    return bool(re.search(TYPE_AND_FUNCTION, text, re.IGNORECASE) and EVENT.search(text))  # the first is much faster
 
 
 def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:

@@ -75,7 +75,9 @@ class CachedModel:
         if number is None:
             number = self._ask(state, kind)
             if self._answers_held >= MAX_CACHED_ANSWERS:
-                self._forget()
+                for cached in self._answers:
+                    cached.clear()
+                self._answers_held = 0
             answers[state] = number
             self._answers_held += 1
         return number
@@ -156,11 +158,6 @@ class CachedModel:
             self.states.append(state)
             self._frozen_states.append(None if is_hashable(state) else frozen_state)
         return number
-
-    def _forget(self) -> None:
-        for answers in self._answers:
-            answers.clear()
-        self._answers_held = 0
 
     def _name(self) -> str:
         return type(self.model).__name__

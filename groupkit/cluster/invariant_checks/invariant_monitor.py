@@ -125,9 +125,7 @@ class InvariantMonitor:
     def weak_query_answered(self) -> None:
         """Runs a check if any invariant reads the history, which a weak query extends without causing an event."""
         # An invariant or a condition may itself make a weak query, which must not trigger a recursive check.
-        if self._is_checking:
-            return
-        if any("history" in invariant.wanted for invariant in self._invariants):
+        if not self._is_checking and any("history" in invariant.wanted for invariant in self._invariants):
             self.check()
 
     def check(self) -> None:
@@ -189,10 +187,8 @@ class InvariantMonitor:
 
     def _report_conflict(self, function: Callable[..., Any], why: str, peer: str, index: int) -> None:
         """Reports a conflict with the past as a violation of ``function``, unless it is already violated."""
-        for invariant in self._invariants:
-            if invariant.function is function and invariant.is_broken:
-                return
-        self._report(BrokenInvariant(function, why, AssertionError(why)), peers=(peer,), index=index)
+        if not any(invariant.function is function and invariant.is_broken for invariant in self._invariants):
+            self._report(BrokenInvariant(function, why, AssertionError(why)), peers=(peer,), index=index)
 
     def _report(self, broken: BrokenInvariant, peers: tuple[str, ...] = (), index: int = 0) -> None:
         """Reports a violation, with the ``peers`` and the log ``index`` that are involved, if these are known."""
@@ -202,7 +198,4 @@ class InvariantMonitor:
 
     def _update_hook(self) -> None:
         """Makes the world call ``check`` after every event, but only while there is something to check."""
-        if self._invariants or self._conditions:
-            self._run.world.after_event = self.check
-        else:
-            self._run.world.after_event = None
+        self._run.world.after_event = self.check if self._invariants or self._conditions else None
