@@ -467,6 +467,10 @@ async def test_append_takes_text_and_is_refused_if_it_would_change_nothing():
     assert viewer.cluster["a"].node.machine.items == {"k": "new5", "n": 5}
     assert (response["k"], response["field"]) == ("refused", "key") and "this key holds 5" in response["text"]
 
+    await viewer.send({"key": "n", "value": "text"})  # This follows the refusal's advice.
+    await viewer.send({"key": "n", "value": "1"}, position=1)
+    assert viewer.cluster["a"].node.machine.items["n"] == "text1"
+
 
 @virtual
 async def test_long_result_is_shortened_in_the_updates_and_sent_whole_on_request():
