@@ -13,6 +13,7 @@ import pytest
 from groupkit import Cluster
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.clock_actions import ClockActions
+from groupkit_widgets.dashboard.forms.offers import form_as_json
 from groupkit_widgets.dashboard.frame_facts import status
 from tests.helpers import virtual
 from tests.page import ask_node
@@ -78,6 +79,26 @@ def test_one_click_runs_a_clock_with_autopause_at_max(notebook, first_click):
     assert page["label"] == ("Play" if first_click == "pause" else "Run 5 s")
     click(notebook, page["request"])
     assert notebook.peek("cluster.clock.now") > before
+
+
+@pytest.mark.parametrize("mode", ["write", "strong", "menu"])
+@pytest.mark.parametrize("down", ["", "bc"])
+def test_request_from_a_click_waits_for_run_at_max_even_without_a_majority(notebook, mode, down):
+    notebook.run(f"for name in {down!r}: cluster.kill(name)")
+    notebook.run("cluster.at(1000, cluster.clock.pause)")  # This ends the test if the clock runs away.
+    if mode == "menu":
+        click(notebook, "read", peer="a", consistency="strong")
+    else:
+        (template, *_) = form_as_json(notebook.peek("cluster"), mode)["templates"]
+        texts = {field["name"]: "1" for field in template["fields"]}
+        click(notebook, "send", mode=mode, peer="a", template=template["key"], texts=texts)
+    assert notebook.peek("cluster.clock.now") == 4
+
+    press(notebook)
+    frame = "commands" if mode == "write" else "queries"
+    (outcome,) = notebook.peek(f"cluster.timeline.{frame}().outcome")
+    assert notebook.peek("cluster.clock.now") == 4 + RUN_SECONDS
+    assert (outcome in ("committed", "answered")) == (not down)
 
 
 def test_play_adds_no_time_to_the_wait_of_a_task(notebook):

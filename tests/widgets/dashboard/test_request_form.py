@@ -174,6 +174,8 @@ def test_unsuitable_text_is_refused_with_what_to_type():
         ("[1, 2", Any, "matching brackets"),
         ("[1] * 3", Any, "matching brackets"),
         ("[1][2]", Any, "matching brackets"),
+        ("(030) 1234", Any, "matching brackets around all of it, or be in quotes"),
+        ("(030)", Any, r"ambiguous: instead of \(030\), write \(030,\) or '\(030\)'"),
         ("{[1]: 2}", Any, "not a valid dict"),
         ("a", dict, "key: value"),
         ("1", tuple[int, int], "2 values"),
