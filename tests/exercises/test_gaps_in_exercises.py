@@ -3,6 +3,7 @@
 import pytest
 
 from groupkit import Node
+from groupkit.check import Linearizable, RegisterModel
 from groupkit.exercises import Exercise, NotReached, Section
 
 pytestmark = pytest.mark.further
@@ -19,8 +20,8 @@ def forgets_return(nodes):
     len(nodes)
 
 
-def grade_of(*tests):
-    return Exercise("one", "", "", parts=[Section("x", "", tests)]).check(Stamps)
+def grade_of(*tests, solution=Stamps):
+    return Exercise("one", "", "", parts=[Section("x", "", tests)]).check(solution)
 
 
 @pytest.mark.parametrize(
@@ -64,3 +65,18 @@ def test_solution_is_not_graded_if_an_invariant_of_the_exercise_looks_up_a_dead_
     checks = [lambda nodes: all(nodes[peer].stamp >= 0 for peer in "abc")]
     grade = grade_of(lambda run: run.storm(1, faults=["crash"], requests=lambda _: 1, invariants=checks))
     assert not grade and "in nodes first" in grade.doubt
+
+
+def test_complete_search_passes_and_one_that_gives_up_does_not():
+    class Answers(Node):
+        def on_client_request(self, request, value):
+            self.answer(request)
+
+    assert grade_of(search, solution=Answers).points() == 1
+    grade = grade_of(lambda run: run.explore(requests={"a": 1, "b": 2}, most_states=2), lambda run: run.start())
+    assert not grade and "the end of the search" in grade.doubt
+
+
+def test_solution_that_answers_no_request_in_a_storm_gets_no_points():
+    checks = [Linearizable(RegisterModel)]
+    assert grade_of(lambda run: run.storm(1, seconds=1, requests=lambda _: ("read",), invariants=checks)).points() == 0

@@ -77,3 +77,23 @@ def test_violation_omits_passwords_that_differ_between_state_machines():
     violation = cluster.violations[0]
     for text in (str(violation), violation._repr_html_()):
         assert "password" in text and "hunter" not in text
+
+
+def test_violation_masks_a_password_that_only_a_shown_attribute_reveals():
+    class Keeps(Node):
+        shows = ("password",)
+        password = "hunter22"
+
+    def forgotten(nodes):
+        assert not nodes[0].password, f"the password {nodes[0].password} is kept"
+
+    (violation,) = Cluster(1, node=Keeps, invariants=[forgotten]).violations
+    assert str(violation).endswith("the password *** is kept")
+
+
+def test_violation_without_a_recording_masks_a_password_by_its_name():
+    def fails(nodes):
+        raise AssertionError("password='hunter22'")
+
+    (violation,) = Cluster(1, invariants=[fails], record=False).violations
+    assert str(violation).endswith("password=***")

@@ -201,6 +201,7 @@ def test_str_of_a_situation_is_accepted_even_if_a_peer_looks_like_a_heading(name
 def test_comments_set_the_terms_of_only_some_peers_and_two_leaders_are_refused():
     assert Situation("a: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 1})
     assert Situation("# term 2\na: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 2})
+    assert Situation("# term 2\na: 1\nb: 1").term == 2
     with pytest.raises(ValueError, match="a and b have the comment 'leads': choose one of them with leader="):
         Situation("a: 1  # leads\nb: 1  # leads", term=2)
     assert Situation("a: 1  # leads\nb: 1  # leads", leader="b").leader == "b"
