@@ -142,7 +142,7 @@ def counts_up(nodes):
 
 
 def forgets_return(nodes):
-    len(nodes)
+    len(nodes) == 2  # noqa: B015
 
 
 @pytest.mark.parametrize(

@@ -110,7 +110,7 @@ def few(nodes):
     return len(nodes) <= 3
 
 def forgets(nodes):
-    few(nodes)
+    len(nodes) <= 3
 """
 
 
