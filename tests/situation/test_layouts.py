@@ -198,6 +198,12 @@ def test_str_of_a_situation_is_accepted_even_if_a_peer_looks_like_a_heading(name
         assert repr(Situation(str(given))) == repr(given), str(given)
 
 
+def test_single_letter_among_numbered_peers_is_a_peer_unless_its_row_may_hold_the_indexes():
+    assert Situation("L: 1 1 2\nF1: 1 1\nF2: 1").logs == {"L": (1, 1, 2), "F1": (1, 1), "F2": (1,)}
+    with pytest.raises(ValueError, match="or the indexes"):
+        Situation("i: 1 2 3\nS1: 1 1 2\nS2: 1")
+
+
 def test_comments_set_the_terms_of_only_some_peers_and_two_leaders_are_refused():
     assert Situation("a: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 1})
     assert Situation("# term 2\na: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 2})
