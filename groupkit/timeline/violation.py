@@ -106,8 +106,9 @@ class Violation(BrokenProperty):
         return f"{self.property} violated at {self.time:.3f} s{by}: {self._mask(text)(text)}"
 
     def _mask(self, *texts: str) -> Callable[[str], str]:
-        """Returns a function that masks passwords. The run is searched only if a name in ``texts`` suggests one."""
-        if self.recorder is None or not any(map(is_secret, texts)):
+        """Returns a function that masks passwords in ``texts``. It searches the run only if they may contain one."""
+        is_users_text = reason_code(self.reason) == "invariant"  # It can quote a password without its name.
+        if self.recorder is None or not (is_users_text or any(map(is_secret, texts))):
             return masked
         return partial(masked, secrets=recorded_secrets(self.recorder))
 

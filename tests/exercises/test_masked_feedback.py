@@ -91,6 +91,17 @@ def test_violation_masks_a_password_that_only_a_shown_attribute_reveals():
     assert str(violation).endswith("the password *** is kept")
 
 
+def test_violation_masks_a_password_that_an_invariant_quotes_without_its_name():
+    def is_empty(nodes):
+        assert not nodes[0].value, f"stored {nodes[0].value}"
+
+    cluster = Cluster(1, node=Unreplicated, invariants=[is_empty])
+    run_sync(cluster["a"].request(PUT))
+    (violation,) = cluster.violations
+    for text in (str(violation), violation._repr_html_(), str(SafetyViolated(violation))):
+        assert "stored ***" in text and "hunter" not in text
+
+
 def test_violation_without_a_recording_masks_a_password_by_its_name():
     def fails(nodes):
         raise AssertionError("password='hunter22'")

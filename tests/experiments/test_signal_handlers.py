@@ -334,7 +334,7 @@ LONG_CALLS = {
 
 def time_out_often(name, times=100):
     for place in (in_scenario, in_app, in_search):
-        place(int)  # an import that is interrupted, such as that of numpy, cannot be repeated
+        place(lambda: None)  # an import that is interrupted, such as that of numpy, cannot be repeated
     gc.freeze()
     moments = random.Random(0)
     for _ in range(times):
