@@ -37,13 +37,25 @@ LETTERS_FROM_TO: Final = re.compile(r"([a-zA-Z]) *(?:[-–—]|\.\.+| to ) *([a-
 
 
 class Ambiguity(NamedTuple):
-    """The alternative readings of a table, and the reason for them."""
+    """The alternative readings that one detector has found, and the reason for them.
+
+    ``certain`` is true if the user cannot have meant the reading that the detector examined.
+    """
 
     why: str
     readings: list[Table]
+    certain: bool = False
 
 
-def readings(plain: Table, are_lines: bool) -> Ambiguity:
+class Readings(NamedTuple):
+    """The possible interpretations of the input."""
+
+    reasons: list[str]  # why it is ambiguous
+    others: list[Table]  # all readings but the plain one
+    may_be_plain: bool  # False if the user cannot have meant the plain reading
+
+
+def readings(plain: Table, are_lines: bool) -> Readings:
     """Returns the alternatives to the ``plain`` reading.
 
     ``are_lines`` is true if the rows come from a string or a list rather than a dict, so that a row might not represent
@@ -55,11 +67,22 @@ def readings(plain: Table, are_lines: bool) -> Ambiguity:
     reasons: list[str] = []
     tables = [plain]
     for sign in [_grouped_numbers, *signs, _dashes_between, _glued_digits, _skipped_columns]:
-        if found := list(filter(None, map(sign, tables))):
+        kept: list[Table] = []
+        found: list[Ambiguity] = []
+        for table in tables:
+            ambiguity = sign(table)
+            if ambiguity is not None:
+                found.append(ambiguity)
+            if ambiguity is None or not ambiguity.certain:
+                kept.append(table)
+        for ambiguity in found:
+            kept += ambiguity.readings
+        if found:
             reasons.append(found[0].why)
-            tables += [table for ambiguity in found for table in ambiguity.readings]
-            del tables[MAX_READINGS:]
-    return Ambiguity("; ".join(reasons), tables[1:])
+        tables = kept[:MAX_READINGS]
+
+    others = [table for table in tables if table is not plain]
+    return Readings(reasons, others, may_be_plain=len(others) < len(tables))
 
 
 def counts(cells: Sequence[Any] | None) -> bool:
@@ -314,8 +337,10 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
                 for row, groups in zip(table.rows, grouped)
             ]
             others.append(table._replace(rows=rows))
+        # Brackets rule out the plain reading, unless they group equal terms: [1,1] [2,2] may be four entries.
+        by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)
         why = f"in {_quoted(table.rows[position])}, each group could be one entry, with any of its numbers as the term"
-        return Ambiguity(why, others)
+        return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
     return None
 
 
@@ -341,7 +366,7 @@ def _glued_digits(table: Table) -> Ambiguity | None:
             return False
         if alone:  # "12" next to the log "11 12" is one term, because its number of digits is in ``widths``
             return len(str(_numbers(row.cells)[0])) not in widths
-        return any(term > max(9, later) for term, later in pairwise(_numbers(row.cells)))  # a long term that falls
+        return _has_long_term_that_falls(row)
 
     glued = [row for row, alone in zip(rows, is_alone) if looks_glued(row, alone)]
     if not glued:
@@ -351,6 +376,10 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     return Ambiguity(
         f"{_quoted(glued[0])} could mean one entry per number or one entry per digit", [table._replace(rows=split)]
     )
+
+
+def _has_long_term_that_falls(row: Row) -> bool:
+    return any(term > max(9, later) for term, later in pairwise(_numbers(row.cells)))
 
 
 def _skipped_columns(table: Table) -> Ambiguity | None:

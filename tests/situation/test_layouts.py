@@ -113,12 +113,12 @@ def test_ambiguous_log_text_is_refused_with_the_call_for_each_interpretation(tex
 @pytest.mark.parametrize(
     "text, calls",
     [
-        ("a: [1,1] [1,2]\nb: [1,1]", ["['1 1 1 2', '1 1']", "['1 1', '1']", "['1 2', '1']"]),
+        ("a: [1,1] [1,2]\nb: [1,1]", ["['1 1', '1']", "['1 2', '1']"]),
         ("a: 1123\nb: 1 2", ["['1 1 2 3', '1 2']"]),
         ("cmd: x y\na: 1 1\nb: 1", ["['1 1', '1']"]),
     ],
 )
-def test_log_text_that_is_invalid_or_has_grouped_numbers_raises_and_suggests_corrected_calls(text, calls):
+def test_log_text_whose_literal_meaning_is_implausible_raises_and_suggests_corrected_calls(text, calls):
     with pytest.raises(ValueError, match="Use the call that you intended") as error:
         Situation(text)
     assert str(error.value).split("\n  ")[1:] == [f"Situation({call})" for call in calls]
