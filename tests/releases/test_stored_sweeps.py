@@ -1,6 +1,7 @@
 """Tests that a sweep that was saved with ``to_pickle`` opens in any release, and that its runs can be repeated.
 
-Such a pickle names no module of groupkit, so moving code cannot break it. ``OLD_ATTRS`` are those that 1.4.1 stored.
+Apart from the values that the scenario has returned, such a pickle names no module of groupkit, so moving code cannot
+break it. ``OLD_ATTRS`` are those that 1.4.1 stored.
 """
 
 import pickle
@@ -16,7 +17,7 @@ OLD_ATTRS = {"scenario": "election", "sweep": "election-4cd3725a5347-0", "planne
 async def election(seed, peers):
     async with Cluster(peers, seed=seed) as cluster:
         leader = await cluster.when().leader_elected()
-        return {"seconds": cluster.clock.now, "leader": leader}
+        return {"seconds": cluster.clock.now, "leader": str(leader)}  # pandas 2 would keep the ``PeerId``
 
 
 class WithoutGroupkit(pickle.Unpickler):
