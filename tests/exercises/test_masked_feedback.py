@@ -58,15 +58,17 @@ def test_displayed_violation_masks_a_password_that_a_read_has_returned():
         assert "***" in text and "hunter" not in text
 
 
-def test_violation_omits_passwords_that_differ_between_state_machines():
-    numbers = iter(range(100))
+@pytest.mark.parametrize("name", ["password", "nickname"])
+@pytest.mark.parametrize("order", [1, -1])
+def test_violation_shows_values_that_differ_between_state_machines_unless_they_are_passwords(name, order):
+    numbers = iter(range(10)[::order])
 
     class Resets(StateMachine):
         def __init__(self):
-            self.password = ""
+            setattr(self, name, "")
 
         def apply(self, command, ctx):
-            self.password = f"hunter{next(numbers)}"
+            setattr(self, name, f"hunter{next(numbers)}")
 
         def query(self, query):
             return None
@@ -76,7 +78,7 @@ def test_violation_omits_passwords_that_differ_between_state_machines():
     run_sync(cluster.clock.advance(2))
     violation = cluster.violations[0]
     for text in (str(violation), violation._repr_html_()):
-        assert "password" in text and "hunter" not in text
+        assert name in text and ("hunter" in text) == (name == "nickname")
 
 
 def test_violation_masks_a_password_that_only_a_shown_attribute_reveals():

@@ -162,6 +162,10 @@ def test_text_is_converted_according_to_its_hint():
         assert repr(parse(text, hint)) == repr(parse(text_of(value, hint), hint)) == repr(value)
 
 
+def test_only_a_tuple_of_one_item_is_suggested_with_a_final_comma():
+    assert [text_of(value) for value in [(1,), (1, 2), [1], {1}]] == ["(1,)", "(1, 2)", "[1]", "{1}"]
+
+
 def test_unsuitable_text_is_refused_with_what_to_type():
     for text, hint, message in [
         ("1 + 1", int, "must be a whole number, not '1 \\+ 1'"),
