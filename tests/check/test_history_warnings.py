@@ -55,7 +55,8 @@ def test_unused_key_column_in_a_csv_file_raises_if_the_keys_would_be_merged(tmp_
     with pytest.raises(ValueError, match="line 2: key is 'x', but the column key is not read: write the key in each"):
         table(tmp_path, "a|write 1|0|1|ok|x", "b|read|2|3|1|y", more="|Key")
     with pytest.raises(ValueError, match="the column key is not read"):
-        table(tmp_path, "a|lock|0|1|ok|x", "b|lock|2|3|ok|y", more="|key")
+        table(tmp_path, "a|lock|0|1|ok|x", "b|lock|2|3|ok|y", "c|lock|4|5|ok|z", more="|key")
+    assert len(table(tmp_path, "a|lock x|0|1|ok|x", "b|lock y|2|3|ok|y", more="|key")) == 2
     assert len(table(tmp_path, "a|write 1|0|1|ok|x", "b|read|2|3|1|x", more="|key")) == 2
     assert len(table(tmp_path, "a|put x 1|0|1|ok|x", "b|get y|2|3||y", more="|key")) == 2
 

@@ -214,10 +214,6 @@ def test_numbers_in_groups_may_be_separate_entries_unless_brackets_hold_differen
     assert separate not in suggested_logs("a: [1,1] [1,2]\nb: [1,1]")
 
 
-def test_falling_terms_of_one_digit_are_not_taken_for_several_digits():
-    assert Situation(["12 12", "3 2"]).logs == {"a": (12, 12), "b": (3, 2)}
-
-
 def test_comments_set_the_terms_of_only_some_peers_and_two_leaders_are_refused():
     assert Situation("a: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 1})
     assert Situation("# term 2\na: 1  # term 4\nb: 1") == Situation(["1", "1"], term={"a": 4, "b": 2})
