@@ -516,3 +516,27 @@ def test_failed_assertion_about_a_result_masks_the_passwords_in_its_arguments(tm
     for text in [printed, (tmp_path / "report.xml").read_text(encoding="utf-8")]:
         assert [line for line in text.splitlines() if "2Zq" in line] == []
         assert "requests={'a': {'password': ***}}" in text and "'unrelated'" in text
+
+
+VIOLATED_IN_TEARDOWN = """
+import pytest
+from groupkit import Cluster
+
+@pytest.fixture
+def cluster(request):
+    cluster = Cluster(3, invariants=[lambda nodes: len(nodes) == 3])
+    yield cluster
+    cluster.kill("a")
+    if request.node.name == "test_read":
+        assert cluster.violations
+
+def test_unread(cluster): pass
+def test_read(cluster): pass
+"""
+
+
+@pytest.mark.further
+def test_violation_during_the_teardown_of_a_fixture_is_an_error_unless_the_fixture_reads_it(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(VIOLATED_IN_TEARDOWN, encoding="utf-8")
+    printed = pytest_in(tmp_path)
+    assert "2 passed, 1 error" in printed and re.search(r"ERROR \S*test_unread - .*violated", printed)
