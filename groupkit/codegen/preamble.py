@@ -46,6 +46,7 @@ from groupkit.codegen.call_effects import OTHER_MODULE
 from groupkit.codegen.find_source import FUTURE_IMPORT, LAZY_ANNOTATIONS, MainModule, compiled
 from groupkit.codegen.import_paths import import_line, path_lines
 from groupkit.codegen.source_writer import SourceWriter, lambda_source
+from groupkit.internal.annotations import signature_of
 from groupkit.internal.bytecode import globals_read, imports
 from groupkit.plain import class_name, short_repr
 
@@ -281,7 +282,7 @@ def _enclosing_variables(function: FunctionType) -> Mapping[str, Any]:
     This includes variables that are used as default values, as in ``lambda n=n: ...``.
     """
     variables: dict[str, Any] = {}
-    for name, parameter in inspect.signature(function).parameters.items():
+    for name, parameter in signature_of(function).parameters.items():
         if parameter.default is not parameter.empty:
             with suppress(OSError):
                 default_is_name = rf"\b{name}\s*(?::[^=,]+)?=\s*(?P<variable>[^\W\d]\w*)\s*[,:)]"

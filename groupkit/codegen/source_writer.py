@@ -17,13 +17,15 @@ from collections import defaultdict, deque
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from functools import partial
-from inspect import Parameter, signature
+from functools import Placeholder, partial
+from inspect import Parameter
 from types import CodeType, MethodType
 from typing import Any, Final
 
 from groupkit.codegen.call_effects import _executed_nodes
+from groupkit.internal.annotations import signature_of
 from groupkit.internal.bytecode import globals_read, same_instructions
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import PLAIN, class_name, container_text, full_repr
 from groupkit.plain.equality import same_value
 from groupkit.plain.text import is_named_tuple
@@ -31,7 +33,7 @@ from groupkit.plain.user_code import is_library, package_of
 from groupkit.raft.config import Rules
 
 Arguments = list[tuple[str, Any]]  # (name, value) for each argument of a call; positional ones have the name ""
-CONTAINERS: Final[tuple[Any, ...]] = (list, tuple, set, frozenset, dict)
+CONTAINERS: Final[tuple[Any, ...]] = (list, tuple, set, frozenset, *DICTS)
 
 
 def written(value: Any, placeholder: str = "...") -> str:
@@ -65,6 +67,8 @@ class SourceWriter:
             return f"float('{value}')"
         if kind in PLAIN or kind is bytearray or value is ...:
             return full_repr(value)
+        if value is Placeholder:
+            return self._dotted_name("functools.Placeholder")
         if kind is complex:
             return self._call(complex, _positional(value.real, value.imag))
         if kind in CONTAINERS:
@@ -196,7 +200,7 @@ def _record_arguments(value: Any) -> Arguments | None:
     elif is_dataclass(kind):
         names = [field.name for field in fields(kind) if field.init]
         try:
-            signature(kind).bind(**dict.fromkeys(names))
+            signature_of(kind).bind(**dict.fromkeys(names))
         except TypeError:  # it has an InitVar, or an __init__ of its own
             return None
     else:
@@ -255,7 +259,7 @@ def _guessed_arguments(value: Any) -> Arguments | None:
     """
     arguments: Arguments = []
     try:
-        parameters = signature(type(value)).parameters.values()
+        parameters = signature_of(type(value)).parameters.values()
     except TypeError, ValueError:
         return None
     in_order = True  # no parameter was skipped so far, so arguments need no names

@@ -19,7 +19,7 @@ class CodeWatch:
 
     def __init__(self, names: UsedNames | None, modules: Collection[UsedModule]) -> None:
         self.names = names
-        self._modules = list(modules)
+        self._modules = modules  # A lazy import can add to them.
         self._change = ""
         self._deciding: list[tuple[dict[str, Any], str, Any]] = []  # Each variable's globals, name and value.
         self._look_again()

@@ -12,9 +12,11 @@ from weakref import WeakSet
 
 from groupkit.edits.data_files import forget_searches
 from groupkit.edits.dependencies import newer_dependencies, with_dependencies
-from groupkit.edits.used_code import modules_behind
+from groupkit.edits.import_record import Import
+from groupkit.edits.used_code import modules_behind, used_values
 from groupkit.edits.used_modules import UsedModule
 from groupkit.edits.user_files import has_autoreload, imported_source, note_imports, saved_source, user_imports
+from groupkit.internal.lazy_imports import LAZY_IMPORT
 from groupkit.plain.class_versions import newer_version
 
 _in_use: Final[WeakSet[UsedFiles]] = WeakSet()
@@ -30,16 +32,14 @@ class UsedFiles:
     """
 
     def __init__(self, code: Sequence[Any]) -> None:
+        self._classes = [definition for definition in code if isinstance(definition, type)]
+        self.roots: list[str] = []
+        self._imports: dict[str, Import] = {}
+        self.modules: dict[str, UsedModule] = {}
+        self._first_sources: dict[str, Any] = {}
         note_imports()
         imports = user_imports()
-        self.roots = modules_behind(code, imports)
-        self._imports = {name: imports[name] for name in with_dependencies(self.roots, imported_source)}
-        self._classes = [definition for definition in code if isinstance(definition, type)]
-
-        # Unlike ``_imports``, this omits the packages, which usually only export the classes.
-        used_directly = with_dependencies(self.roots, imported_source, packages=False)
-        self.modules = {name: UsedModule(sys.modules[name], imports[name].files.name) for name in used_directly}
-        self._first_sources = {name: saved_source(name) for name in used_directly}
+        used_directly = self._add_modules(code)
 
         # The cluster may have been created from the classes of an earlier import.
         newer = [dependency for name in used_directly for dependency in newer_dependencies(name)]
@@ -48,8 +48,26 @@ class UsedFiles:
         self.change = f"{imports[newer[0]].files.name} was imported again" if newer else ""
         _in_use.add(self)
 
+    def _add_modules(self, code: Sequence[Any]) -> list[str]:
+        """Notes the modules behind ``code`` that are new. It keeps ``code`` while a lazy import may add more."""
+        imports = user_imports()
+        has_lazy_import = any(type(value) is LAZY_IMPORT for _, value, _ in used_values(code, imports))
+        self.lazy_code = code if has_lazy_import else ()
+        roots = [name for name in modules_behind(code, imports) if name not in self.roots]
+        self.roots += roots
+        self._imports = {name: imports[name] for name in with_dependencies(roots, imported_source)} | self._imports
+
+        # Unlike ``_imports``, this omits the packages, which usually only export the classes.
+        used_directly = with_dependencies(roots, imported_source, packages=False)
+        for name in used_directly:
+            self.modules.setdefault(name, UsedModule(sys.modules[name], imports[name].files.name))
+            self._first_sources.setdefault(name, saved_source(name))
+        return used_directly
+
     def look_for_edits(self) -> None:
         """Sets ``change`` if a file differs from the version with which the cluster started."""
+        if self.lazy_code:
+            self._add_modules(self.lazy_code)
         changes = {name: change for name in self._imports if (change := self._change_of(name))}
         self.change = next(iter(changes.values()), self.change)
         self.expect_autoreload(changes)
@@ -74,7 +92,7 @@ class UsedFiles:
 def used_files(code: Sequence[Any]) -> UsedFiles | None:
     """Returns the user's files behind these classes and functions, or None if there are none."""
     files = UsedFiles(code)
-    return files if files.roots else None
+    return files if files.roots or files.lazy_code else None
 
 
 def look_at_files() -> None:

@@ -22,6 +22,7 @@ from typing import Any, Final
 from groupkit.edits.used_code import used_values, without_lines
 from groupkit.edits.user_files import user_imports
 from groupkit.internal.bytecode import globals_read, globals_set
+from groupkit.internal.new_builtins import DICTS, SENTINEL
 from groupkit.plain.class_versions import names_in_main
 from groupkit.plain.definitions import used_by
 from groupkit.plain.references import CONTAINERS
@@ -59,7 +60,7 @@ class UsedNames:
         """Returns a clause such as "Status was defined again" if old and new code would be mixed, or else ""."""
         for name, earlier in self._classes.items():
             if _is_new_version(self._value_of(name), earlier):
-                return f"{name} was {'defined' if isinstance(earlier, type) else 'imported'} again"
+                return f"{name} was {'imported' if type(earlier) is ModuleType else 'defined'} again"
         if own_name := self._redefined_own_class():
             for name in self._values:
                 if name not in self._own_names and self._has_changed(name):
@@ -135,6 +136,8 @@ def _named_classes(used: Iterable[tuple[str, Any, Any]], variables: dict[str, An
 
 
 def _is_users_class_or_module(value: Any) -> bool:
+    if type(value) is SENTINEL:  # Like a class, it is compared by its identity.
+        return True
     return (issubclass(type(value), type) or type(value) is ModuleType) and not is_library(module_of(value))
 
 
@@ -144,7 +147,7 @@ def _is_new_version(current: Any, earlier: Any) -> bool:
         return False
     if isinstance(earlier, type):
         return issubclass(type(current), type) and current.__qualname__ == earlier.__qualname__
-    return type(current) is ModuleType and current.__name__ == earlier.__name__
+    return type(current) is type(earlier) and current.__name__ == earlier.__name__
 
 
 def _is_repeated(current: Any, earlier: Any) -> bool:
@@ -162,7 +165,7 @@ def _is_equivalent(current: Any, earlier: Any) -> bool:
         return False
     if type(current) in (list, tuple):
         return len(current) == len(earlier) and all(map(_is_equivalent, current, earlier))
-    if type(current) is dict:
+    if type(current) in DICTS:
         return _is_equivalent(list(current.items()), list(earlier.items()))
     if type(current) is FunctionType:
         return _is_equivalent(_parts_of(current), _parts_of(earlier))

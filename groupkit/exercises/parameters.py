@@ -16,6 +16,7 @@ from types import FunctionType
 from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.empty_or_copied import is_empty, owner
+from groupkit.internal.annotations import signature_of
 
 
 class Call(NamedTuple):
@@ -72,7 +73,7 @@ def adapters(solution: type, methods: Iterable[str]) -> dict[str, FunctionType]:
     """Returns the class attributes to add so that these methods can be called despite their renamed parameters."""
     needed = {}
     for name, method in _written(solution, methods).items():
-        call, signature = CALLS[name], inspect.signature(method)
+        call, signature = CALLS[name], signature_of(method)
         if call.fits_by_position(signature) and not call.fits_by_name(signature) and not is_empty(method):
             needed[name] = _adapter(method, call)
             needed[f"_{name}_as_written"] = method  # keeps the original visible to the checks for likely bugs
@@ -98,7 +99,7 @@ def adapted(solution: type, methods: Iterable[str]) -> type:
 def wrong_parameters(solution: type, methods: Iterable[str]) -> str:
     """Returns feedback about the first of these methods whose signature does not fit its call, or "" if all fit."""
     for name, method in _written(solution, methods).items():
-        call, signature = CALLS[name], inspect.signature(method, follow_wrapped=False)
+        call, signature = CALLS[name], signature_of(method, follow_wrapped=False)
         if call.fits_by_name(signature) or call.fits_by_position(signature):
             continue
         caller = owner(solution, call.caller)

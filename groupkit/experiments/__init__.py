@@ -3,6 +3,7 @@
 - ``sweep/``: runs one scenario with many parameters and seeds, and collects the results in a DataFrame.
 - ``storm/``: runs a protocol with random faults generated from a seed, and checks safety and recovery.
 - ``explore/``: a model checker, which tries every order of events and finds the shortest path to a violation.
+- ``by_value.py``: pickles the code of a cell or a script for another process.
 - ``edited_code.py``: refuses a notebook's experiment if one of its files has been edited.
 - ``result_secrets.py``: masks passwords in pytest's explanation of a failed assertion about a result.
 - ``cpu_limits.py``: how many worker processes to start.

@@ -22,6 +22,8 @@ from dataclasses import fields, is_dataclass
 from functools import cached_property
 from typing import Any
 
+from groupkit.internal.new_builtins import DICTS
+
 Token = tuple[str, Hashable]  # a hashable key that represents a state; see `token`
 
 
@@ -44,7 +46,7 @@ def same(left: Any, right: Any) -> bool:
         left, right = native(left), native(right)
     if isinstance(left, bool) or isinstance(right, bool):
         return isinstance(left, bool) and isinstance(right, bool) and left == right
-    if isinstance(left, dict) and isinstance(right, dict):
+    if isinstance(left, DICTS) and isinstance(right, DICTS):
         return left.keys() == right.keys() and all(same(value, right[name]) for name, value in left.items())
     for kind in (list, tuple):
         if isinstance(left, kind) and isinstance(right, kind):
@@ -59,7 +61,7 @@ def alike(left: Any, right: Any, booleans: bool) -> bool:
     """Like `same`, but treats lists and tuples as interchangeable. If `booleans` is true, `True` also equals `1`."""
     if isinstance(left, list | tuple) and isinstance(right, list | tuple):
         return len(left) == len(right) and all(alike(*pair, booleans) for pair in zip(left, right))
-    if isinstance(left, dict) and isinstance(right, dict):
+    if isinstance(left, DICTS) and isinstance(right, DICTS):
         return left.keys() == right.keys() and all(alike(value, right[name], booleans) for name, value in left.items())
     is_record = is_dataclass(left) and type(left) is type(right) and not isinstance(left, type)
     if is_record and all(alike(getattr(left, f.name), getattr(right, f.name), booleans) for f in fields(left)):
@@ -95,7 +97,7 @@ def token(value: Any) -> Token | None:
     if kind is list or kind is tuple:
         tokens = tuple(map(token, value))
         return None if None in tokens else (kind.__name__, tokens)
-    if kind is dict:
+    if kind in DICTS:
         pairs = frozenset((name, token(content)) for name, content in value.items())
         return None if any(content is None for _, content in pairs) else ("dict", pairs)
     return None
@@ -114,9 +116,9 @@ def frozen(value: Any) -> Hashable:
         return kind, repr(value)
     if isinstance(value, (list, tuple, deque)):
         return kind, tuple(map(frozen, value))
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         pairs = [(frozen(name), frozen(content)) for name, content in value.items()]
-        return kind, frozenset(pairs) if kind is dict else tuple(pairs)
+        return kind, frozenset(pairs) if kind in DICTS else tuple(pairs)
     if isinstance(value, (set, frozenset)):
         return kind, frozenset(map(frozen, value))
     return kind, _frozen_object(value)
@@ -187,7 +189,7 @@ def hashable_key(key: Any) -> Hashable:
         return tuple(map(hashable_key, key))
     if type(key) is list:
         return list, *map(hashable_key, key)
-    if type(key) is dict:
+    if type(key) in DICTS:
         return dict, frozenset(map(hashable_key, key.items()))
     key = native(key)
     return key if is_hashable(key) else frozen(key)

@@ -6,6 +6,9 @@
 - ``given_advice.py``: records which advice an error message already contains.
 - ``private_api.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
 - ``bytecode.py``: guesses what a user's function reads and assigns, for use in warnings.
+- ``annotations.py``: reads the signatures and annotations of users' code, even if they use undefined names.
+- ``lazy_imports.py``: reads the variables of a user's module without running a ``lazy import``.
+- ``new_builtins.py``: ``frozendict`` and ``sentinel``, under names that also exist on Python 3.14.
 - ``colours.py``: the light and dark colour themes of the plots and widgets.
 - ``printing.py``: captures what user code prints or logs. ``console.py``: prints on the command line.
 - ``interruptible.py``: lets the stop button interrupt a long computation in a cell that contains ``await``.

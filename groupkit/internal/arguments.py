@@ -13,10 +13,10 @@ import operator
 from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
-from inspect import signature
 from numbers import Integral, Real
 from typing import Any, Final, TypeGuard
 
+from groupkit.internal.annotations import signature_of
 from groupkit.plain import short_repr
 
 LARGEST = 2**64 - 1
@@ -120,7 +120,7 @@ def check_function(function: object, what: str, *arguments: object, **named: obj
         raise TypeError(f"{what}, not {short_repr(function)}")
     with suppress(ValueError):  # some functions written in C have no signature
         try:
-            signature(function).bind(*arguments, **named)
+            signature_of(function).bind(*arguments, **named)
         except TypeError as error:
             raise TypeError(f"{what}; {short_repr(function)} does not fit: {error}") from None
 

@@ -16,6 +16,7 @@ from functools import lru_cache
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
+from groupkit.internal.annotations import signature_of
 from groupkit.internal.bytecode import attributes_set, global_paths, imports
 from groupkit.internal.warning_types import NodeWarning, RepeatabilityWarning
 from groupkit.nodes.adapter import Adapter, owner_of
@@ -136,7 +137,7 @@ def _check_function(where: str, function: FunctionType) -> None:
         raise TypeError(f"{where} is async: write a plain def; to wait, use self.after(seconds, self.method)")
     if name.startswith("on_") and inspect.isgeneratorfunction(function):
         raise TypeError(f"{where} has a yield in it, so it would not run: write a plain function")
-    signature = inspect.signature(function)
+    signature = signature_of(function)
     parameters = list(signature.parameters)
     if not parameters or (name.startswith("on_") and parameters[0] in ("sender", "request")):
         raise TypeError(f"{where} has no self: write def {name}({', '.join(['self', *parameters])})")
@@ -287,7 +288,7 @@ def check_message(cls: type[Node], kind: str, fields: Mapping[str, Any]) -> None
         return
     if handler is None:
         raise no_handler(cls, kind, fields)
-    signature = inspect.signature(handler)
+    signature = signature_of(handler)
     try:
         if kind != "client_request":  # that handler has fixed parameters, which ``_check_function`` has checked
             signature.bind(None, "sender", **fields)
@@ -300,7 +301,7 @@ def check_message(cls: type[Node], kind: str, fields: Mapping[str, Any]) -> None
 
 
 def _check_receive(cls: type[Node], kind: str, fields: Mapping[str, Any]) -> None:
-    signature = inspect.signature(cls.receive)
+    signature = signature_of(cls.receive)
     try:
         signature.bind(None, "sender", kind, **fields)
     except TypeError:
@@ -343,9 +344,9 @@ def _name_in(cls: type, function: Any) -> str:
 def check_arguments(node: Node, name: str, method: Any, arguments: tuple[Any, ...], named: Mapping[str, Any]) -> None:
     """Raises ``TypeError`` if a timer could not call its method with these arguments."""
     try:
-        inspect.signature(method).bind(*arguments, **named)
+        signature_of(method).bind(*arguments, **named)
     except TypeError as error:
         raise TypeError(
-            f"{type(node).__name__}.{name}{inspect.signature(method)} does not fit its timer: {error}. Give the "
+            f"{type(node).__name__}.{name}{signature_of(method)} does not fit its timer: {error}. Give the "
             f"arguments behind the method, after(seconds, self.{name}, ...)"
         ) from None

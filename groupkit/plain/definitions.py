@@ -14,6 +14,7 @@ from functools import partial
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from groupkit.internal.new_builtins import DICTS, SENTINEL
 from groupkit.plain.user_code import UserCode, module_of
 
 Scope = dict[str, Any]  # the global variables of a function
@@ -40,7 +41,7 @@ def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
         if isinstance(value, type | FunctionType | ModuleType) and module_of(value) not in user_code:
             continue
         waiting += used_by(value, scope)
-        if isinstance(value, type | CodeType) or type(value) is object:
+        if isinstance(value, type | CodeType) or type(value) in (object, SENTINEL):
             label = getattr(value, "co_qualname", getattr(value, "__qualname__", name))
             numbers[label] += 1
             by_name[f"{label}#{numbers[label]}"] = value, scope
@@ -60,8 +61,8 @@ def used_by(value: Any, scope: Scope) -> Iterator[tuple[str, Any, Scope]]:
                 named[name] = cell.cell_contents
     elif isinstance(value, CodeType):
         named, others = {name: scope[name] for name in value.co_names if name in scope}, value.co_consts
-    elif type(value) in (tuple, list, dict):
-        others = filter(callable, value.values() if type(value) is dict else value)
+    elif type(value) in (tuple, list, *DICTS):
+        others = filter(callable, value.values() if type(value) in DICTS else value)
     elif isinstance(value, staticmethod | classmethod | property | partial):
         others = [getattr(value, name, None) for name in ("__func__", "fget", "func")]
     yield from ((name, part, scope) for name, part in named.items())

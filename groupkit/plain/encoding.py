@@ -23,6 +23,7 @@ import math
 from dataclasses import fields, is_dataclass
 from typing import Any
 
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.plain.names import Names, Stamp
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import is_named_tuple, plain_type, stable_repr
@@ -99,6 +100,8 @@ def _encode_object(value: Any) -> dict[str, Any]:
         form["fields"] = {f.name: encode(getattr(value, f.name)) for f in fields(kind)}
     elif is_named_tuple(kind):
         form["fields"] = dict(zip(kind._fields, map(encode, value)))
+    elif kind is FROZENDICT:  # Earlier releases, and Python 3.14, read this form as a ``Shown`` with the same text.
+        form["fields"] = {"items": encode(dict(value))}
     return form
 
 
@@ -120,7 +123,9 @@ def decode(data: Any) -> Any:
     if kind is list:
         return tuple([decode(part) for part in data])
     if "shown" in data:
-        return _decode_shown(data)
+        shown = _decode_shown(data)
+        is_frozendict = data.get("type") == f"builtins:{FROZENDICT.__name__}" and "items" in data.get("fields", {})
+        return FROZENDICT(decode(data["fields"]["items"])) if is_frozendict else shown
     if len(data) == 1:
         (name, inside), *_ = data.items()
         if name == "dict":
@@ -164,6 +169,8 @@ def _could_change(value: Any) -> bool:
     kind = type(value)
     if kind is tuple or kind is frozenset:
         return any(map(_could_change, value))
+    if kind is FROZENDICT:
+        return any(map(_could_change, value.items()))
     if kind is Shown:
         form = value.form or {}
         for part in form.get("fields", {}).values():

@@ -20,6 +20,7 @@ from operator import is_not
 from types import FunctionType
 from typing import Any
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain.copies import FIXED
 from groupkit.plain.objects import taken_apart
 from groupkit.plain.text import container_text, full_repr, is_named_tuple, plain_type, stable_repr
@@ -87,7 +88,7 @@ def exact_text(value: Any, owner: Any = None) -> str:
         kind = type(value)
         if kind in FIXED or plain_type(value) or isinstance(value, Enum | type):
             return stable_repr(value)
-        if kind in (list, tuple, dict, set, frozenset):
+        if kind in (list, tuple, *DICTS, set, frozenset):
             return container_text(value, text_of)
         if value is owner:
             return "(owner)"

@@ -24,6 +24,7 @@ from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain.encoding import Shown, decode, encode
 from groupkit.plain.pickles import of_groupkit
 from groupkit.plain.text import is_named_tuple
@@ -47,8 +48,8 @@ def revived(value: Any, machine: Any) -> Any:
     """
     if type(value) in (tuple, list, set, frozenset):
         return type(value)([revived(part, machine) for part in value])
-    if type(value) is dict:
-        return {revived(key, machine): revived(part, machine) for key, part in value.items()}
+    if type(value) in DICTS:
+        return type(value)({revived(key, machine): revived(part, machine) for key, part in value.items()})
     if not isinstance(value, Shown):
         return value
     # Example: {"shown": "Pay(amount=5)", "type": "bank:Pay", "fields": {"amount": 5}}. Only dataclasses and named

@@ -23,9 +23,10 @@ from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleTy
 from typing import Any, Final
 
 from groupkit.internal.bytecode import imports
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.plain.user_code import module_of
 
-CONTAINERS: Final = (list, tuple, set, frozenset, dict, deque, MappingProxyType)
+CONTAINERS: Final = (list, tuple, set, frozenset, dict, FROZENDICT, deque, MappingProxyType)
 WRAPPERS: Final = (
     SimpleNamespace, MethodType, staticmethod, classmethod, property,
     partial, partialmethod, cached_property, singledispatchmethod, type(cache(int)),

@@ -22,6 +22,7 @@ from types import CellType, FunctionType
 from typing import Any, Final
 
 from groupkit.internal.bases import GroupkitError
+from groupkit.internal.new_builtins import SENTINEL
 from groupkit.plain.definitions import Scope, definitions, is_local
 from groupkit.plain.pickles import Unpickler
 from groupkit.plain.text import short_str
@@ -111,7 +112,9 @@ class States:
             raise TypeError("cannot pickle a weak reference")
         if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
             return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
-        if kind is object or is_local(value):  # a bare ``object()`` is a sentinel
+        if (
+            kind is object or is_local(value) or (kind is SENTINEL and not _is_global(value))
+        ):  # a bare ``object()`` is a sentinel
             # A function is looked up by its code, since each evaluation of a ``lambda`` makes a new function object.
             name = self._names.get(id(value.__code__ if kind is FunctionType else value))
             if name is not None and kind is FunctionType:
@@ -145,6 +148,14 @@ class States:
             except Exception as error:
                 reasons[name] = short_str(error)
         return reasons
+
+
+def _is_global(value: Any) -> bool:
+    """Whether pickle finds a sentinel under its name. After ``_FREE = sentinel("FREE")``, it does not."""
+    try:
+        return bool(pickle.dumps(value))
+    except pickle.PicklingError:
+        return False
 
 
 def _is_rebuilt_by_call(error: BaseException) -> bool:

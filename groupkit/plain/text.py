@@ -12,6 +12,7 @@ from fractions import Fraction
 from numbers import Integral, Number, Real
 from typing import Any, Final
 
+from groupkit.internal.new_builtins import DICTS, FROZENDICT
 from groupkit.plain.names import Stamp
 from groupkit.plain.pickles import Packed
 
@@ -74,7 +75,7 @@ def stable_repr(value: Any) -> str:
     kind = type(value)
     if kind in PLAIN:
         return full_repr(value)
-    if kind in (tuple, list, dict, set, frozenset):
+    if kind in (tuple, list, *DICTS, set, frozenset):
         return container_text(value, stable_repr)
     if kind is Packed:
         return stable_repr(value.open())
@@ -107,7 +108,7 @@ def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
         seen.add(id(part))
         if isinstance(part, set | frozenset):
             yield part
-        elif isinstance(part, dict):
+        elif isinstance(part, DICTS):
             parts += [*part, *part.values()]
         elif isinstance(part, tuple | list | deque):
             parts += part
@@ -134,6 +135,8 @@ def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
     kind = type(value)
     if kind is dict:
         return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"
+    if kind is FROZENDICT:
+        return f"frozendict({container_text(dict(value), text_of) if value else ''})"
     parts = list(map(text_of, value))
     if kind is tuple:
         return f"({', '.join(parts)}{',' if len(parts) == 1 else ''})"

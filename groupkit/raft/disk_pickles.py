@@ -26,6 +26,7 @@ from types import FunctionType
 from typing import Any, Final
 
 from groupkit.internal.bases import GroupkitError
+from groupkit.internal.new_builtins import SENTINEL
 from groupkit.plain import BLANK, Packed, of_groupkit
 from groupkit.plain.states import REBUILDERS, definition, local_function, the_owner
 from groupkit.plain.user_code import file_of, is_library, package_of
@@ -33,7 +34,7 @@ from groupkit.raft.machine import StateMachine
 
 DATA_CLASSES: Final = {  # package -> its classes that represent data, and the functions that rebuild them
     "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple "
-    "enumerate reversed zip",
+    "enumerate frozendict reversed zip",
     "_io": "BytesIO StringIO",
     "argparse": "Namespace",
     "array": "array _array_reconstructor",
@@ -130,6 +131,8 @@ class _DataUnpickler(pickle.Unpickler):
             return _attribute
         if real is definition:  # the placeholder for a user's local class or sentinel, see ``plain/states.py``
             return lambda name: _stand_in(name, None, False)
+        if type(real) is SENTINEL:
+            return _stand_in(label, None, False)
         if any(real is function for function in (*ARGUMENT_CHECKS, *REBUILDERS)):
             self.named.add(real)
             return _stand_in(label, real, True)

@@ -16,12 +16,13 @@ from operator import is_
 from types import BuiltinMethodType, CellType, FunctionType, MethodType
 from typing import Any, Final
 
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.plain.aliasing import parts_of
 from groupkit.plain.objects import set_state, slots_of, state_of
 from groupkit.raft.fingerprints import fingerprint
 
 # Objects of these types are not treated as shared, but the objects that they refer to may be.
-IMMUTABLE_TYPES: Final = (tuple, frozenset, FunctionType, MethodType, BuiltinMethodType, CellType)
+IMMUTABLE_TYPES: Final = (tuple, frozenset, FROZENDICT, FunctionType, MethodType, BuiltinMethodType, CellType)
 
 
 class SharedObjects:
@@ -85,6 +86,9 @@ class SharedObjects:
         if (type(before) is tuple or is_named_tuple) and len(before) == len(restored):
             parts = tuple(self._with_shared(*pair, seen) for pair in zip(before, restored))
             return restored if all(map(is_, parts, restored)) else tuple.__new__(type(restored), parts)
+        if type(before) is FROZENDICT:
+            items = self._with_shared(dict(before), dict(restored), seen)
+            return restored if all(map(is_, items.values(), restored.values())) else FROZENDICT(items)
         if isinstance(before, dict):
             for key in before.keys() & restored.keys():
                 restored[key] = self._with_shared(before[key], restored[key], seen)

@@ -19,6 +19,7 @@ from functools import lru_cache, partial
 from types import CodeType, FunctionType, MethodType
 from typing import Any, Final, NamedTuple
 
+from groupkit.internal.lazy_imports import variable
 from groupkit.plain.user_code import package_of
 
 TESTING_FUNCTIONS: Final = frozenset({"all", "any", "bool", "isinstance"})
@@ -66,7 +67,7 @@ def _value_of(name: str, function: FunctionType) -> Any:
     """Returns the value of a closure variable or a global variable of ``function``, or None if it has none yet."""
     cells = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
     with suppress(ValueError):  # The cell is empty.
-        return cells[name].cell_contents if name in cells else function.__globals__.get(name)
+        return cells[name].cell_contents if name in cells else variable(function.__globals__, name)
     return None
 
 

@@ -31,6 +31,8 @@ from groupkit.internal.bytecode import (
     sets_attributes_or_globals,
     sets_outer_variables,
 )
+from groupkit.internal.lazy_imports import variable
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.nodes.node import Node
 from groupkit.plain import attributes
 from groupkit.plain.references import held_code, imported_variables, special_methods
@@ -80,6 +82,8 @@ class _Reach:
         """Returns the values that ``value`` refers to, and notes whether it could be used to keep state."""
         if isinstance(value, tuple | frozenset):
             return value
+        if isinstance(value, FROZENDICT):
+            return [*value, *value.values()]
         if isinstance(value, type):
             is_own = module_of(value) in self._user_code and not issubclass(value, (Node, Enum, tuple))
             return [*_members(value), *self._used_by_special_methods(value)] if is_own else ()
@@ -148,7 +152,7 @@ def _values_used(function: FunctionType) -> Iterator[Any]:
         if issubclass(type(value), ModuleType | type):  # such as a class that holds a dict
             yield from [getattr_static(value, name, None) for name in attributes_read(function.__code__)]
     for first, *rest in global_paths(function.__code__):
-        yield (value := function.__globals__.get(first, getattr(builtins, first, _UNKNOWN)))
+        yield (value := variable(function.__globals__, first, getattr(builtins, first, _UNKNOWN)))
         for name in rest:
             if issubclass(type(value), ModuleType | type):
                 yield (value := getattr_static(value, name, _UNKNOWN))

@@ -71,9 +71,9 @@ def own_hash_seed() -> int | None:
 
 def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[bytes]:
     """Starts ``call()`` in a new process, which ends when ``stack`` closes. Returns a future of the pickled result."""
-    import cloudpickle
+    from groupkit.experiments import by_value
 
-    pickled = cloudpickle.dumps(call)
+    pickled = by_value.dumps(call)
     return stack.enter_context(own_processes(1, hash_seed=hash_seed)).submit(_call, pickled)
 
 
@@ -87,12 +87,12 @@ def in_new_process(call: Callable[[], Storm], hash_seed: int) -> Storm:
 
 
 def _call(pickled: bytes) -> bytes:
-    import cloudpickle
+    from groupkit.experiments import by_value
 
     global _is_new_process
     _is_new_process = True
     with silence(logs=True), warnings.catch_warnings(action="ignore"):
-        return bytes(cloudpickle.dumps(pickle.loads(pickled)()))
+        return by_value.dumps(pickle.loads(pickled)())
 
 
 @signals_end_it()

@@ -10,9 +10,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Collection, Hashable, Iterator
 from functools import partial
-from inspect import Parameter, signature
+from inspect import Parameter
 from typing import Any, Final
 
+from groupkit.internal.annotations import signature_of
 from groupkit.internal.arguments import is_number
 from groupkit.internal.secrets import HIDDEN, Secrets, has_secret_key, is_secret, numbers_in
 from groupkit.nodes.adapter import Callback
@@ -68,7 +69,7 @@ def _call_of(timer: NodeTimer) -> tuple[Callable[..., Any], Arguments, Keywords]
 def _with_names(function: Callable[..., Any], positional: Arguments, named: Keywords) -> Iterator[tuple[str, Any]]:
     """Yields each argument with the name of its parameter. The items of ``*args`` are named "args[0]" and so on."""
     try:
-        bound = signature(function).bind(*positional, **named)
+        bound = signature_of(function).bind(*positional, **named)
     except TypeError, ValueError:  # The function has no signature, or the arguments do not fit it.
         yield from _items("args", positional)
         yield from named.items()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import math
 import warnings
 from typing import TYPE_CHECKING, Any
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.experiments.sweep import SweepWarning, plans
 from groupkit.experiments.sweep.arguments import checked_scenario, python_number
 from groupkit.experiments.sweep.runs import RunOutcome, Scenario, SweepPlan, name_of, one_line_repr, run_plan
+from groupkit.internal.annotations import signature_of
 from groupkit.internal.arguments import is_number, is_whole
 from groupkit.internal.interruptible import interruptible
 from groupkit.runtime.event_loop.defaults import rerun_networks
@@ -141,7 +141,7 @@ def _plan_of(values: dict[str, Any], label: Any, sweep: SweepPlan | None, scenar
             "cannot find the sweep that produced this row (its DataFrame was read from a file, combined with another "
             "one, or created by another process): pass the scenario, as in rerun(row, scenario=...)"
         )
-    signature = inspect.signature(scenario).parameters
+    signature = signature_of(scenario).parameters
     if any(parameter.kind is parameter.VAR_KEYWORD for parameter in signature.values()):
         raise LookupError(
             f"{name_of(scenario)} accepts arbitrary keyword arguments, so rerun cannot tell which columns are "

@@ -24,6 +24,7 @@ from groupkit.cluster.notebook.advice.wording import (
     usage,
 )
 from groupkit.cluster.run import VERBS
+from groupkit.internal.annotations import annotations_of, signature_of
 from groupkit.internal.given_advice import Advice
 from groupkit.plain.user_code import is_library, module_of
 from groupkit.raft.config import ConsensusConfig, Rules
@@ -139,7 +140,7 @@ def _settings(function: Inferred, keyword: str) -> list[str]:
             options.append(f'{name}="{keyword}"')
         for kind in (ConsensusConfig, Rules):
             if kind.__name__ in str(parameter.annotation):
-                names = list(inspect.signature(kind).parameters)
+                names = list(signature_of(kind).parameters)
                 # The names of rules are phrases, whose words often match by chance.
                 related = [one for one in names if kind is not Rules and set(one.split("_")) & set(keyword.split("_"))]
                 fields = misspellings(keyword, names) or related
@@ -169,7 +170,7 @@ def _other_way(failure: Failure, call: ast.Call) -> str:
     if not (method.is_function and isinstance(call.func, ast.Attribute)):
         return ""
     owner, source, name = failure.infer(call.func.value), unparse(call.func.value), call.func.attr
-    returned = method.value.__annotations__.get("return")
+    returned = annotations_of(method.value).get("return")
     if returned == "pd.DataFrame":
         return (
             "It returns a DataFrame, so select columns with `[...]` and rows with `.query(...)` afterwards. "

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from types import FunctionType, MemberDescriptorType, MethodType, ModuleType, NoneType
 from typing import Any, Final
 
+from groupkit.internal.annotations import annotations_of, signature_of
 from groupkit.plain.user_code import OWN_PACKAGES, is_library, module_of, package_of
 from groupkit.runtime.futures import Wait
 
@@ -79,12 +80,12 @@ class Inferred:
         if self.is_class:
             return Inferred(self.value, is_own=self.is_own)
         if self.is_function and not inspect.iscoroutinefunction(self.value):
-            return _instance_of(self.value.__annotations__.get("return"), self.value)
+            return _instance_of(annotations_of(self.value).get("return"), self.value)
         return Inferred()
 
     def signature(self) -> inspect.Signature:
         """Returns the signature of a class or a function, without ``self`` and parameters that only catch mistakes."""
-        parameters = list(inspect.signature(self.value).parameters.values())
+        parameters = list(signature_of(self.value).parameters.values())
         if self.kind is MethodType:
             del parameters[0]
         return inspect.Signature([one for one in parameters if one.annotation != "Never"])
@@ -106,7 +107,7 @@ class Inferred:
         names: set[str] = set()
         for base in kind.__mro__:
             if package_of(base) in OWN_PACKAGES or not is_library(module_of(base)):
-                names.update(vars(base), () if self.is_class else inspect.get_annotations(base))
+                names.update(vars(base), () if self.is_class else annotations_of(base))
         if self.value is not UNKNOWN and not self.is_class and kind.__dictoffset__:
             names.update(object.__getattribute__(self.value, "__dict__"))
         return sorted(name for name in names if not name.startswith("_"))
@@ -134,7 +135,7 @@ def is_own_class(kind: type) -> bool:
 
 
 def _fields(kind: type) -> dict[str, Any]:
-    return {name: text for base in reversed(kind.__mro__) for name, text in inspect.get_annotations(base).items()}
+    return {name: text for base in reversed(kind.__mro__) for name, text in annotations_of(base).items()}
 
 
 def _instance_of(annotation: object, definition: object) -> Inferred:

@@ -24,6 +24,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.experiments.explore.models.copies import ONLY_WATCHED, content, in_cell, seen_objects
 from groupkit.internal.bytecode import global_paths, names_set
+from groupkit.internal.lazy_imports import LAZY_IMPORT, variable
 from groupkit.plain.references import held_code, imported_variables
 from groupkit.plain.user_code import UserCode, module_of
 
@@ -63,6 +64,7 @@ class Outside:
         self._classes: set[type] = set()
         self._set: set[str] = set()  # the names of the variables and attributes that some function assigns to
         self._found: dict[tuple[str, int], Place] = {}  # keyed by (name, id of the owning class, cell, etc.)
+        self._lazy: list[tuple[Any, tuple[str, ...]]] = []  # the arguments of ``_follow`` that led to a lazy import
         self.shared: dict[int, Any] = {}
         self.functions: dict[int, FunctionType] = {}
         for function in functions:
@@ -70,11 +72,36 @@ class Outside:
         for name, value in common.items():
             if id(value) not in self._visited:
                 self._add(name, name, value, partial(_item, common, name))
-        self._places = [place for (name, _), place in self._found.items() if self._may_change(name, place)]
-        before = _snapshot(self._places)
-        self._before = before.contents
+        self._places: list[Place] = []
+        self._before: list[tuple[list[Place], list[Any]]] = []  # the places that were found together, with contents
+        self.many = False
+        self._watch_found(0)
+
+    def _watch_found(self, start: int) -> None:
+        places = [place for (name, _), place in list(self._found.items())[start:] if self._may_change(name, place)]
+        before = _snapshot(places)
+        self._places += places
+        self._before.append((places, before.contents))
         self.shared.update(before.objects)
-        self.many = len(before.objects) > MAX_OBJECTS_PER_EVENT
+        self.many |= len(before.objects) > MAX_OBJECTS_PER_EVENT
+
+    def _follow_new_imports(self) -> None:
+        """Starts to watch what is behind the lazy imports that the user's code has carried out since the last call."""
+        waiting, self._lazy, start = self._lazy, [], len(self._found)
+        for owner, names in waiting:
+            self._follow(owner, names)
+        if len(self._found) > start:
+            self._watch_found(start)
+
+    @property
+    def has_lazy_imports(self) -> bool:
+        """Whether the functions use a lazy import that has not been carried out, so that its code is unknown."""
+        return bool(self._lazy)
+
+    @property
+    def has_late_places(self) -> bool:
+        """Whether some variables were found only later, behind a lazy import, so that their first change is missed."""
+        return len(self._before) > 1
 
     def _may_change(self, name: str, place: Place) -> bool:
         """Whether some function assigns to ``name``, or the value at ``place`` is mutable."""
@@ -93,15 +120,17 @@ class Outside:
 
     def changed(self) -> str:
         """Returns the name of a variable or an attribute that has changed, or ""."""
-        if not self._places:  # the usual case, after each event of a search
+        if not self._places and not self._lazy:  # the usual case, after each event of a search
             return ""
         return next(self.changes(), "")
 
     def changes(self) -> Iterator[str]:
         """Yields the name of each variable and attribute that has changed."""
-        for place, before, now in zip(self._places, self._before, _snapshot(self._places).contents):
-            if now != before:
-                yield place.name
+        self._follow_new_imports()
+        for places, contents in self._before:
+            for place, before, now in zip(places, contents, _snapshot(places).contents):
+                if now != before:
+                    yield place.name
 
     # Finding the variables and attributes to watch.
 
@@ -185,9 +214,12 @@ class Outside:
     def _follow(self, owner: Any, names: tuple[str, ...]) -> None:
         """Watches a global variable, and follows a dotted name such as ``settings.limits`` into modules and classes."""
         for depth, name in enumerate(names, 1):
-            if depth == 1 and name not in owner:  # a builtin
+            if isinstance(owner, dict) and name not in owner:  # a builtin
                 return
             (value,) = _item(owner, name)
+            if type(value) is LAZY_IMPORT:  # Resolving it is not a change.
+                self._lazy.append((owner, names[depth - 1 :]))
+                return
             self._add(".".join(names[:depth]), name, value, partial(_item, owner, name))
             if not isinstance(value, ModuleType | type) or module_of(value) not in self._user_code:
                 return
@@ -231,7 +263,7 @@ def _own_values(function: FunctionType) -> list[Any]:
 
 def _item(owner: Any, name: str) -> list[Any]:
     names: Mapping[str, Any] = owner if isinstance(owner, dict) else vars(owner)
-    return [names.get(name)]
+    return [variable(names, name)]
 
 
 def _methods(cls: type) -> list[CodeType]:

@@ -109,10 +109,10 @@ def _call_with_modules(process: Executor, function: Callable[[], Any]) -> Any:
 
 def _pickled(function: Callable[[], Any]) -> bytes:
     """Pickles ``function``. A class from a notebook cannot be imported, so the pickle includes its full definition."""
-    import cloudpickle
+    from groupkit.experiments import by_value
 
     try:
-        return bytes(cloudpickle.dumps(function))
+        return by_value.dumps(function)
     except Exception as error:  # caused, for example, by a lock
         raise NotCompared(
             f"the machine cannot run in a new process: {short_repr(error)}. If its class is defined in a notebook or "
@@ -135,7 +135,7 @@ def _call(pickled: bytes) -> Any:
 
 
 def _play(make: MakeMachine, steps: Sequence[Step]) -> _Report:
-    import cloudpickle
+    from groupkit.experiments import by_value
 
     machine = make()
     index = 0
@@ -147,13 +147,13 @@ def _play(make: MakeMachine, steps: Sequence[Step]) -> _Report:
             index += 1
             outcome = apply_command(machine, value, index)
 
-        pickled = None if outcome.error is not None else cloudpickle.dumps(outcome.value)
+        pickled = None if outcome.error is not None else by_value.dumps(outcome.value)
         results.append(_Result(str(outcome), pickled))
         if verb == "apply" and outcome.error is not None:
             return _Report(results, snapshot=None)
 
     if any(step.verb == "query" for step in steps):
-        return _Report(results, cloudpickle.dumps(machine.snapshot()))
+        return _Report(results, by_value.dumps(machine.snapshot()))
     return _Report(results, snapshot=None)
 
 

@@ -21,11 +21,11 @@ from types import CellType, CodeType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, Final, NamedTuple
 from uuid import uuid4
 
-import cloudpickle
-
+from groupkit.experiments import by_value
 from groupkit.experiments.sweep.workers.generators import is_generator
 from groupkit.experiments.sweep.workers.pickles import ATOMS, per_process_references
 from groupkit.experiments.sweep.workers.settings import Key, attributes_of, is_importable
+from groupkit.internal.lazy_imports import LAZY_IMPORT
 from groupkit.plain.user_code import is_library, module_of
 
 CONTAINER_MODULES: Final = ("builtins", "collections", "functools", "types")  # Their objects hold the user's values.
@@ -119,6 +119,8 @@ def _parts_of(value: Any) -> Any:
         return list(value), list(value.values())
     if kind is ModuleType:
         return [value.__name__]
+    if kind is LAZY_IMPORT:
+        return [repr(value)]
     if issubclass(kind, type | FunctionType):
         return _parts_of_definition(value)
     if kind is CodeType:
@@ -153,7 +155,7 @@ def _parts_of_definition(value: Any) -> Any:
 
 def _check_picklable(value: Any) -> None:
     discarding_file = SimpleNamespace(write=lambda data: None)
-    cloudpickle.dump(value, discarding_file)
+    by_value.Pickler(discarding_file).dump(value)
 
 
 def has_identity(value: Any) -> bool:

@@ -13,9 +13,8 @@ from collections.abc import Callable, Mapping
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-import cloudpickle
-
 from groupkit.edits.user_files import user_imports
+from groupkit.experiments import by_value
 from groupkit.experiments.sweep.workers.generators import is_generator
 from groupkit.experiments.sweep.workers.settings import Key, is_importable
 
@@ -74,7 +73,7 @@ def loads(data: bytes, look_up: Callable[[Key], Any]) -> Unpickled:
     return Unpickled(value, generators=unpickler.load())
 
 
-class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+class _Pickler(by_value.Pickler):
     def __init__(self, file: io.BytesIO, references: References) -> None:
         super().__init__(file)
         self._file = file

@@ -1,0 +1,148 @@
+"""Pickles the code of a cell or a script for another process, which cannot import it.
+
+cloudpickle does most of this. ``Pickler`` adds what it lacks: lazy imports, sentinels, ``type`` aliases, type
+parameters, and annotations that use an undefined name.
+"""
+
+from __future__ import annotations
+
+import io
+import sys
+from annotationlib import ForwardRef
+from importlib import import_module
+from types import FunctionType, ModuleType
+from typing import Any, Final, ParamSpec, TypeAliasType, TypeVar, TypeVarTuple
+from uuid import uuid4
+
+import cloudpickle
+
+from groupkit.internal.annotations import value_of_alias, with_plain_annotations
+from groupkit.internal.lazy_imports import LAZY_IMPORT, LazyName, resolved
+from groupkit.internal.new_builtins import SENTINEL
+from groupkit.plain.user_code import MAIN_MODULES
+
+ALIAS_VALUE: Final = "_value"  # The global variable from which an unpickled alias reads its right-hand side.
+
+# A sentinel is compared by identity. So each one that has been sent or received gets a token, which identifies it in
+# every pickle, including those in which a worker sends it back.
+_sentinels: Final[dict[str, Any]] = {}
+
+
+def dumps(value: Any) -> bytes:
+    """Pickles ``value``. ``pickle.loads`` opens the result."""
+    file = io.BytesIO()
+    Pickler(file).dump(value)
+    return file.getvalue()
+
+
+class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """cloudpickle's pickler, extended to the objects that Python 3.12 to 3.15 have added."""
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if kind is LAZY_IMPORT:
+            return _reduce_lazy_import(value)
+        if kind is ModuleType and not _is_sent_by_value(value.__name__) and _lazy_submodules(value.__name__):
+            return _import_package, (value.__name__, _lazy_submodules(value.__name__))
+        if kind is SENTINEL:
+            return _reduce_sentinel(value)
+        if kind is TypeAliasType and not _is_importable(value, value.__name__):
+            parameters = [parameter.__name__ for parameter in value.__type_params__]
+            # The value is set afterwards, because it can refer back to the alias.
+            return _make_alias, (value.__name__, parameters), [value_of_alias(value)], None, None, _set_alias_value
+        if kind in (TypeVar, ParamSpec, TypeVarTuple) and value.__module__ == "typing":  # as in ``class Bank[T]``
+            return kind, (value.__name__,)  # A bound matters only to type checkers, and may be an undefined name.
+        if kind is ForwardRef:
+            return ForwardRef, (value.__forward_arg__,)  # The original holds all the variables of its module.
+        if kind is FunctionType and value.__annotate__ is not None and not _is_importable(value, value.__qualname__):
+            return super().reducer_override(with_plain_annotations(value))
+        return super().reducer_override(value)
+
+
+def _is_sent_by_value(module: str) -> bool:
+    return module in MAIN_MODULES or module in cloudpickle.list_registry_pickle_by_value()
+
+
+def _is_importable(value: Any, qualified_name: str) -> bool:
+    """Whether another process finds ``value`` under this name in the module that has defined it."""
+    found: Any = sys.modules.get(value.__module__)
+    for name in qualified_name.split("."):
+        found = getattr(found, name, None)
+    return found is value and not _is_sent_by_value(value.__module__)
+
+
+# -- lazy imports
+
+
+def _reduce_lazy_import(placeholder: Any) -> Any:
+    """Sends the target of an import that has run, as for a plain import. Any other import stays lazy."""
+    if (target := resolved(placeholder)) is not placeholder:
+        return _identity, (target,)
+    module, name = LazyName.of(placeholder)
+    if name:
+        return _declare, ([f"from {module} import {name}"],)
+    # After ``import a.b`` and ``import a.c``, the variable ``a`` holds only the second placeholder.
+    modules = [*_lazy_submodules(module.partition(".")[0]), module]
+    return _declare, ([f"import {module}" for module in modules],)
+
+
+def _lazy_submodules(package: str) -> list[str]:
+    """Returns the submodules that lazy imports have named, and, if there are any, those that are imported already."""
+    prefix = f"{package}."
+    pending = {name for name in getattr(sys, "lazy_modules", ()) if name.startswith(prefix)}
+    imported = {name for name in list(sys.modules) if name.startswith(prefix)} if pending else set()
+    return sorted(name for name in pending | imported if all(map(str.isidentifier, name.split("."))))
+
+
+def _identity(value: Any) -> Any:
+    return value
+
+
+def _declare(statements: list[str]) -> Any:
+    """Executes these import statements lazily, and returns the placeholder of the last one."""
+    variables: dict[str, Any] = {"__name__": "__main__"}
+    exec("\n".join(f"lazy {statement}" for statement in statements), variables)
+    return variables.popitem()[1]
+
+
+def _import_package(name: str, submodules: list[str]) -> ModuleType:
+    _declare([f"import {submodule}" for submodule in submodules])
+    return import_module(name)
+
+
+# -- sentinels
+
+
+def _reduce_sentinel(value: Any) -> Any:
+    if not _is_sent_by_value(value.__module__):
+        # After ``_FREE = sentinel("FREE")``, the variable does not have the name under which pickle would look for it.
+        module = sys.modules.get(value.__module__)
+        for name, held in list(getattr(module, "__dict__", {}).items()):
+            if held is value:
+                return getattr, (module, name)
+
+    token = next((token for token, known in _sentinels.items() if known is value), uuid4().hex)
+    _sentinels[token] = value
+    return _sentinel, (token, value.__name__, repr(value), value.__module__)
+
+
+def _sentinel(token: str, name: str, text: str, module: str) -> Any:
+    if token not in _sentinels:
+        _sentinels[token] = SENTINEL(name, repr=text)
+        _sentinels[token].__module__ = module
+    return _sentinels[token]
+
+
+# -- aliases
+
+
+def _make_alias(name: str, parameters: list[str]) -> Any:
+    """Creates an alias whose value is not set yet. Only the ``type`` statement can do that."""
+    variables: dict[str, Any] = {"__name__": "__main__"}
+    brackets = f"[{', '.join(parameters)}]" if parameters else ""
+    exec(f"type {name}{brackets} = {ALIAS_VALUE}", variables)
+    return variables[name]
+
+
+def _set_alias_value(alias: Any, state: list[Any]) -> None:
+    (alias.evaluate_value.__globals__[ALIAS_VALUE],) = state
