@@ -1,0 +1,265 @@
+"""Lists the writes and reads of a run or an excerpt with their final outcomes, for ``Timeline.summary``.
+
+Most outcomes can be read directly from the rows. The others are *corrections*, which need the whole run:
+
+- An acknowledged write may have been lost later.
+- A request that is unresolved at the end is either "under way" or "overdue"; see ``_corrections``.
+- A request in an excerpt may have been resolved after the excerpt's end.
+
+An excerpt therefore stores its corrections in ``meta["window"]["requests"]``, beside the outages that it takes from the
+whole run (see ``stored_outages.py``). It keeps no reference to that run. If an excerpt lacks this item, because
+``until`` has cut it or an earlier release has saved it, it finds its corrections from its own rows.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator
+from dataclasses import dataclass
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
+
+from groupkit.plain import short_repr
+from groupkit.timeline.analysis.derived_rows import losses_of
+from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.outages import client_outages_since, outages_since
+from groupkit.timeline.analysis.stored_outages import stored_window
+from groupkit.timeline.analysis.writes import WHOLE
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import CALL_KINDS, EARLIER_CLIENTS, KIND, client_name, is_builtin_raft
+from groupkit.timeline.sentences import reason_code
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Recorder, Row
+
+type Outcome = Literal["succeeded", "failed", "reverted", "under way", "overdue"]
+type Key = tuple[str, int]  # "command" or "query", and the request's number
+
+UNRESOLVED: Final = ("under way", "overdue")
+_KINDS: Final = CALL_KINDS | {"caller", "query", "answer", "unanswered"}
+
+
+class Result(NamedTuple):
+    """What became of a request. ``seconds`` is its latency if it succeeded, and its age if it is unresolved."""
+
+    outcome: Outcome
+    seconds: float = 0.0
+
+
+class Client(NamedTuple):
+    """What a summary needs to know about a ``cluster.client()``."""
+
+    number: int
+    is_closed_loop: bool  # whether it waits for each response before it sends the next request
+    query: str | None  # the text of its read, if it reads from a user's node
+
+
+@dataclass(slots=True)
+class _Request:
+    """A request as its own rows show it. ``outcome`` is "under way" until a row resolves it."""
+
+    key: Key
+    is_read: bool
+    peer: str
+    client: str
+    submitted: float
+    outcome: Outcome = "under way"
+    resolved: float = 0.0  # the time of the row that set ``outcome``
+    latency: float | None = None  # set when the request is acknowledged, and kept if it is reverted
+
+    def result(self) -> Result:
+        return Result(self.outcome, self.latency or 0.0)
+
+
+class Requests:
+    """A reader that collects the requests of a run in the order of their submission, and the clients that sent them."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        run = Recording(recorder)
+        self.requests: list[_Request] = []
+        self.by_key: dict[Key, _Request] = {}
+        self.unresolved: dict[Key, _Request] = {}
+        self.reverted: dict[Key, _Request] = {}  # the writes whose own peer has reported their loss
+        self.slowest: _Request | None = None  # of the acknowledged requests
+        self.has_reads = False
+        self.clients = {client[0]: Client(*client) for client in run.meta.get(EARLIER_CLIENTS, ())}
+        self.offline_reads: list[float] = []  # the times of the reads that have no rows; see ``reads.py``
+        self._callers: dict[int, int] = {}  # Maps a request number to its client. A "caller" row precedes the request.
+        self._inputs, self._inputs_read = recorder.inputs, 0
+        self._start, self._peers, self._is_raft = run.start, run.peers, is_builtin_raft(run.meta)
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        if row[KIND] not in _KINDS:
+            return
+        match row:
+            case (time, "command" | "call", peer, number, "submitted", (_, commands)):
+                self._begin(time, peer, ("command", number), is_read=self._is_query(number, commands))
+            case (time, "command" | "call", _, number, "committed" | "answered", _):
+                self._resolve(time, ("command", number), "succeeded")
+            case (time, "command" | "call", _, number, "reverted", _):
+                self._resolve(time, ("command", number), "reverted")
+            case (time, "command" | "call", _, number, "lost" | "unknown" | "offline" | "refused", why):
+                self._fail(time, ("command", number), why)
+            case (_, "caller", _, number, client):
+                self._callers[number] = client
+            case (time, "query", peer, number, _, _):
+                self._begin(time, peer, ("query", number), is_read=True)
+            case (time, "answer", _, number, _) if ("query", number) in self.unresolved:
+                self._resolve(time, ("query", number), "succeeded")
+            case (time, "unanswered", _, number, why):
+                self._fail(time, ("query", number), why)
+
+    def read_inputs(self) -> None:
+        """Applies the calls from outside the simulation that were recorded since the last time."""
+        for call in self._inputs[self._inputs_read :]:
+            match call:
+                case (_, _, "client", int(number), every, _, _, _, _, reads, query, *_) if reads and not self._is_raft:
+                    self.clients[number] = Client(number, every is not None, short_repr(query, WHOLE))
+                case (_, _, "client", int(number), every, *_):
+                    self.clients[number] = Client(number, every is not None, None)
+                case (_, time, "offline", "query", peer, *_) if time >= self._start and peer in self._peers:
+                    self.offline_reads.append(time)
+                    self.has_reads = True
+        self._inputs_read = len(self._inputs)
+
+    def between(self, start: float, end: float) -> list[_Request]:
+        """Returns the requests that were submitted from ``start`` to ``end``, inclusive."""
+        time = attrgetter("submitted")
+        return self.requests[bisect_left(self.requests, start, key=time) : bisect_right(self.requests, end, key=time)]
+
+    def _is_query(self, number: int, commands: Any) -> bool:
+        """Whether a request to a user's node is the ``query`` of the client that sent it."""
+        if self._is_raft or number not in self._callers:
+            return False
+        self.read_inputs()
+        client = self.clients.get(self._callers[number])
+        return client is not None and client.query is not None and client.query == short_repr(commands[0], WHOLE)
+
+    def _begin(self, time: float, peer: str, key: Key, *, is_read: bool) -> None:
+        _, number = key
+        client = self._callers.pop(number, None)
+        request = _Request(key, is_read, peer, "" if client is None else client_name(client), time)
+        self.requests.append(request)
+        self.by_key[key] = self.unresolved[key] = request
+        self.has_reads |= is_read
+
+    def _fail(self, time: float, key: Key, why: Any) -> None:
+        # Closing the cluster says nothing about the service, so it leaves a request unresolved.
+        if key in self.unresolved and reason_code(why or "") != "closed":
+            self._resolve(time, key, "failed")
+
+    def _resolve(self, time: float, key: Key, outcome: Outcome) -> None:
+        request = self.by_key.get(key)
+        if request is None:  # It was submitted before the first row.
+            return
+        self.unresolved.pop(key, None)
+        request.outcome, request.resolved = outcome, time
+        if outcome == "reverted":
+            self.reverted[key] = request
+        elif outcome == "succeeded":
+            request.latency = _elapsed(request.submitted, time)
+            if self.slowest is None or request.latency > self.slowest.result().seconds:
+                self.slowest = request
+
+
+_REQUESTS: Final = ReaderCache(Requests)
+
+
+def _reader(run: Recording) -> Requests:
+    reader = _REQUESTS.of(run.recorder)
+    reader.read_inputs()
+    return reader
+
+
+def _elapsed(start: float, end: float) -> float:
+    """Returns the seconds between two times. It rounds, so that a latency of 0.1 s is within a deadline of 0.1 s."""
+    return round(end - start, 9)
+
+
+def results_of(run: Recording) -> tuple[list[Result], list[Result]]:
+    """Returns the results of the writes and of the reads that were submitted in ``run``."""
+    reader, corrections = _reader(run), _corrections(run)
+    writes, reads = [], [Result("failed")] * len(reader.offline_reads)
+    for request in reader.requests:
+        (reads if request.is_read else writes).append(corrections.get(request.key) or request.result())
+    return writes, reads
+
+
+def has_reads(run: Recording) -> bool:
+    """Whether the whole run has any read, even if ``run`` is an excerpt without one."""
+    stored = _stored(run)
+    return _reader(run).has_reads if stored is None else bool(stored["has_reads"])
+
+
+def clients_of(run: Recording) -> list[Client]:
+    """Returns the clients that were started before the end of ``run``."""
+    return list(_reader(run).clients.values())
+
+
+def requests_for(run: Recording, excerpt: Recording) -> dict[str, Any]:
+    """Returns ``meta["window"]["requests"]`` for an excerpt of ``run``."""
+    corrections, stored = _corrections(run), []
+    for request in _reader(run).between(excerpt.start, excerpt.end):
+        if request.key in corrections or request.resolved > excerpt.end:
+            stored.append([*request.key, *(corrections.get(request.key) or request.result())])
+    return {"has_reads": has_reads(run), "corrections": stored}
+
+
+def _stored(run: Recording) -> dict[str, Any] | None:
+    window = stored_window(run)
+    return None if window is None else window.get("requests")
+
+
+def _corrections(run: Recording) -> dict[Key, Result]:
+    """Returns the results that differ from what the rows of the requests show, or that an excerpt could not know.
+
+    An unresolved request is "under way" if nothing suggests that it is in trouble: it is younger than the slowest
+    successful request, and neither the group nor its client has an open outage. Otherwise it is "overdue".
+    """
+    if (stored := _stored(run)) is not None:
+        return {(kind, number): Result(outcome, seconds) for kind, number, outcome, seconds in stored["corrections"]}
+
+    reader = _reader(run)
+    corrections = dict(_lost_and_recovered(run, reader))
+    slowest = _slowest_success(reader, corrections)
+    is_group_down = any(outage.open for outage in outages_since(run, run.end))
+    # Requests without a ``cluster.client()`` count as one client for each peer.
+    stuck = {
+        (wait.client, "" if wait.client else wait.peer) for wait in client_outages_since(run, run.end) if wait.open
+    }
+    for key, request in reader.unresolved.items():
+        kind, _ = key
+        age = _elapsed(request.submitted, run.end)
+        is_stuck = (request.client, "" if request.client else request.peer) in stuck
+        if kind == "query" and run.meta.get("lacks_failed_reads"):  # It may have failed at any time.
+            corrections[key] = Result("failed")
+        else:
+            is_overdue = age >= slowest or is_group_down or is_stuck
+            corrections.setdefault(key, Result("overdue" if is_overdue else "under way", age))
+    return corrections
+
+
+def _lost_and_recovered(run: Recording, reader: Requests) -> Iterator[tuple[Key, Result]]:
+    """Yields a result whenever a write was lost, or was recovered from a remaining copy. The last one is final."""
+    for key in reader.reverted:
+        yield key, Result("reverted")
+    for _, loss in losses_of(run.recorder):
+        for write, lost_commands in loss.writes:
+            request = reader.by_key.get(("command", write.number))
+            if request is None:
+                continue
+            if lost_commands:
+                yield request.key, Result("reverted")
+            elif request.latency is not None:
+                yield request.key, Result("succeeded", request.latency)
+
+
+def _slowest_success(reader: Requests, corrections: dict[Key, Result]) -> float:
+    """Returns the latency of the slowest request that succeeded and was not lost, or 0 if there is none."""
+    if reader.slowest is None:
+        return 0.0
+    if reader.slowest.key not in corrections:  # The usual case, whose cost does not grow with the length of the run.
+        return reader.slowest.result().seconds
+    results = (corrections.get(request.key) or request.result() for request in reader.requests)
+    return max((seconds for outcome, seconds in results if outcome == "succeeded"), default=0.0)

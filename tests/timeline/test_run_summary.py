@@ -1,0 +1,354 @@
+"""Tests ``Timeline.summary``.
+
+``expected`` computes each figure from the DataFrames of the whole run. The other tests use a cluster whose leader
+commits in exactly 0.1 s, so that their figures can be worked out by hand.
+"""
+
+import gc
+import math
+import pickle
+import weakref
+from random import Random
+
+import pandas as pd
+import pytest
+
+import groupkit
+from groupkit import Cluster, ConsensusConfig, Counter, Node, Timeline, fork
+from groupkit.timeline.files import TimelineFileError
+from tests.helpers import virtual
+from tests.releases.stored_runs import RUNS, opened
+from tests.seeds import seeds
+from tests.timeline.eventful_runs import KINDS, cluster_of, play
+
+NAN = math.nan
+
+
+def requests_of(run, query):
+    """Returns the writes and reads in one DataFrame. ``query`` is the text of a client's read from a user's node."""
+    writes, reads = run.commands(), run.queries()
+    writes["is_read"] = (writes.command == query) & (writes.client != "")
+    requests = pd.concat([writes, pd.DataFrame(reads).assign(is_read=True)], ignore_index=True)
+    requests["succeeded"] = requests.outcome.isin(["committed", "answered"])
+    requests["unresolved"] = (requests.outcome == "pending") | (requests.reason == "closed")
+    return requests.assign(latency=requests.latency.round(9), age=(run.end - requests.submitted).round(9))
+
+
+def client_downtime(run, outages, first_leader, start, end):
+    begin = max(start, min([first_leader, *outages.start]))
+    covered, total = begin, 0
+    for wait in run.outages(clients=True).itertuples():
+        if wait.reason != "start" or ((outages.start <= wait.end) & (outages.end >= wait.start)).any():
+            total += max(0, min(wait.end, end) - max(wait.start, covered))
+            covered = max(covered, wait.end)
+    return total
+
+
+def expected(run, start=0, end=math.inf, within=None, query=None):
+    """Returns the figures of a window of ``run``, which must have leaders."""
+    end = min(end, run.end)
+    outages, leaders, requests = run.outages(), run.leadership().start.sort_values(), requests_of(run, query)
+    inside = outages[(outages.start <= end) & ((outages.end > start) | outages.open | (outages.start >= start))]
+    lengths = inside.end.clip(upper=end) - inside.start.clip(lower=start)
+    own = requests[requests.submitted.between(start, end)]
+    figures = {
+        "duration": end - start,
+        "leader_changes": leaders.iloc[1:].between(start, end, inclusive="right").sum(),
+        "violations": sum(start <= violation.time <= end for violation in run.violations),
+        "outages": len(inside),
+        "downtime": lengths.sum(),
+        "longest_outage": max(lengths, default=0),
+        "client_downtime": client_downtime(run, outages, min(leaders, default=math.inf), start, end),
+        "lost_writes": ((own.outcome == "reverted") & ~own.is_read).sum(),
+    }
+
+    young = min(max(requests.latency[requests.succeeded], default=0), within or math.inf)
+    stuck = {wait.client or wait.peer for wait in run.outages(clients=True).itertuples() if wait.open}
+    for kind in ["write", "read"] if requests.is_read.any() else ["write"]:
+        rows = own[own.is_read == (kind == "read")]
+        unresolved = list(rows[rows.unresolved].itertuples())
+        excused = [one for one in unresolved if one.age < young and (one.client or one.origin) not in stuck]
+        judged = (len(rows) if outages.open.any() else len(rows) - len(excused)) or NAN
+        latencies = rows.latency[rows.succeeded]
+        figures |= {f"{kind}_count": len(rows), f"{kind}_pending": len(unresolved)}
+        figures[f"{kind}_success"] = len(latencies) / judged
+        for percent in 50, 99:
+            enough = [
+                one for one in latencies.unique() if 100 * (latencies.values <= one).sum() >= percent * len(latencies)
+            ]
+            figures[f"{kind}_p{percent}"] = min(enough, default=NAN)
+        if within:
+            figures[f"{kind}_on_time"] = (latencies <= within).sum() / judged
+    return figures
+
+
+def assert_equal(summary, figures):
+    assert summary.to_dict() == pytest.approx(figures, nan_ok=True, abs=1e-7)
+
+
+def assert_has(summary, **figures):
+    assert_equal(summary[list(figures)], figures)
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", seeds(5))
+@pytest.mark.parametrize("kind", KINDS)
+def test_figures_agree_with_the_dataframes_for_generated_runs_excerpts_and_forks(kind, seed, tmp_path):
+    random = Random(f"{kind} {seed}")
+    within, query = random.choice([None, 0.05, 1]), "'get'" if kind == "nodes" else None
+
+    async def main():
+        cluster = cluster_of(kind, seed)
+        cluster.client(rate=10, reads=random.choice([0, 0.3]) or 0.3 * bool(query), query="get" if query else None)
+        cluster.client(every=0.2, peer="b", timeout=random.choice([0.5, 5]))
+        # Taking summaries on the way checks that the incremental reader ends up with the same result.
+        await play(
+            cluster, kind, seed, random.uniform(8, 16), lambda: random.random() < 0.05 and cluster.timeline.summary()
+        )
+        other = fork(cluster.timeline, at=4, without="all")
+        await other.clock.advance(3)
+        if random.random() < 0.5:
+            await cluster.close()
+        run = cluster.timeline
+        for whole in run, other.timeline, run.until(random.uniform(0, run.end)):
+            assert_equal(whole.summary(within), expected(whole, within=within, query=query))
+
+        first, start, end, last = sorted(random.uniform(0, run.end) for _ in range(4))
+        run.between(first, last).save(tmp_path / "part")
+        for part, window in [
+            (run.between(None, end), (0, end)),
+            (run.last(run.end - start), (start, run.end)),
+            (pickle.loads(pickle.dumps(run.between(start, end))), (start, end)),
+            (Timeline.load(tmp_path / "part").between(start, end), (start, end)),
+        ]:
+            assert_equal(part.summary(within), expected(run, *window, within, query))
+
+    groupkit.run(main, seed=seed)
+
+
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize(("release", "name"), RUNS)
+def test_figures_agree_with_the_dataframes_for_runs_of_earlier_releases(release, name):
+    run = opened(release, name)
+    assert_equal(run.summary(1), expected(run, within=1))
+    start, end = run.end / 3.1, run.end / 1.4
+    assert_equal(run.between(start, end).summary(), expected(run, start, end))
+
+
+async def steady(**options):
+    """Returns a cluster at 10 s, its leader and a follower."""
+    config = ConsensusConfig(election_timeout=2, election_timeout_jitter=2, heartbeat_interval=0.1, pipelining=True)
+    cluster = Cluster(3, machine=Counter, latency=0.05, config=config, **options)
+    await cluster.clock.advance(10)
+    leader = cluster.leader()
+    return cluster, leader, next(peer.id for peer in cluster if peer != leader)
+
+
+@virtual
+async def test_run_without_requests_has_no_shares_and_no_figures_for_reads():
+    cluster, _, _ = await steady()
+    zeros = "leader_changes violations outages downtime longest_outage client_downtime lost_writes write_count"
+    figures = {"duration": 10, **dict.fromkeys(zeros.split(), 0), "write_pending": 0}
+    figures |= dict.fromkeys(["write_success", "write_p50", "write_p99"], NAN)
+    assert_equal(cluster.timeline.summary(), figures)
+    assert list(cluster.timeline.summary(within=1).index) == [*figures, "write_on_time"]
+
+
+@pytest.mark.parametrize(("within", "error"), [(0, ValueError), (NAN, ValueError), ("1", TypeError)])
+@virtual
+async def test_invalid_deadline_is_refused(within, error):
+    with pytest.raises(error, match="within"):
+        Cluster(1).timeline.summary(within)
+
+
+@virtual
+async def test_run_whose_beginning_was_dropped_is_refused():
+    cluster, leader, _ = await steady()
+    cluster.recorder.keep_rows = 100
+    cluster.client(rate=20, peer=leader)
+    await cluster.clock.advance(5)
+    cluster.recorder.trim()
+    with pytest.raises(ValueError, match=r"use timeline.between\(.*\).summary\(\)"):
+        cluster.timeline.summary()
+
+
+@virtual
+async def test_failures_lower_the_shares_but_not_the_percentiles():
+    cluster, leader, follower = await steady()
+    cluster.kill(follower)
+    with cluster.client(rate=10, peer=leader), cluster.client(rate=1, peer=follower):
+        await cluster.clock.advance(4.95)  # 50 writes succeed, and 5 fail immediately
+    await cluster.clock.advance(1)
+    assert_has(cluster.timeline.summary(0.09), write_success=50 / 55, write_on_time=0, write_p50=0.1, write_p99=0.1)
+    assert_has(cluster.timeline.summary(0.1), write_on_time=50 / 55)
+
+
+@pytest.mark.parametrize("closed", [False, True])
+@pytest.mark.parametrize(
+    ("age", "within", "has_outage", "share"),
+    [(0.05, None, False, 1), (0.05, 0.06, False, 1), (0.05, 0.05, False, 0.5), (0.05, None, True, 0.5),
+     (0.1, None, False, 0.5)],
+)  # fmt: skip
+@virtual
+async def test_unresolved_request_is_left_out_only_if_it_is_young_and_no_outage_is_open(
+    age, within, has_outage, share, closed
+):
+    cluster, leader, follower = await steady()
+    await cluster[leader].group.execute(Counter.Increment(1))
+    cluster.client(every=1, peer=follower)  # This write needs 0.2 s.
+    if has_outage:
+        cluster.isolate(leader)
+    await cluster.clock.advance(age)
+    if closed:
+        await cluster.close()
+    assert_has(cluster.timeline.summary(within), write_count=2, write_pending=1, write_success=share)
+
+
+@pytest.mark.parametrize("victim", ["leader", "follower"])
+@virtual
+async def test_earlier_slow_request_does_not_hide_a_final_outage_of_the_group_or_of_a_client(victim):
+    cluster, leader, follower = await steady()
+    cluster.freeze(leader)
+    cluster.at(1.5, "thaw", leader)
+    await cluster[follower].group.execute(Counter.Increment(1))
+    cluster.client(rate=10, peer=follower)
+    cluster.isolate(leader if victim == "leader" else follower)
+    await cluster.clock.advance(0.95)
+    assert_has(cluster.timeline.summary(), write_pending=10, write_success=1 / 11)
+
+
+@virtual
+async def test_lost_writes_are_not_successful_even_in_an_excerpt_that_ends_before_the_loss():
+    cluster = Cluster(3, machine=Counter, quorum="bonded")
+    await cluster.clock.advance(10)
+    cluster.partition({"c"})
+    for peer in "a", "a", "c":
+        cluster.client(rate=5, peer=peer)
+    cluster.at(15, "heal")
+    await cluster.clock.advance(25)
+    run = cluster.timeline
+    assert run.between(11, 24).summary().lost_writes > 5 and run.until(24).summary().lost_writes == 0
+    assert_equal(run.summary(), expected(run))
+    assert_equal(run.between(11, 24).summary(), expected(run, 11, 24))
+
+
+@virtual
+async def test_violations_are_counted_in_the_window_in_which_they_happened():
+    cluster, leader, _ = await steady(invariants=[lambda nodes: not any(n.committed for n in nodes)], strict=False)
+    await cluster[leader].group.execute(Counter.Increment(1))
+    await cluster.clock.advance(2)
+    run = cluster.timeline
+    assert [part.summary().violations for part in (run, run.until(9), run.last(1))] == [1, 0, 0]
+    assert len(cluster.violations) == 1
+
+
+@virtual
+async def test_read_at_a_peer_that_is_down_counts_as_a_failed_read():
+    cluster, _, follower = await steady()
+    cluster.kill(follower)
+    with pytest.raises(groupkit.QueryError):
+        await cluster[follower].group.query(Counter.Value())
+    assert_has(cluster.timeline.summary(), read_count=1, read_success=0, read_pending=0)
+    assert_has(cluster.timeline.between(1, 2).summary(), read_count=0, read_success=NAN)
+
+
+@virtual
+async def test_until_knows_only_its_past_and_an_excerpt_does_not_change():
+    cluster, leader, _ = await steady()
+    cluster.client(rate=10, peer=leader)
+    await cluster.clock.advance(0.95)
+    run, recent = cluster.timeline, cluster.timeline.last(2)
+    await cluster.clock.advance(2)
+    for part in run.until(10.95), run.between(5, 12).until(10.95), recent:
+        assert_has(part.summary(), write_count=10, write_pending=1, write_success=1)
+    assert_has(run.between(None, 10.95).summary(), write_count=10, write_pending=0)
+
+
+@virtual
+async def test_excerpt_does_not_keep_its_run_in_memory():
+    cluster, leader, _ = await steady()
+    cluster.client(rate=10, peer=leader)
+    await cluster.clock.advance(2)
+    run = pickle.loads(pickle.dumps(cluster.timeline))
+    part, recorder = run.between(10.05, 10.95), weakref.ref(run.recorder)
+    del run
+    gc.collect()
+    assert recorder() is None
+    assert_has(part.summary(), write_count=9, write_pending=0)
+
+
+@pytest.mark.parametrize("requests", [[], {"has_reads": False, "corrections": [["command", 1, "fine", 0.0]]}])
+@virtual
+async def test_file_with_invalid_outcomes_is_refused(requests, tmp_path):
+    cluster, _, _ = await steady()
+    part = cluster.timeline.last(1)
+    part.meta["window"]["requests"] = requests
+    part.save(tmp_path / "part")
+    with pytest.raises(TimelineFileError, match="header is invalid"):
+        Timeline.load(tmp_path / "part")
+
+
+@virtual
+async def test_waiting_for_a_normal_first_election_is_not_downtime_and_has_no_note(caplog):
+    cluster = Cluster(3, machine=Counter)
+    cluster.client()
+    for seconds in 1, 9:
+        await cluster.clock.advance(seconds)
+        assert len(cluster.timeline.outages(clients=True)) == 1
+        assert_has(cluster.timeline.summary(), client_downtime=0, downtime=0, leader_changes=0)
+    assert not caplog.text
+
+
+@virtual
+async def test_waiting_for_a_first_election_without_a_majority_is_downtime():
+    cluster = Cluster(3, machine=Counter)
+    cluster.kill("b", "c")
+    cluster.client(rate=1)
+    await cluster.clock.advance(10)
+    assert_has(cluster.timeline.summary(), client_downtime=10, downtime=10, write_success=0)
+
+
+@pytest.mark.parametrize("timing", [{"every": 0.1}, {"rate": 10}])
+@virtual
+async def test_note_recommends_a_rate_only_if_a_closed_loop_client_was_stuck(timing, caplog):
+    cluster, _, follower = await steady()
+    cluster.client(peer=follower, **timing)
+    cluster.at(2, "freeze", follower)
+    await cluster.clock.advance(5)
+    for part, was_stuck in (
+        (cluster.timeline, True),
+        (cluster.timeline.last(1), True),
+        (cluster.timeline.until(11), False),
+    ):
+        caplog.clear()
+        part.summary()
+        assert ("client(rate=...)" in caplog.text) == (was_stuck and "every" in timing)
+
+
+class Store(Node):
+    def on_client_request(self, request, value):
+        if value in ("get", "put"):
+            self.answer(request, 0)
+        else:
+            self.refuse(request, "not allowed")
+
+
+@virtual
+async def test_only_the_query_of_a_client_is_a_read_of_a_users_node(tmp_path):
+    cluster = Cluster(3, node=Store)
+    cluster.client(rate=20, command="delete", query="get", reads=0.5)
+    await cluster.clock.advance(4.99)
+    run = cluster.timeline
+    assert_has(run.summary(), write_count=50, write_success=0, read_count=50, read_success=1, lost_writes=0)
+    run.between(1.99).save(tmp_path / "part")
+    assert_has(Timeline.load(tmp_path / "part").until(3.99).summary(), write_count=20, read_count=20)
+    await cluster["a"].request("get")
+    assert_has(run.summary(), write_count=51, read_count=50)
+
+
+@virtual
+async def test_figures_that_a_protocol_does_not_show_are_nan():
+    cluster = Cluster(3, node=Store)
+    await cluster["a"].request("put")
+    unknown = dict.fromkeys(["leader_changes", "outages", "downtime", "longest_outage", "lost_writes"], NAN)
+    assert_has(cluster.timeline.summary(), write_success=1, client_downtime=0, **unknown)
