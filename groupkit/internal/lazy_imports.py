@@ -68,6 +68,13 @@ def resolved(value: Any) -> Any:
     return target
 
 
+def has_lazy_submodule(package: Any, name: str) -> bool:
+    """Whether ``lazy import package.name`` has yet to run. Until then, the package has no variable of that name."""
+    if type(package) is not types.ModuleType or name in vars(package):
+        return False
+    return f"{package.__name__}.{name}" in getattr(sys, "lazy_modules", ())
+
+
 def resolved_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a copy of a module's variables, without the lazy imports that would have to be run."""
     values = {name: resolved(value) for name, value in list(variables.items())}

@@ -24,7 +24,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.experiments.explore.models.copies import ONLY_WATCHED, content, in_cell, seen_objects
 from groupkit.internal.bytecode import global_paths, names_set
-from groupkit.internal.lazy_imports import LAZY_IMPORT, variable
+from groupkit.internal.lazy_imports import LAZY_IMPORT, has_lazy_submodule, variable
 from groupkit.plain.references import held_code, imported_variables
 from groupkit.plain.user_code import UserCode, module_of
 
@@ -54,7 +54,13 @@ class Outside:
     ``shared`` holds the objects that were found, keyed by id. ``many`` is true if there are so many that calling
     ``changed`` after every event would be too slow. ``functions`` holds the user's functions, including those inside
     other values, such as a table of handlers.
+
+    A lazy import is followed only once the user's code has run it. ``changed`` then takes a further snapshot.
     """
+
+    # These have defaults, because older pickles lack them.
+    _lazy: Sequence[tuple[Any, tuple[str, ...]]] = ()  # the arguments of ``_follow`` that have led to a lazy import
+    _late: Sequence[tuple[list[Place], list[Any]]] = ()  # the places behind lazy imports, with their first contents
 
     def __init__(self, functions: Iterable[Any], common: Mapping[str, Any] = {}, variables: bool = True) -> None:
         functions = list(functions)
@@ -64,7 +70,6 @@ class Outside:
         self._classes: set[type] = set()
         self._set: set[str] = set()  # the names of the variables and attributes that some function assigns to
         self._found: dict[tuple[str, int], Place] = {}  # keyed by (name, id of the owning class, cell, etc.)
-        self._lazy: list[tuple[Any, tuple[str, ...]]] = []  # the arguments of ``_follow`` that led to a lazy import
         self.shared: dict[int, Any] = {}
         self.functions: dict[int, FunctionType] = {}
         for function in functions:
@@ -72,36 +77,24 @@ class Outside:
         for name, value in common.items():
             if id(value) not in self._visited:
                 self._add(name, name, value, partial(_item, common, name))
-        self._places: list[Place] = []
-        self._before: list[tuple[list[Place], list[Any]]] = []  # the places that were found together, with contents
-        self.many = False
-        self._watch_found(0)
-
-    def _watch_found(self, start: int) -> None:
-        places = [place for (name, _), place in list(self._found.items())[start:] if self._may_change(name, place)]
-        before = _snapshot(places)
-        self._places += places
-        self._before.append((places, before.contents))
+        self._places = self._changeable(self._found)
+        before = _snapshot(self._places)
+        self._before = before.contents
         self.shared.update(before.objects)
-        self.many |= len(before.objects) > MAX_OBJECTS_PER_EVENT
-
-    def _follow_new_imports(self) -> None:
-        """Starts to watch what is behind the lazy imports that the user's code has carried out since the last call."""
-        waiting, self._lazy, start = self._lazy, [], len(self._found)
-        for owner, names in waiting:
-            self._follow(owner, names)
-        if len(self._found) > start:
-            self._watch_found(start)
+        self.many = len(before.objects) > MAX_OBJECTS_PER_EVENT
 
     @property
     def has_lazy_imports(self) -> bool:
-        """Whether the functions use a lazy import that has not been carried out, so that its code is unknown."""
+        """Whether the functions use a lazy import that has not run, so that its code and variables are unknown."""
         return bool(self._lazy)
 
     @property
     def has_late_places(self) -> bool:
-        """Whether some variables were found only later, behind a lazy import, so that their first change is missed."""
-        return len(self._before) > 1
+        """Whether some variables were found only after a lazy import had run, so that their first change was missed."""
+        return bool(self._late)
+
+    def _changeable(self, keys: Iterable[tuple[str, int]]) -> list[Place]:
+        return [self._found[key] for key in keys if self._may_change(key[0], self._found[key])]
 
     def _may_change(self, name: str, place: Place) -> bool:
         """Whether some function assigns to ``name``, or the value at ``place`` is mutable."""
@@ -120,17 +113,28 @@ class Outside:
 
     def changed(self) -> str:
         """Returns the name of a variable or an attribute that has changed, or ""."""
-        if not self._places and not self._lazy:  # the usual case, after each event of a search
+        if not (self._places or self._lazy or self._late):  # the usual case, after each event of a search
             return ""
         return next(self.changes(), "")
 
     def changes(self) -> Iterator[str]:
         """Yields the name of each variable and attribute that has changed."""
         self._follow_new_imports()
-        for places, contents in self._before:
+        for places, contents in [(self._places, self._before), *self._late]:
             for place, before, now in zip(places, contents, _snapshot(places).contents):
                 if now != before:
                     yield place.name
+
+    def _follow_new_imports(self) -> None:
+        """Starts to watch the variables behind the lazy imports that the user's code has run since the last call."""
+        waiting, self._lazy = self._lazy, ()
+        known = len(self._found)
+        for owner, names in waiting:
+            self._follow(owner, names)
+        if places := self._changeable(list(self._found)[known:]):
+            before = _snapshot(places)
+            self._late = [*self._late, (places, before.contents)]
+            self.shared.update(before.objects)
 
     # Finding the variables and attributes to watch.
 
@@ -217,8 +221,9 @@ class Outside:
             if isinstance(owner, dict) and name not in owner:  # a builtin
                 return
             (value,) = _item(owner, name)
-            if type(value) is LAZY_IMPORT:  # Resolving it is not a change.
-                self._lazy.append((owner, names[depth - 1 :]))
+            is_unloaded_submodule = depth > 1 and has_lazy_submodule(owner, name)
+            if type(value) is LAZY_IMPORT or is_unloaded_submodule:  # Running the import is not a change.
+                self._lazy = [*self._lazy, (owner, names[depth - 1 :])]
                 return
             self._add(".".join(names[:depth]), name, value, partial(_item, owner, name))
             if not isinstance(value, ModuleType | type) or module_of(value) not in self._user_code:
