@@ -28,8 +28,8 @@ from groupkit.timeline.content.names import short_names
 
 Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]
-# ``cdf`` and ``heatmap`` draw sweeps, and ``values`` needs a run with ``shows``.
-TIMELINE_PLOTS = [name for name in plot.__all__ if name not in ("cdf", "heatmap", "values")]
+# ``cdf`` and ``heatmap`` draw sweeps, and ``values`` needs a run with ``shows``. ``faults`` needs a chart.
+TIMELINE_PLOTS = [name for name in plot.__all__ if name not in ("cdf", "heatmap", "values", "faults")]
 SIZES = {"3": LETTERS[:3], "25": LETTERS}
 
 

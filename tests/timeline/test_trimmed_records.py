@@ -89,7 +89,7 @@ def test_plots_of_a_trimmed_recording_say_that_the_oldest_rows_were_dropped(run:
 
     s = run(list("abc"), 10.0)
     rest = trimmed(s, len(s.recorder.rows) // 2)
-    for name in sorted(set(plot.__all__) - {"cdf", "heatmap", "values"}):  # those need a sweep, or ``shows``
+    for name in sorted(set(plot.__all__) - {"cdf", "heatmap", "values", "faults"}):  # those need other arguments
         ax = getattr(plot, name)(rest)
         ax.figure.canvas.draw()
         assert any("The recorder dropped the oldest" in text.get_text() for text in ax.findobj(Text))

@@ -8,6 +8,7 @@ The lanes of bars:
 
 - ``rows.py`` assigns bars to rows.
 - ``row_shapes.py`` draws a row, and ``row_labels.py`` positions its labels. Both use the styles in ``styles.py``.
+- ``strip.py`` stacks only the faults and the labels of outages, for ``plot.faults``.
 
 The commit index chart:
 

@@ -142,36 +142,19 @@ class Layout:
         If ``names`` is true, the names of the lanes are included. The labels of outages stay clear of the horizontal
         spans in ``avoided``.
         """
-        yield from self._outages(avoided)
+        outages, is_excerpt = self.content.outages, self.content.is_excerpt
+        yield from outage_bands(outages, self.time, self.top, self.bottom)
+        if self._outages_row >= TEXT + 2:
+            yield from outage_labels(outages, self.time, self.measure, self.outages_y, avoided, is_excerpt=is_excerpt)
         for top, rows in (0.0, self.leader_rows), (self.bottom, self._lower):
             for number, row in enumerate(rows, 1):
                 bottom = top + self._pitch * number
                 yield from row.shapes(self.time, bottom)
                 if self._pitch >= MIN_LABELLED_ROW:
-                    y = bottom - BAR_HEIGHT - min(3, (self._pitch - MIN_LABELLED_ROW) / 2 + 1) - TEXT / 2
+                    y = label_y(bottom, self._pitch)
                     if names and row.name:
                         yield Label(row.name, self.time.first - NAMES_WIDTH, y, "quiet", "left", TEXT)
                     yield from row.labels(self.time, y, self.measure)
-
-    def _outages(self, avoided: Sequence[Span]) -> Iterator[Shape]:
-        """Yields the grey bands for outages, and labels with their durations. The cause is left to the heading."""
-        bands = chains(self.content.outages, self.time, 1.0)
-        for chain in bands:
-            left, right = ends(chain[0]._replace(end=chain[-1].end), self.time)
-            is_easily_missed = right - left <= MIN_WIDTH and len(bands) <= 24
-            corners = rectangle(left, self.top, min(right + 1, self.time.last), self.bottom)
-            yield Area(corners, "band", BAND_OPACITY * (2 if is_easily_missed else 1))
-        if self._outages_row < TEXT + 2:
-            return
-        outages = [bar.without_causes().seen_between(self.time.low, self.time.high) for chain in bands for bar in chain]
-        if len(outages) > MAX_LABELLED_OUTAGES:
-            longest = max(outages, key=lambda bar: bar.end - bar.start)
-            title = f"longest {longest.labels[0]}"
-            if self.content.is_excerpt:
-                title = f"longest outage here, {longest.labels[-1]}"
-            outages = [longest._replace(labels=[title, *longest.labels])]
-        for label in place_labels(outages, self.time, self.measure, avoided):
-            yield Label(label.text, label.middle, self.outages_y, "ink", "center", TEXT)
 
     def commits(
         self,
@@ -191,3 +174,37 @@ class Layout:
         return commit_lane(
             self.content, canvas, violations=self._on_line, total=total, rates=rates, badges=badges, narrowing=narrowing
         )
+
+
+def label_y(bottom: float, pitch: float) -> float:
+    """Returns the y coordinate on which the labels of a row are centred, given the row's bottom edge and height."""
+    return bottom - BAR_HEIGHT - min(3, (pitch - MIN_LABELLED_ROW) / 2 + 1) - TEXT / 2
+
+
+def outage_bands(outages: Sequence[Bar], time: Scale, top: float, bottom: float) -> Iterator[Area]:
+    """Yields the grey bands for outages."""
+    bands = chains(outages, time, 1.0)
+    for chain in bands:
+        left, right = ends(chain[0]._replace(end=chain[-1].end), time)
+        is_easily_missed = right - left <= MIN_WIDTH and len(bands) <= 24
+        corners = rectangle(left, top, min(right + 1, time.last), bottom)
+        yield Area(corners, "band", BAND_OPACITY * (2 if is_easily_missed else 1))
+
+
+def outage_labels(
+    outages: Sequence[Bar],
+    time: Scale,
+    measure: Measure,
+    y: float,
+    avoided: Sequence[Span] = (),
+    *,
+    is_excerpt: bool = False,
+) -> Iterator[Label]:
+    """Yields labels with the durations of outages, centred on ``y``. The cause is left to the heading."""
+    bars = [bar.without_causes().seen_between(time.low, time.high) for bar in shown(outages, time)]
+    if len(bars) > MAX_LABELLED_OUTAGES:
+        longest = max(bars, key=lambda bar: bar.end - bar.start)
+        title = f"longest outage here, {longest.labels[-1]}" if is_excerpt else f"longest {longest.labels[0]}"
+        bars = [longest._replace(labels=[title, *longest.labels])]
+    for label in place_labels(bars, time, measure, avoided):
+        yield Label(label.text, label.middle, y, "ink", "center", TEXT)

@@ -147,12 +147,16 @@ def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
 # Faults
 
 
-def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]]:
+def fault_rows(
+    faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bool, *, merges_bursts: bool = True
+) -> list[list[Bar]]:
     """Returns the rows of the fault lane, using the first of these arrangements that does not need too many rows.
 
     1. Each fault has its own bar, with space for its best label. This is tried for up to ``MAX_SINGLE_FAULTS`` faults.
     2. The same, except that each *burst* (a series of short faults in quick succession) is merged into one bar.
     3. Bursts are merged, and no space is reserved for labels.
+
+    If ``merges_bursts`` is false, the faults of a burst keep their own bars in all three arrangements.
     """
     visible = shown(faults, time)
     if len(visible) <= MAX_SINGLE_FAULTS:
@@ -162,7 +166,9 @@ def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bo
 
     ended = [bar for bar in visible if not bar.lasts]
     lasting = [bar for bar in visible if bar.lasts]  # Ongoing faults must not be hidden in a burst.
-    fewer = [worded(bar) for bar in with_bursts(ended, time.low, time.high) + lasting]
+    if merges_bursts:
+        ended = with_bursts(ended, time.low, time.high)
+    fewer = [worded(bar) for bar in ended + lasting]
     rows = _roomy_rows(fewer, time, measure, is_tall)
     if rows is not None:
         return rows

@@ -84,6 +84,11 @@ def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
     return [_bar(OUTAGE, outage) for outage in outages_since(run, start, end) if not outage.is_harmless]
 
 
+def all_outage_bars(run: Recording) -> list[Bar]:
+    """Returns a bar for each row of ``Timeline.outages``, including harmless leadership transfers."""
+    return [_bar(OUTAGE, outage) for outage in outages_of(run)]
+
+
 def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
     """Returns a bar for each wait selected by ``waits`` that overlaps the window from ``start`` to ``end``.
 
