@@ -32,9 +32,9 @@ from groupkit.plot.own_axes import panels_of
 from groupkit.plot.painter import Painter
 from groupkit.plot.pixels import POINTS_PER_INCH, pixel_size, width_in
 from groupkit.plot.scales import AxisScale
-from groupkit.timeline.content.bars.bar import DOWN, FAULT, Bar
+from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.bars.fault_lane import all_fault_bars
 from groupkit.timeline.content.bars.outage_bars import all_outage_bars
-from groupkit.timeline.content.chart import drawn_bars
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
@@ -85,8 +85,7 @@ def faults[AxesT: Axes | Iterable[Any]](timeline: Timeline, ax: AxesT) -> AxesT:
     """
     check_run(timeline, None)
     panels = panels_of(ax)
-    fault_bars = drawn_bars(timeline, timeline.start, timeline.end, DOWN, FAULT)
-    outages = all_outage_bars(timeline)
+    fault_bars, outages = all_fault_bars(timeline), all_outage_bars(timeline)
 
     overlays = [Overlay(panel, fault_bars, outages) for panel in panels]
     for overlay in overlays:

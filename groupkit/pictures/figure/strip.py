@@ -35,9 +35,15 @@ class Strip:
         self._rows = fault_rows(faults, time, measure, is_tall, merges_bursts=False)
         self._last_row = OUTAGES_HEIGHT if self._outages else PADDING * bool(self._rows)
         self.height = ROW * len(self._rows) + self._last_row
+        self._shapes: dict[tuple[float, float], list[Shape]] = {}  # A notebook draws each figure twice.
 
     def shapes(self, top: float, bottom: float) -> list[Shape]:
         """Returns the shapes from y = ``top`` down. If there is too little space, the rows shrink and lose labels."""
+        if (top, bottom) not in self._shapes:
+            self._shapes = {(top, bottom): self._laid_out(top, bottom)}
+        return self._shapes[top, bottom]
+
+    def _laid_out(self, top: float, bottom: float) -> list[Shape]:
         shrink = min(1.0, (bottom - top) / max(1.0, self.height))
         pitch, last_row = ROW * shrink, self._last_row * shrink
         shapes: list[Shape] = []

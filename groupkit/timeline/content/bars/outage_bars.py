@@ -18,7 +18,13 @@ from itertools import chain, pairwise
 from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
-from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of, outages_since
+from groupkit.timeline.analysis.outages import (
+    Outage,
+    client_outages_since,
+    outage_periods_of,
+    outages_of,
+    outages_since,
+)
 from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.content.bars.bar import DURATION, OUTAGE, POINTED_END_MARGIN, STUCK, Bar, StartAndEnd
 from groupkit.timeline.content.bars.run_bars import run_bars_of
@@ -86,7 +92,7 @@ def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
 
 def all_outage_bars(run: Recording) -> list[Bar]:
     """Returns a bar for each row of ``Timeline.outages``, including harmless leadership transfers."""
-    return [_bar(OUTAGE, outage) for outage in outages_of(run)]
+    return [_bar(OUTAGE, outage) for outage in outage_periods_of(run)]
 
 
 def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
