@@ -8,7 +8,7 @@ from typing import Final
 
 import pandas as pd
 
-from groupkit.internal.notes import hint
+from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
 from groupkit.timeline.analysis.outages import Outage, client_outages_since, needs_leader, outages_of, outages_since
 from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.periods import Band, periods_of
@@ -49,7 +49,7 @@ def summary(run: Recording, within: float | None) -> pd.Series[float]:
 
     closed_loops = {client_name(client.number) for client in clients_of(run) if client.is_closed_loop}
     if any(wait.client in closed_loops for wait in waits):
-        hint(CLOSED_LOOP_NOTE)
+        hint_unless_repeated(CLOSED_LOOP_NOTE, topic=CLOSED_LOOP_NOTE)
     return pd.Series(figures, dtype=float)
 
 

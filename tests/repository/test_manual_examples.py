@@ -93,7 +93,7 @@ def test_examples_of_the_readme_installing_and_recording_pages_produce_the_outpu
 
 def test_readme_cell_with_the_commit_indexes_draws_a_window_shorter_than_a_second() -> None:
     """A short drag in the live plot selects a window that may contain no whole second."""
-    (cell,) = [cell for cell in README_CELLS if "live_plot.timeline.committed" in cell]
+    (cell,) = [cell for cell in README_CELLS if "timeline.committed" in cell]
 
     async def main() -> None:
         cluster = Cluster(5, machine=Counter, seed=7)

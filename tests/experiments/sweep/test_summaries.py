@@ -1,0 +1,41 @@
+"""Tests scenarios that return ``Timeline.summary()``, or another Series, as their row."""
+
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, rerun, sweep
+from groupkit.runtime.diagnostics import repeated_hints
+
+pytestmark = pytest.mark.further
+
+
+async def failover(seed, timeout, rate=10):
+    config = ConsensusConfig(election_timeout=timeout, heartbeat_interval=0.1)
+    async with Cluster(3, machine=Counter, config=config) as cluster:
+        leader = await cluster.when().leader_elected()
+        cluster.client(rate=rate, timeout=2, peer=next(peer for peer in cluster if peer != leader))
+        cluster.at(1, "kill", leader)
+        await cluster.clock.advance(10)
+    return cluster.timeline.summary(within=1)
+
+
+def test_summary_is_the_row_of_its_run():
+    runs = sweep(failover, {"timeout": [0.3, 5]}, 2)
+    means = runs.groupby("timeout")["write_on_time"].mean()
+    assert means[0.3] > 0.9 > 0.7 > means[5]
+    summary = rerun(runs.iloc[-1]).summary(within=1)
+    assert runs.iloc[-1][summary.index].to_dict() == summary.to_dict()
+
+
+def test_note_about_a_closed_loop_appears_once_in_a_sweep(caplog, monkeypatch):
+    monkeypatch.setattr(repeated_hints, "_shown", set())
+    sweep(failover, {"timeout": [1], "rate": [None]}, 3)
+    assert caplog.text.count("client(rate=...)") == 1
+
+
+def test_series_with_a_repeated_name_is_refused():
+    async def scenario(seed):
+        return pd.Series([1, 2], ["a", "a"])
+
+    with pytest.raises(TypeError, match="return a dict of results"):
+        sweep(scenario, {}, 1)

@@ -1,0 +1,339 @@
+"""Tests ``plot.faults``.
+
+The expected bands come from ``outages()``, and the expected bars from the scheduled faults or from the main figure.
+Bands and bars are read from the pixels of the drawn figure.
+"""
+
+import io
+import pickle
+from functools import cache
+from itertools import combinations, groupby
+
+import matplotlib.pyplot as plt
+import numpy as np
+import pandas as pd
+import pytest
+from matplotlib.colors import to_rgb
+from matplotlib.text import Text
+
+import groupkit
+from groupkit import Cluster, Counter, plot
+from groupkit.plot.overlay import Overlay
+from groupkit.timeline.analysis.outages import outage_periods_of
+from groupkit.timeline.content.bars.fault_lane import all_fault_bars
+from groupkit.timeline.content.chart import content_of
+from tests.seeds import seeds
+from tests.timeline.eventful_runs import KINDS, cluster_of, play
+
+pytestmark = pytest.mark.further
+
+
+@pytest.fixture(autouse=True)
+def close_figures():
+    yield
+    plt.close("all")
+
+
+@cache
+def restarts(count, down=4, every=6):
+    """Returns a run in which each peer in turn is down, from 5 s on. The first one is the leader."""
+
+    async def main():
+        cluster = Cluster(3, machine=Counter, seed=7)
+        cluster.client(every=1)
+        for number in range(count):
+            cluster.at(5 + every * number, "kill", "abc"[number % 3])
+            cluster.at(5 + down + every * number, "restart", "abc"[number % 3])
+        await cluster.clock.advance(every * count + 10)
+        return cluster.timeline
+
+    return groupkit.run(main)
+
+
+def empty_axes(run, **options):
+    ax = plt.figure(**options).subplots()
+    ax.set_xlim(run.start, run.end)
+    return ax
+
+
+def pixels(ax):
+    ax.figure.canvas.draw()
+    return np.asarray(ax.figure.canvas.buffer_rgba()).astype(int)
+
+
+def intervals(ax, is_set):
+    """Returns (start, end) in seconds for each sequence of columns of pixels for which ``is_set`` is true."""
+    found = []
+    for flag, group in groupby(range(int(ax.bbox.x0) + 3, int(ax.bbox.x1) - 2), is_set.__getitem__):
+        columns = list(group)
+        if flag:
+            found.append(sorted(ax.transData.inverted().transform((x, 0))[0] for x in (columns[0], columns[-1] + 1)))
+    return sorted(found)
+
+
+def bands(ax):
+    image = pixels(ax)
+    return intervals(ax, image[int(len(image) - ax.bbox.y1 + 4), :, 0] < 255)
+
+
+def bars(ax):
+    """Returns the intervals that have amber anywhere above the axes."""
+    image = pixels(ax)
+    above = image[: int(len(image) - ax.bbox.y1)]
+    return intervals(ax, (above[..., 0] - above[..., 2] > 80).any(axis=0))
+
+
+def assert_at(found, periods, ax):
+    tolerance = 4 * abs(np.ptp(ax.get_xlim())) / ax.bbox.width
+    assert np.ravel(found).tolist() == pytest.approx(np.ravel(periods).tolist(), abs=tolerance)
+
+
+def labels(figure):
+    figure.canvas.draw()
+    return [text for overlay in figure.findobj(Overlay) for text in overlay.findobj(Text)]
+
+
+def words(figure):
+    return [label.get_text() for label in labels(figure)]
+
+
+def assert_labels_are_clear(ax, title):
+    """Asserts that the labels are between the chart and its title, and cover neither each other nor any other text."""
+    own = labels(ax.figure)
+    boxes = [label.get_window_extent() for label in own]
+    assert len(boxes) >= 2 and not any(one.overlaps(other) for one, other in combinations(boxes, 2))
+    top = max(other.get_tightbbox(bbox_extra_artists=[]).y1 for other in ax.figure.axes)
+    assert all(ax.bbox.y1 <= box.y0 and box.y1 <= title.get_window_extent().y0 for box in boxes)
+    assert top <= ax.figure.bbox.y1
+    for other in ax.figure.axes:
+        assert other.bbox.bounds == pytest.approx(ax.bbox.bounds)
+        for axis in other.xaxis, other.yaxis:
+            texts = [axis.label, axis.get_offset_text(), *other.get_xticklabels()] if axis.get_visible() else []
+            assert not any(text.get_window_extent().overlaps(box) for text in texts if text.get_text() for box in boxes)
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("window", [(None, None), (6, 20)])
+def test_each_outage_has_a_band(window):
+    run = restarts(4).between(*window)
+    ax = plot.faults(run, empty_axes(run))
+    assert len(run.outages()) > 1
+    assert_at(bands(ax), run.outages()[["start", "end"]].to_numpy(), ax)
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("kind", KINDS)
+def test_bars_are_those_of_the_main_figure_and_bands_are_the_rows_of_outages(kind, seed):
+    async def main():
+        cluster = cluster_of(kind, seed)
+        cluster.client(rate=5)
+        await play(cluster, kind, seed, 20, lambda: None)
+        return cluster.timeline
+
+    whole = groupkit.run(main)
+    assert all_fault_bars(whole)
+    for run in whole, whole.between(7, 15):
+        assert all_fault_bars(run) == content_of(run, run.start, run.end).faults
+        periods = [[outage.start, outage.end] for outage in outage_periods_of(run)]
+        assert periods == run.outages()[["start", "end"]].to_numpy().tolist()
+
+
+def test_harmless_transfer_has_a_band():
+    async def main():
+        cluster = Cluster(3, seed=7)
+        await cluster.clock.advance(5)
+        await cluster["a"].group.transfer_leadership("b")
+        await cluster.clock.advance(1)
+        return cluster.timeline
+
+    run = groupkit.run(main)
+    ax = plot.faults(run, empty_axes(run))
+    assert_at(bands(ax), run.outages()[["start", "end"]].iloc[0], ax)
+
+
+def test_chart_of_a_calm_run_does_not_change():
+    run = restarts(0)
+    ax = run.committed().plot(title="Mine")
+    before = pixels(ax)
+    assert (pixels(plot.faults(run, ax)) == before).all()
+
+
+@pytest.mark.parametrize(("count", "down", "every"), [(5, 1.5, 3), (5, 0.1, 1), (30, 4, 6), (30, 5.99, 6)])
+def test_each_short_fault_has_its_own_bar(count, down, every):
+    run = restarts(count, down, every)
+    ax = plot.faults(run, empty_axes(run))
+    assert_at(bars(ax), [(5 + every * number, 5 + down + every * number) for number in range(count)], ax)
+    assert any("down" in text for text in words(ax.figure))
+
+
+def test_faults_that_are_too_close_to_tell_apart_are_separate_dots_with_a_count():
+    run = restarts(30, 0.05, 0.2)
+    ax = plot.faults(run, empty_axes(run))
+    ax.set_xlim(0, 40)
+    assert len(bars(ax)) > 5 and all(end - start < 0.7 for start, end in bars(ax))
+    assert any("10 times" in text for text in words(ax.figure))
+
+
+@pytest.mark.parametrize("limits", [(3, 12), (12, 3)])
+def test_bands_and_bars_follow_later_limits(limits):
+    run = restarts(1)
+    ax = plot.faults(run, empty_axes(run))
+    pixels(ax)
+    ax.set_xlim(limits)
+    assert_at(bars(ax), [(5, 9)], ax)
+    assert_at(bands(ax), run.outages()[["start", "end"]].to_numpy(), ax)
+    assert words(ax.figure) == ["a down 4 s", f"outage {run.outages().duration[0]:.1f} s"]
+
+
+def test_limits_legend_and_colour_cycle_are_kept():
+    run = restarts(4)
+    ax = run.between(6, 10).committed().plot()
+    before = ax.get_xlim(), ax.get_ylim(), ax.get_legend(), ax.get_legend_handles_labels()
+    assert plot.faults(run, ax) is ax
+    ax.autoscale_view()
+    assert (ax.get_xlim(), ax.get_ylim(), ax.get_legend(), ax.get_legend_handles_labels()) == before
+    assert ax.plot([], [])[0].get_color() == plt.rcParams["axes.prop_cycle"].by_key()["color"][3]
+
+
+@pytest.mark.parametrize("twin", [None, "twinx", "twiny"])
+@pytest.mark.parametrize(("count", "layout"), [(1, None), (30, "tight"), (30, "constrained"), (4, "compressed")])
+def test_labels_cover_nothing(count, layout, twin):
+    run = restarts(count)
+    ax = plot.faults(run, run.committed().plot(ax=plt.figure(layout=layout).subplots()))
+    title = ax.set_title("Mine", loc="left" if twin else "center", y=1.01 if layout is None else None)
+    if twin:
+        other = getattr(ax, twin)()
+        other.set_xlabel("on top")
+        if twin == "twinx":
+            other.plot([0, 1], [0, 5e7])
+            ax.set_ylim(0, 5e7)
+    assert_labels_are_clear(ax, title)
+    ax.set_xlim(5, 15)
+    assert_labels_are_clear(ax, title)
+
+
+def test_low_chart_keeps_its_data_visible_and_drops_the_labels():
+    run = restarts(1)
+    ax = empty_axes(run, figsize=(6, 0.5))
+    height = ax.bbox.height
+    plot.faults(run, ax)
+    assert words(ax.figure) == [] and ax.bbox.height == pytest.approx(0.4 * height)
+    assert_at(bars(ax), [(5, 9)], ax)
+
+
+@pytest.mark.parametrize("columns", [1, 2])
+def test_every_panel_has_bands_but_only_the_top_of_each_column_has_labels(columns):
+    run = restarts(1)
+    axes = run.committed().plot(subplots=True, legend=False, linewidth=0, layout=(-1, columns))
+    top, below = axes[0, 0], axes[1, 0]
+    gap, bottom = top.bbox.y0 - below.bbox.y1, axes[-1, 0].bbox.y0
+    for _ in range(2):  # The second call replaces the first.
+        assert plot.faults(run, axes) is axes
+    assert words(top.figure).count("a down 4 s") == columns
+    assert all(label.get_window_extent().y0 >= top.bbox.y1 for label in labels(top.figure))
+    assert (top.bbox.y0 - below.bbox.y1, axes[-1, 0].bbox.y0) == pytest.approx((gap, bottom))
+    assert top.bbox.height == pytest.approx(below.bbox.height)
+    for ax in axes.flat[:3]:
+        assert_at(bands(ax), run.outages()[["start", "end"]].to_numpy(), ax)
+
+
+def test_twins_get_the_bands_and_labels_once():
+    run = restarts(1)
+    ax = empty_axes(run)
+    twin = ax.twinx()
+    for given in [ax, twin], twin, {"mosaic": ax}:
+        plot.faults(run, given)
+        assert words(ax.figure).count("a down 4 s") == 1 and twin.bbox.bounds == ax.bbox.bounds
+
+
+def test_inset_keeps_its_area():
+    run = restarts(1)
+    inset = plt.figure().subplots().inset_axes((0.2, 0.2, 0.6, 0.6), xlim=(0, 16))
+    pixels(inset)
+    area = inset.bbox.frozen()
+    plot.faults(run, plot.faults(run, inset))
+    assert words(inset.figure).count("a down 4 s") == 1
+    assert (
+        inset.bbox.p0 == pytest.approx(area.p0)
+        and inset.bbox.y1 < labels(inset.figure)[0].get_window_extent().y1 < area.y1
+    )
+
+
+def test_cleared_axes_get_their_area_back():
+    run = restarts(1)
+    ax = empty_axes(run)
+    area = ax.bbox.bounds
+    pixels(plot.faults(run, ax))
+    ax.clear()
+    assert words(ax.figure) == [] and ax.bbox.bounds == pytest.approx(area)
+
+
+def test_cropped_image_and_pickle_include_the_labels():
+    run = restarts(1)
+    figure = pickle.loads(pickle.dumps(plot.faults(run, empty_axes(run)).figure))
+    top = max(label.get_window_extent().y1 for label in labels(figure))
+    assert figure.get_tightbbox().y1 * figure.dpi >= top
+    with plt.rc_context({"svg.fonttype": "none"}):
+        figure.savefig(svg := io.StringIO(), format="svg", bbox_inches="tight")
+    assert "a down 4 s" in svg.getvalue()
+
+
+def test_labels_are_light_on_a_dark_chart_that_is_drawn_later():
+    run = restarts(1)
+    with plt.style.context("dark_background"):
+        ax = plot.faults(run, empty_axes(run))
+    assert min(min(to_rgb(label.get_color())) for label in labels(ax.figure)) > 0.6
+
+
+def with_timedeltas(frame):
+    return frame.set_axis(pd.to_timedelta(frame.index, unit="s"))
+
+
+REFUSED = {
+    "bars": (lambda frame: frame.plot.bar(), r"ax\.bar\(series\.index"),
+    "horizontal bars": (lambda frame: frame.plot.barh(), "steps-post"),
+    "twin of bars": (lambda frame: frame.plot.bar().twinx(), "steps-post"),
+    "timedeltas": (lambda frame: with_timedeltas(frame).plot(), "total_seconds"),
+    "irregular timedeltas": (lambda frame: with_timedeltas(frame.iloc[[0, 1, 5]]).plot(), "total_seconds"),
+    "without pandas": (lambda frame: plt.plot(with_timedeltas(frame).index, frame.a)[0].axes, "total_seconds"),
+    "dates": (lambda frame: frame.set_axis(pd.to_datetime(frame.index, unit="s")).plot(), "dates"),
+    "main figure": (lambda frame: restarts(1).plot(), "shows the faults already"),
+}
+
+
+@pytest.mark.parametrize("name", REFUSED)
+def test_unsuitable_chart_is_refused_with_the_fix_and_nothing_is_drawn(name):
+    chart, fix = REFUSED[name]
+    run = restarts(1)
+    axes = [chart(run.committed(every=1)), empty_axes(run)]
+    with pytest.raises(ValueError, match=fix):
+        plot.faults(run, axes[::-1])
+    assert not axes[1].artists
+
+
+@pytest.mark.parametrize(
+    "chart",
+    [
+        lambda frame: with_timedeltas(frame).pipe(lambda data: data.set_axis(data.index.total_seconds()).plot()),
+        lambda frame: plt.bar(frame.index, frame.a)[0].axes,
+        lambda frame: frame.plot(drawstyle="steps-post", xticks=range(16)),
+        lambda frame: frame.plot.area(),
+        lambda frame: frame.reset_index().plot.scatter("time", "a"),
+        lambda frame: frame.plot(secondary_y="b"),
+        lambda frame: frame.iloc[1:].plot(logx=True),
+    ],
+)
+def test_charts_in_seconds_are_accepted(chart):
+    run = restarts(1)
+    ax = plot.faults(run, chart(run.committed(every=1)))
+    assert_at(bars(ax), [(5, 9)], ax)
+
+
+def test_other_arguments_are_refused():
+    run = restarts(1)
+    with pytest.raises(TypeError, match=r"not a NoneType: .* use timeline\.plot\(\)"):
+        plot.faults(run, None)
+    with pytest.raises(ValueError, match=r"must contain a visible Axes, .* not \[\]"):
+        plot.faults(run, [])
+    with pytest.raises(TypeError, match="timeline must be a Timeline"):
+        plot.faults(empty_axes(run), run)
