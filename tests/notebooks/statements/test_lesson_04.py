@@ -66,10 +66,10 @@ async def test_lesson_04_check_separates_reliable_settings_from_lucky_ones_with_
 async def test_lesson_04_partitioned_peer_falls_behind_and_only_up_to_date_peers_can_win():
     reader, run = await bad_day()
     reader.reads("have missed the writes during the partition", "if it separates the leader from the majority")
-    reader.reads("The lag of `a` and `e` grows for as long as the partition lasts")
+    reader.reads("The lag of `a` and `e` grows for as long as the partition lasts. Their two lines coincide")
     split = run.faults().query("verb == 'partition'").iloc[0]
     lag = run.status(every=1).lag.loc[split.start : split.end, ["a", "e"]]
-    assert len(lag) == 10 and (lag.diff().iloc[1:] > 0).all(axis=None)
+    assert len(lag) == 10 and (lag.diff().iloc[1:] > 0).all(axis=None) and (lag.a - lag.e).abs().max() <= 1
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
     reader.reads("does not cause committed writes to be lost")
