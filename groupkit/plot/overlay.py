@@ -238,7 +238,7 @@ class _Locator:
     def __init__(self, overlay: Overlay) -> None:
         self.overlay = overlay
 
-    def __call__(self, ax: Axes, renderer: RendererBase | None) -> Bbox:
+    def __call__(self, ax: Any, renderer: RendererBase | None) -> Bbox:
         for twin in twins_of(ax):
             if twin.get_axes_locator() is None:  # The user has created this twin after the call.
                 twin.set_axes_locator(self)

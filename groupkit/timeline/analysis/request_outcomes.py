@@ -180,7 +180,8 @@ def _elapsed(start: float, end: float) -> float:
 def results_of(run: Recording) -> tuple[list[Result], list[Result]]:
     """Returns the results of the writes and of the reads that were submitted in ``run``."""
     reader, corrections = _reader(run), _corrections(run)
-    writes, reads = [], [Result("failed")] * len(reader.offline_reads)
+    writes: list[Result] = []
+    reads = [Result("failed")] * len(reader.offline_reads)
     for request in reader.requests:
         (reads if request.is_read else writes).append(corrections.get(request.key) or request.result())
     return writes, reads
