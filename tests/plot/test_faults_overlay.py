@@ -7,7 +7,7 @@ Bands and bars are read from the pixels of the drawn figure.
 import io
 import pickle
 from functools import cache
-from itertools import combinations, groupby
+from itertools import combinations, groupby, pairwise
 
 import matplotlib.pyplot as plt
 import numpy as np
@@ -164,6 +164,8 @@ def test_each_short_fault_has_its_own_bar(count, down, every):
     ax = plot.faults(run, empty_axes(run))
     assert_at(bars(ax), [(5 + every * number, 5 + down + every * number) for number in range(count)], ax)
     assert any("down" in text for text in words(ax.figure))
+    gaps = [later[0] - earlier[1] for earlier, later in pairwise(bars(ax))]
+    assert min(gaps) * ax.bbox.width / run.end > 2.5
 
 
 def test_faults_that_are_too_close_to_tell_apart_are_separate_dots_with_a_count():
@@ -257,6 +259,15 @@ def test_inset_keeps_its_area():
         inset.bbox.p0 == pytest.approx(area.p0)
         and inset.bbox.y1 < labels(inset.figure)[0].get_window_extent().y1 < area.y1
     )
+
+
+def test_inset_still_follows_its_parent():
+    run = restarts(1)
+    parent = plt.figure().subplots()
+    inset = plot.faults(run, parent.inset_axes((0, 0, 0.6, 0.6), xlim=(0, 16)))
+    parent.set_position((0.3, 0.3, 0.6, 0.6))
+    pixels(inset)
+    assert inset.bbox.p0 == pytest.approx(parent.bbox.p0)
 
 
 def test_cleared_axes_get_their_area_back():

@@ -262,6 +262,7 @@ async def test_until_knows_only_its_past_and_an_excerpt_does_not_change():
     for part in run.until(10.95), run.between(5, 12).until(10.95), recent:
         assert_has(part.summary(), write_count=10, write_pending=1, write_success=1)
     assert_has(run.between(None, 10.95).summary(), write_count=10, write_pending=0)
+    assert len(run.between(None, 10.95).meta["window"]["requests"]["corrections"]) == 1  # only the last write
 
 
 @virtual
@@ -297,6 +298,33 @@ async def test_waiting_for_a_normal_first_election_is_not_downtime_and_has_no_no
         assert len(cluster.timeline.outages(clients=True)) == 1
         assert_has(cluster.timeline.summary(), client_downtime=0, downtime=0, leader_changes=0)
     assert not caplog.text
+
+
+@virtual
+async def test_wait_for_another_reason_counts_from_the_end_of_the_first_election():
+    cluster = Cluster(3, machine=Counter)
+    cluster.kill("a")
+    cluster.client(rate=1, peer="a")
+    await cluster.clock.advance(10)
+    assert_has(cluster.timeline.summary(), client_downtime=10 - cluster.timeline.leadership().start[0])
+
+
+@virtual
+async def test_slow_write_that_was_lost_does_not_excuse_an_unresolved_one():
+    cluster, leader, _ = await steady(strict=False)
+    cluster.set_latency(0.2)
+    await cluster[leader].group.execute(Counter.Increment(1))  # takes 0.4 s
+    cluster.set_latency(0.1)
+    cluster.kill("a", "b", "c")
+    for peer in "abc":
+        cluster.restart(peer, wipe=True)
+    await cluster.clock.advance(10)
+    await cluster[cluster.leader()].group.execute(Counter.Increment(1))  # takes 0.2 s
+    cluster.set_latency(0.2)
+    cluster.client(every=1, peer=cluster.leader())
+    await cluster.clock.advance(0.3)
+    assert_has(cluster.timeline.summary(), lost_writes=1, write_pending=1, write_success=1 / 3)
+    assert cluster.violations
 
 
 @virtual
