@@ -214,6 +214,32 @@ def test_labels_cover_nothing(count, layout, twin):
     assert_labels_are_clear(ax, title)
 
 
+def test_users_own_text_stays_where_it_is():
+    run = restarts(1)
+    ax = empty_axes(run)
+    note = ax.text(8, 0.5, "mine")
+    pixels(plot.faults(run, ax))
+    assert note.get_transform() is ax.transData
+
+
+def test_short_faults_keep_their_own_labels_if_these_fit():
+    run = restarts(4, 1.4, 2.5)
+    ax = plot.faults(run, empty_axes(run, figsize=(14, 4)))
+    assert sorted(text for text in words(ax.figure) if "down" in text) == [f"{peer} down 1.4 s" for peer in "aabc"]
+
+
+def test_peer_that_is_restarted_immediately_has_a_dot():
+    run = restarts(1, 0)
+    ax = plot.faults(run, empty_axes(run))
+    assert_at(bars(ax), [(5, 5.05)], ax)
+
+
+def test_labels_are_directly_above_a_chart_without_text_at_its_top():
+    run = restarts(1)
+    ax = plot.faults(run, empty_axes(run))
+    assert 0 < labels(ax.figure)[-1].get_window_extent().y0 - ax.bbox.y1 < 8
+
+
 def test_low_chart_keeps_its_data_visible_and_drops_the_labels():
     run = restarts(1)
     ax = empty_axes(run, figsize=(6, 0.5))

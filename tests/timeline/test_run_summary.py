@@ -20,6 +20,7 @@ from tests.helpers import virtual
 from tests.releases.stored_runs import RUNS, opened
 from tests.seeds import seeds
 from tests.timeline.eventful_runs import KINDS, cluster_of, play
+from tests.timeline.lossy_runs import lossy_run
 
 NAN = math.nan
 
@@ -133,6 +134,15 @@ def test_figures_agree_with_the_dataframes_for_runs_of_earlier_releases(release,
     assert_equal(run.summary(1), expected(run, within=1))
     start, end = run.end / 3.1, run.end / 1.4
     assert_equal(run.between(start, end).summary(), expected(run, start, end))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(("seed", "is_back"), [(8, True), (23, False), (24, True)])
+def test_figures_agree_with_the_dataframes_if_lost_writes_are_recovered(seed, is_back):
+    run = groupkit.run(lambda: lossy_run("random", seed, is_back)).timeline
+    assert run.events().text.str.contains("back in the log").any()
+    assert_equal(run.summary(), expected(run))
+    assert_equal(run.between(1, run.end / 2).summary(), expected(run, 1, run.end / 2))
 
 
 async def steady(**options):
@@ -372,6 +382,10 @@ async def test_only_the_query_of_a_client_is_a_read_of_a_users_node(tmp_path):
     assert_has(Timeline.load(tmp_path / "part").until(3.99).summary(), write_count=20, read_count=20)
     await cluster["a"].request("get")
     assert_has(run.summary(), write_count=51, read_count=50)
+    cluster.clients[0].stop()
+    cluster.client(rate=1000, command="put", query="get", reads=0.5)
+    await cluster.clock.advance(0.0095)
+    assert_has(run.summary(), write_count=56, read_count=55)
 
 
 @virtual
