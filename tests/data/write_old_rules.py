@@ -344,6 +344,17 @@ async def term_won_twice():
     return cluster
 
 
+# -- Raft up to 2.1.0
+
+
+async def timer_in_a_batch():
+    cluster = await led_by_a(latency=0.002, election_timeout=0.3, heartbeat_interval=0.1, pipelining=True)
+    cluster.slow_disk("b", 1)
+    cluster.client(rate=5, peer="a")
+    await cluster.clock.sleep(2)
+    return cluster
+
+
 SHARED = [busy_lone_leader, late_refusal, reads_on_a_slow_disk, thaw_during_a_write, failed_transfer]
 SCRIPTS = {
     "0.10.0": [
@@ -354,6 +365,7 @@ SCRIPTS = {
     "0.11.0": [*SHARED, far_behind, slow_follower, bonded_far_behind, pipelined_fork],
     "0.16.0": [read_before_first_heartbeat],
     "0.18.0": [term_won_twice],
+    "2.1.0": [timer_in_a_batch],
 }  # fmt: skip
 
 

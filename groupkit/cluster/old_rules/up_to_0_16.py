@@ -6,8 +6,8 @@ replaying.
 
 from __future__ import annotations
 
+from groupkit.cluster.old_rules import up_to_2_1
 from groupkit.raft.bonded import BondedRaft, end_of_append
-from groupkit.raft.host import RaftHost
 from groupkit.raft.messages import Append
 
 
@@ -21,7 +21,7 @@ class OldBondedRaft(BondedRaft):
         return end_of_append(message)
 
 
-class OldHost(RaftHost):
+class OldHost(up_to_2_1.OldHost):
     """A Raft host as in 0.16.0 and earlier."""
 
     __slots__ = ()
