@@ -51,6 +51,12 @@ class Peer(HelpfulHandle):
         return self._run.world.processes[self.id].frozen
 
     @property
+    def place(self) -> str | None:
+        """The name of the peer's place, or None if it has none. See ``Cluster.places``."""
+        self._run.pump.note_call()
+        return self._run.world.built.places.get(self.id)
+
+    @property
     def node(self) -> Any:
         """A read-only copy of the protocol's current state on this peer.
 

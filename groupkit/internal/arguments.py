@@ -111,7 +111,7 @@ def check_rate(rate: object) -> float:
     return float(rate)
 
 
-def check_function(function: object, what: str, *arguments: object, **named: object) -> None:
+def check_function(function: object, what: str, /, *arguments: object, **named: object) -> None:
     """Raises ``TypeError`` unless ``function`` can be called with these arguments.
 
     ``what`` is the start of the error message, such as "drop takes a function".

@@ -30,7 +30,7 @@ def draw_cuts(scene: Scene) -> list[LegendEntry]:
     for number, group in enumerate(groups):
         later_starts = [later[0].start for later in groups[number + 1 :]]
         until = min([max(cut.end for cut in group), *later_starts])
-        _write_fitting(scene, group[0].start, until, [_cuts_text(group), group[0].verb, "cut"])
+        _write_fitting(scene, group[0].start, until, [_cuts_text(group), group[0].called, "cut"])
     return [Patch(facecolor=scene.theme.amber, linewidth=0, label="links cut")]
 
 
@@ -55,13 +55,15 @@ def _cuts_text(cuts: Sequence[Fault]) -> str:
 
 def _cut_text(cut: Fault) -> str:
     """Returns a label such as ``split: a b | c d e``, ``isolated: e`` or ``cut: a–b``."""
-    if cut.verb == "partition":
-        members = " | ".join(short_names(sorted(side)) for side in cut.args)
+    if cut.scope:
+        members = cut.scope.label
+    elif cut.verb == "partition":
+        members = cut.places.sides_text(cut.args) or " | ".join(short_names(sorted(side)) for side in cut.args)
     elif cut.verb in DISABLING:
         members = str(cut.peer)
     else:
         members = ", ".join(link_names(cut.all_pairs))
-    return f"{word_of(cut.verb)}: {members}"
+    return f"{word_of(cut.called)}: {members}"
 
 
 def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str]) -> None:

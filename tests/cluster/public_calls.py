@@ -199,6 +199,7 @@ class Door:
 def _door(label: str, find: Callable[[Bench], Any], function: Any, *, bound: bool) -> Door:
     parameters = list(inspect.signature(function).parameters.values())[1 if bound else 0 :]
     parameters = [p for p in parameters if p.annotation != "Never"]  # such parameters only improve an error
+    parameters = [p for p in parameters if (label, p.name) != ("Cluster.at", "named")]  # it only passes them on
     starred = "".join(p.name for p in parameters if p.kind is p.VAR_POSITIONAL)
     required = tuple(p.name for p in parameters if p.default is p.empty)
     return Door(label, find, tuple(p.name for p in parameters), required, starred)

@@ -189,10 +189,13 @@ def test_network_refuses_a_dict_of_latencies() -> None:
 
 
 @pytest.mark.slow
-def test_datacentre_example_in_the_manual_gives_the_expected_latencies() -> None:
+def test_datacentre_example_in_the_manual_finds_the_placement_that_survives() -> None:
     section = PAGE.read_text(encoding="utf-8").split("\n## Datacentres\n")[1].split("\n## ")[0]
     (example,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     names: dict[str, Any] = {"__name__": "sweeps"}
     exec(compile(example, str(PAGE), "exec", dont_inherit=True), names)
-    found = names["runs"].groupby("place")["latency"].median().round(6).to_dict()
-    assert found == {"east": 0.04, "north": 0.04, "west": 0.08}
+    runs = names["runs"].groupby("placement")
+    assert (runs["downtime"].max() < 15).to_dict() == {"2-2-1": True, "3-1-1": False, "3-2": False}
+    assert runs["write_p50"].mean().idxmax() == "2-2-1"
+    shown = runs[["downtime", "write_on_time", "write_p50"]].mean().round(3)
+    assert str(shown).split() == section.split("```text")[1].split("```")[0].split()

@@ -72,7 +72,7 @@ def _inherited_cause(run: Recording, outage: Outage) -> Cause:
         first = [fault for fault in lasted if is_fatal(fault) and fault.peer in (None, outage.peer)]
     else:
         peers = outage.trigger.peers if outage.trigger else ()
-        of_that_kind = [fault for fault in lasted if fault.verb == outage.reason]
+        of_that_kind = [fault for fault in lasted if fault.called == outage.reason]
         first = [fault for fault in of_that_kind if not peers or fault.peer in peers]
     others = [fault for fault in lasted if fault not in first] if outage.has_further_faults else []
     return Cause(outage.brief, outage.reason, others, first)

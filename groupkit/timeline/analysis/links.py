@@ -64,6 +64,9 @@ class Links:
         elif verb == "add_peer":  # Its links work, except those to ``args``, the other side of a partition.
             self._heal([pair for pair in self.cut if peer in pair])
             self._cut(both_ways(peer, args), "partition")
+        elif verb == "heal" and peer is None and args:  # The call named a place.
+            _, pairs, _ = args
+            self._heal(pairs)
         elif verb == "heal":
             self._heal(list(self.cut) if peer is None else both_ways(peer, args))
         elif verb == "end_cut":

@@ -28,6 +28,7 @@ from groupkit.internal.wording import counted, listed
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outages import attempts_of
+from groupkit.timeline.analysis.places import places_at
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.band import Band
 from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADS, MARK, OUTAGE, VIOLATION, Bar
@@ -35,6 +36,7 @@ from groupkit.timeline.content.bars.run_bars import bars_between, run_bars_of
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import arrow_time, losses_between
 from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL
+from groupkit.timeline.content.place_sentences import fault_sentence
 from groupkit.timeline.content.rests import last_rest
 from groupkit.timeline.content.user_calls import user_calls_of
 from groupkit.timeline.recording import Recording
@@ -131,12 +133,12 @@ def _of_faults(run: Recording, faults: Sequence[Bar], since: float) -> Iterator[
     rows = all_rows[bisect_left(all_rows, since, key=_row_time) :]
     for alike in _begun_together(faults):
         first, members = alike[0], sorted(member for fault in alike for member in fault.members)
-        text = f"{_peers_text(members)} went down" if first.style == DOWN else first.name
+        text = f"{_peers_text(run, members, first.start)} went down" if first.style == DOWN else first.name
         yield _instant(first.start, text, Rank.FAULT)
     for fault in faults:
         if not fault.lasts:
             repairs = rows[bisect_left(rows, fault.end, key=_row_time) : bisect_right(rows, fault.end, key=_row_time)]
-            yield _instant(fault.end, _repair_text(fault, repairs), Rank.REPAIR, since=fault.start)
+            yield _instant(fault.end, _repair_text(run, fault, repairs), Rank.REPAIR, since=fault.start)
     for row in rows:
         time, _, _, verb, _ = row
         if verb in MOMENTARY:
@@ -151,17 +153,18 @@ def _begun_together(faults: Sequence[Bar]) -> list[list[Bar]]:
     return list(groups.values())
 
 
-def _peers_text(names: Sequence[str]) -> str:
+def _peers_text(run: Recording, peers: Sequence[str], time: float) -> str:
+    names = places_at(run.recorder, time).names(peers) or peers
     return counted(len(names), "peer") if len(names) > MAX_NAMES_IN_LABEL else listed(names)
 
 
-def _repair_text(fault: Bar, repairs: Sequence[Row]) -> str:
+def _repair_text(run: Recording, fault: Bar, repairs: Sequence[Row]) -> str:
     """Describes the end of a fault, given the rows at that time. It has none if its peer was removed from the group."""
     if not repairs:
         return ""
     if fault.style == DOWN:
-        return f"{_peers_text(fault.members)} restarted"
-    return feed_sentence(repairs[0]) if len(repairs) == 1 else f"end of {fault.name}"
+        return f"{_peers_text(run, fault.members, fault.end)} restarted"
+    return fault_sentence(run.recorder, repairs[0]) if len(repairs) == 1 else f"end of {fault.name}"
 
 
 def _of_outages(run: Recording, outages: Sequence[Band]) -> Iterator[Change]:

@@ -32,7 +32,7 @@ class Account(NamedTuple):
 def onset(analysis: Analysis) -> Account:
     """Returns the clauses that open the card."""
     outage, evidence, old = analysis.outage, analysis.evidence, analysis.old_leader
-    recorded = with_names_marked(outage.brief or outage.why, evidence.peers)
+    recorded = with_names_marked(outage.brief or outage.why, evidence.names)
     if outage.is_partial:
         return Account([recorded, "the outage was already under way when this recording began"])
     if old is None:
@@ -81,7 +81,7 @@ def _leader_fault(analysis: Analysis, own: FaultSpan, new: list[FaultSpan]) -> A
     evidence = analysis.evidence
     alike = [span for span in new if (span.kind, span.size) == (own.kind, own.size)]
     others = {span.peer for span in alike} - {own.peer}
-    company = f", along with {names(others)}" if others else ""
+    company = f", along with {_company(own, others)}" if others else ""
     clauses = [f"the leader {fault_text.beginning([own], evidence.peers)}{company}"]
 
     _, end = evidence.faults.extent(own)
@@ -91,6 +91,16 @@ def _leader_fault(analysis: Analysis, own: FaultSpan, new: list[FaultSpan]) -> A
         restart = f"{code(own.peer)} restarted {when}"
         clauses.append(f"{restart}, but a leader restarts as a follower, so an election was still needed")
     return Account(clauses, alike)
+
+
+def _company(own: FaultSpan, others: set[str]) -> str:
+    """Names the ``others`` that had the same fault as the leader, as in "b and c" or "the rest of east"."""
+    places = own.places
+    place = places.built.places.get(own.peer, "")
+    if place not in places.whole({own.peer, *others}) or len(places.members[place]) == 1:
+        return places.peers_text(others, code) or names(others)
+    rest, elsewhere = f"the rest of {code(place)}", others.difference(places.members[place])
+    return f"{rest} and {places.peers_text(elsewhere, code) or names(elsewhere)}" if elsewhere else rest
 
 
 def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Account:

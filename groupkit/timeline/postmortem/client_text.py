@@ -123,7 +123,7 @@ def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
     if obstacle:
         return
     if wait.reason != "unknown":
-        yield with_names_marked(wait.brief, evidence.peers)
+        yield with_names_marked(wait.brief, evidence.names)
     elif not found.faults:
         yield "the recording does not show a definite cause"
 

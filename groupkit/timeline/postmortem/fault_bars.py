@@ -47,8 +47,8 @@ def _label(alike: Sequence[FaultSpan], peers: Sequence[str], start: float, end: 
     if not healed:
         return label
 
-    if fault.kind == "isolate":
-        label = f"isolation of {code(fault.peer)}"
+    if fault.isolated:
+        label = f"isolation of {code(fault.isolated)}"
     if max(healed) <= start:
         remaining = fault.pairs_at(start)
         return f"{label} (partly healed: only {fault_text.link_list(remaining)} {were(link_names(remaining))} cut)"

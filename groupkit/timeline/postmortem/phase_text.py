@@ -18,8 +18,8 @@ from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms
 from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
 from groupkit.timeline.analysis.downtime.rounds import Round
 from groupkit.timeline.analysis.links import link_names
-from groupkit.timeline.analysis.outage_causes import MAX_NAMES
 from groupkit.timeline.content.times import duration_text
+from groupkit.timeline.place_names import MAX_NAMES
 from groupkit.timeline.postmortem import cause_text, fault_text, mechanism_text, timer_text, vote_text
 from groupkit.timeline.postmortem.words import code, names, time_text, were
 from groupkit.timeline.verbs import CUTTING, DISABLING, HINDERING

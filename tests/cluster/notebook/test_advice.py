@@ -46,7 +46,7 @@ ADVICE = {
     "cluster.kill('a', 2)": f"Pass a peer's name*\n{SCHEDULE}",
     "cluster.kill(who='a')": "*\nExample: `cluster.kill(leader)`",
     "cluster.set_loss(20)": "Example: `cluster.set_loss(0.2)`",
-    "cluster.set_latency('a', 1)": "*Usage: `cluster.set_latency(latency, peer=...)`\nExample: *",
+    "cluster.set_latency('a', 1)": "*Usage: `cluster.set_latency(latency, peer=..., between=...)`\nExample: *",
     "cluster.timeline.plot('a')": "Pass all arguments by name.*`Axes`*",
     "cluster.timeline.votes(peer='a')": "*`cluster.timeline.between(start, end).votes()`.",
     "Timeline.load()": "Usage: `Timeline.load(path)`*",

@@ -13,7 +13,7 @@ EPS = 1e-5
 LENGTH = r"(?:at least |up to |about |under )*[\d.]+ m?s(?: so far)?"
 NAMES = r"\b((?:[a-e](?:, | and ))*[a-e])\b"
 FATAL = {"kill", "isolate", "freeze", "partition", "cut"}
-HINDERING = {"link", "set_latency", "slow_disk", "drift"}
+HINDERING = {"link", "set_loss", "set_latency", "slow_disk", "drift"}
 SUCCESSES = ("committed", "answered", "reverted")
 PLANNED = "planned"  # Takes the place of a fault's number for a transfer or a change of the voters.
 # The words for what was done: (pattern, the verbs in ``faults()`` or None for any, whether it is a repair).
@@ -35,7 +35,7 @@ DEEDS = [
         PLANNED,
         False,
     ),
-    (r"packet loss|latency", {"link", "set_latency"}, False),
+    (r"packet loss|latency", {"link", "set_loss", "set_latency"}, False),
     (r"slow disks? on \w+ \w\b", {"slow_disk"}, False),
     (r"drifting clocks? on \w+ \w\b", {"drift"}, False),
     (r"failing disks? on \w+ \w\b", {"fail_disk"}, False),
@@ -330,7 +330,9 @@ class Causes(Checks):
             match, deeds = re.match(r"(.*?) (?:caught up|discarded|fell behind)", effect), list(self.deeds_in(opening))
             for deed in self.directly_before_colon(deeds) if match and deeds else ():
                 faults = [self.tables.faults[number] for number in deed.new - {PLANNED}]
-                of_network = any(fault.verb in ("partition", "cut", "link", "set_latency") for fault in faults)
+                of_network = any(
+                    fault.verb in ("partition", "cut", "link", "set_loss", "set_latency") for fault in faults
+                )
                 peers = {fault.peer for fault in faults if fault.verb != "drift"}
                 if not (of_network or peers & peers_in(match[1])):
                     yield f"bystander “{deed.text}” before “{match[0]}”"

@@ -7,8 +7,11 @@ import asyncio
 
 import pytest
 
+from groupkit import Cluster
 from groupkit_widgets.dashboard.episodes import episode_at
+from groupkit_widgets.dashboard.scenes.opening import faults_text
 from tests.fake_time import in_wall_time
+from tests.helpers import virtual
 from tests.widgets.dashboard.audience import WORDS_PER_SECOND
 from tests.widgets.dashboard.viewer import Viewer, paused_cluster
 
@@ -87,3 +90,19 @@ def test_opening_caption_of_a_replay_stays_long_enough_to_be_read():
         assert "the network was split" in opening and replay.caption(replay.cluster) == opening
 
     in_wall_time(main)
+
+
+@pytest.mark.parametrize(
+    ("calls", "text"),
+    [
+        ([("kill", "east", "c")], "all peers in east were killed, and c was killed"),
+        ([("isolate", "east"), ("cut", "c", "d")], "east was isolated, and the link between c and d was cut"),
+        ([("set_loss", 0.6, "east")], "packet loss on the links between east and west became 60 %"),
+    ],
+)
+@virtual
+async def test_opening_caption_names_a_place(calls, text):
+    cluster = Cluster(5, places={"east": ["a", "b"], "west": ["c", "d", "e"]})
+    for method, *arguments in calls:
+        getattr(cluster, method)(*arguments)
+    assert faults_text(cluster.timeline, 0) == text

@@ -50,9 +50,9 @@ def effects_of(rows: Sequence[Row], feed: FeedWriter) -> list[str]:
     for row in rows:
         if len(sentences) > MAX_EFFECTS:  # A single event can commit thousands of writes.
             break
-        line_count = len(feed.as_json())
+        line_count = len(feed.as_json(by_place=False))
         feed.take(_with_reflexive_reason(row))
-        new_lines = feed.as_json()[line_count:]
+        new_lines = feed.as_json(by_place=False)[line_count:]
         sentences += [text for _, _, _, text, *_ in new_lines]
         if row[KIND] in details and not (new_lines or is_in_feed(row)):
             sentences.append(_detail_sentence(row))

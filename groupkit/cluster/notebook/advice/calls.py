@@ -7,6 +7,7 @@ import inspect
 import re
 import sys
 from ast import unparse
+from difflib import get_close_matches
 from types import FunctionType, NoneType
 
 from groupkit.cluster.network import Network
@@ -67,10 +68,13 @@ def wrong_arguments(failure: Failure) -> str:
     keywords = [keyword.arg for keyword in call.keywords if keyword.arg]
     # The keywords of ``Cluster(3, **options)`` are not in the source, so only the message can name the wrong one.
     keywords += re.findall(r"unexpected keyword argument '(\w+)'", failure.message) if _unpacks(call) else []
-    # ``self.send(to, kind, **fields)`` accepts any keyword, so a keyword is wrong only if the message says so.
+    # ``self.send(to, kind, **fields)`` accepts any keyword, so a keyword is wrong only if the message says so,
+    # or if it is a misspelling of a missing argument.
     takes_any = any(one.kind is one.VAR_KEYWORD for one in signature.parameters.values())
+    missing = [name for name in signature.parameters if "missing" in failure.message and repr(name) in failure.message]
     for keyword in keywords:
-        is_refused = not takes_any or f"keyword argument {keyword!r}" in failure.message
+        is_misspelt = get_close_matches(keyword, missing, cutoff=0.8)
+        is_refused = not takes_any or is_misspelt or f"keyword argument {keyword!r}" in failure.message
         if keyword not in signature.parameters and is_refused:
             return _unknown_keyword(failure, call, keyword)
     try:

@@ -74,6 +74,7 @@ class Evidence:
         self._grant_arrivals: dict[tuple[str, str, int, bool], list[float]] = {}
         self.run = run
         self.peers = run.peers
+        self.names = [*run.peers, *self._latencies.peers_by_place()]  # of peers and places
         self.faults = self._index.faults
         self.leaderships = periods_of(run.recorder).leaderships(run.end, since - TIME_TOLERANCE)
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.sim.verbs import Pair, both_ways
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, Faults
+from groupkit.timeline.place_names import NO_PLACES, Places, Scope
 from groupkit.timeline.schema import KIND, TIME
 from groupkit.timeline.verbs import CUTTING, KINDS, MOMENTARY, PAUSING
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 class FaultSpan:
     """One fault. ``end`` is infinite while it lasts, and equals ``start`` for a momentary fault."""
 
-    number: int  # its row in ``Timeline.faults()``
+    number: int  # as ``Fault.number``
     kind: str  # its verb, such as "kill", or the link setting that it changed, such as "loss"
     peer: str  # "" for a fault of the whole network
     size: tuple[Any, ...]  # its arguments, such as (0.8,) for packet loss or (lowest, highest) for latency
@@ -34,11 +35,20 @@ class FaultSpan:
     pairs: set[Pair] = field(default_factory=set)  # the link directions that it applies to, if only to some
     healed_at: dict[Pair, float] = field(default_factory=dict)  # the directions that were healed before ``end``
     is_benign: bool = False  # whether it sets a latency that is no higher than the usual one
+    scope: Scope | None = None  # as ``Fault.scope``
+    places: Places = NO_PLACES  # as ``Fault.places``
 
     @property
     def blocks_links(self) -> bool:
         """Whether no message gets through its ``pairs``."""
         return self.kind in CUTTING or (self.kind, self.size) == ("loss", (1,))
+
+    @property
+    def isolated(self) -> str:
+        """The peer or the place that it isolates, or "" if it is not an isolation."""
+        if self.scope and self.scope.is_around:
+            return self.scope.label
+        return self.peer if self.kind == "isolate" else ""
 
     def pairs_at(self, time: float) -> set[Pair]:
         """Returns those of its ``pairs`` that had not been healed separately by ``time``."""
@@ -75,6 +85,7 @@ class FaultSpans:
         remaining = {fault.number for fault in self._history.lasting}
         for fault in before:
             span = self._spans[fault.number]
+            span.places = fault.places
             is_overwritten = span.kind == "latency" and new.verb == "set_latency"
             if fault.number not in remaining or is_overwritten:
                 span.end = min(span.end, row[TIME])
@@ -156,6 +167,7 @@ class FaultSpans:
 
 def _span_of(fault: Fault) -> FaultSpan:
     span = FaultSpan(fault.number or 0, fault.verb, fault.peer or "", fault.args, fault.start, pairs=set(fault.pairs))
+    span.scope, span.places = fault.scope, fault.places
     if fault.verb == "link":
         destination, span.kind, value = fault.args
         span.size = tuple(value) if span.kind == "latency" else (value,)

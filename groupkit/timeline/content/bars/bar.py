@@ -24,6 +24,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from groupkit.timeline.content.times import duration_text
+from groupkit.timeline.place_names import Scope
 from groupkit.timeline.verbs import PAUSING, word_of
 
 # Bar styles. The style determines which lane (horizontal strip of the figure) a bar is in, and how it is drawn.
@@ -92,6 +93,7 @@ class Bar(NamedTuple):
     sides: Sequence[Sequence[str]] = ()  # The peers on each side of a partition.
     # For a setting or a partition: the label to use if the lane is named after the kind of fault.
     value_label: str = ""
+    scope: Scope | None = None  # For a cut or a setting: its links by the names of places, if they have such a name.
 
     @property
     def duration(self) -> float:

@@ -47,7 +47,7 @@ class RunBars:
         self.periods = Periods(recorder, log)
         self.reverts = Reverts(self.board, election_time(meta))
         self.discards = DiscardMarks(self.board, election_time(meta))
-        self._faults = FaultBars(start, self.board, meta.get("places", {}))
+        self._faults = FaultBars(start, self.board)
         self._marks = EventMarks(self.board, start, has_violation=self.periods.past.violation is not None)
 
         # For speed, the state gets only the kinds of rows that can change a leader, its majority or a fault.

@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from itertools import product
 from typing import NamedTuple
 
-from groupkit.timeline.analysis.outage_causes import MAX_NAMES, with_large_sides_counted
+from groupkit.timeline.analysis.outage_causes import with_large_sides_counted
 from groupkit.timeline.analysis.outages import Outage
 from groupkit.timeline.content.bars.bar import Bar
 from groupkit.timeline.content.findings.actions import Action
 from groupkit.timeline.content.findings.attribution import Blame
+from groupkit.timeline.place_names import MAX_NAMES
 
 
 class Result(NamedTuple):
