@@ -394,3 +394,12 @@ async def test_figures_that_a_protocol_does_not_show_are_nan():
     await cluster["a"].request("put")
     unknown = dict.fromkeys(["leader_changes", "outages", "downtime", "longest_outage", "lost_writes"], NAN)
     assert_has(cluster.timeline.summary(), write_success=1, client_downtime=0, **unknown)
+
+
+@virtual
+async def test_protocol_without_leaders_has_client_downtime():
+    cluster = Cluster(3, node=Store)
+    cluster.client(rate=1, command="put", peer="a")
+    cluster.at(1.5, "kill", "a")
+    await cluster.clock.advance(5)
+    assert_has(cluster.timeline.summary(), client_downtime=3)
