@@ -407,6 +407,20 @@ class ChangesItsMind(Coordinator):
         super().on_vote(sender, yes)
 
 
+@fails("two_phase_commit", "the coordinator fails", "changed its decision to commit", "times out", after=[Worker])
+class GuardsWithAFlagInMemory(Coordinator):
+    """Decides only once, but forgets in a crash that it has decided."""
+
+    has_decided = False
+
+    def decide(self, decision):
+        if not self.has_decided:
+            self.has_decided, self.decision = True, decision
+            self.broadcast("decided", decision=decision)
+            if self.request:
+                self.answer(self.request, decision)
+
+
 @fails("two_phase_commit", "votes", "Atomicity", "had to vote no", after=[Worker])
 class IgnoresNo(Coordinator):
     def on_vote(self, sender, yes):

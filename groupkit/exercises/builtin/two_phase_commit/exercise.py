@@ -68,6 +68,7 @@ two_phase_commit = Exercise(
                 runs.both_crash,
                 runs.cut_off_coordinator,
                 runs.old_message_to_coordinator,
+                runs.late_votes_after_restart,
                 runs.worker_restarts_alone,
             ),
         ),

@@ -125,6 +125,21 @@ async def old_message_to_coordinator(run: Transaction) -> None:
             await run.end()
 
 
+async def late_votes_after_restart(run: Transaction) -> None:
+    """All votes are so slow that the coordinator times out. It then crashes and restarts, and the votes arrive."""
+    run.begin("")
+    links = [run.cluster.link(worker, COORDINATOR) for worker in WORKERS]
+    usual_latency = links[0].latency
+    for link in links:
+        link.latency = LATE
+    await run.wait(BUSY)
+    for link in links:  # Only the first votes are slow, even if the coordinator asks again.
+        link.latency = usual_latency
+    await run.wait(LATE - 2 * BUSY)
+    await _restart_coordinator(run)
+    await run.end()
+
+
 async def both_crash(run: Transaction) -> None:
     """The coordinator and a worker crash at some moment. The coordinator restarts at once, the worker much later."""
     for no, moment in await run.cases(""):
