@@ -4,6 +4,7 @@ The recordings are written by hand, so the expected times and durations follow f
 """
 
 import random
+from pathlib import Path
 
 import pytest
 
@@ -13,10 +14,12 @@ from groupkit.pictures.static import client_signs, health_of
 from groupkit.plot.closeups import choose
 from groupkit.timeline.content.bands import bands_of, sentence_of
 from groupkit.timeline.content.chart import content_of
-from tests.page import Page
+from tests.page import Page, ask_node
 from tests.pictures.scripted_clients import answer, call, led
 
 END = 1000.0
+
+CLAUSE_TEXT = Path(__file__).parents[1] / "js" / "clause_text.js"
 
 
 def fail(story, number, why=("refused", "no")):
@@ -112,6 +115,15 @@ def test_summary_ranks_an_ongoing_outage_before_a_longer_earlier_one():
         "Outage for 1.0 s, since 60 s",
         "Earlier outage of 2.0 s at 10 s",
     ]
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("now, expected", [(60, "Outage since 60 s: "), (60.5, "Outage for 500 ms, since 60 s: ")])
+def test_summary_gives_no_duration_for_an_outage_that_has_only_just_begun(now, expected):
+    story = outage_then_stuck_client().at(60).state("a", "follower", 1)
+    lead, band = sentence_of(story.timeline, bands_of(story.timeline))[0]
+    assert ask_node({"clause": [lead, band.json], "now": now}, CLAUSE_TEXT).startswith(expected)
+    assert lines(story.at(now).timeline)[0].startswith(expected)
 
 
 def test_summary_of_an_excerpt_ignores_problems_before_and_after_it():

@@ -48,4 +48,4 @@ export function runToNextChange(store) {
 }
 
 /** @type {Record<string, (store: Store) => void>} */
-export const CLOCK_KEYS = { " ": togglePlaying, ".": step, n: runToNextChange };
+export const CLOCK_KEYS = { " ": togglePlaying, ".": step, n: runToNextChange, N: runToNextChange };

@@ -43,7 +43,7 @@ export class DashboardCard extends CardPanel {
   /** @param {KeyboardEvent} event */
   key(event) {
     const { explanation } = this.rewinding;
-    if (event.key === "n" && explanation.replay) explanation.skipCaption();
+    if (event.key.toLowerCase() === "n" && explanation.replay) explanation.skipCaption();
     else if (event.key === "End" && this.isOpen && !event.defaultPrevented) this.dismiss();
     else return super.key(event);
 

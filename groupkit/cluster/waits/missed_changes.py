@@ -280,8 +280,11 @@ class ChangeWait[T](RevealingWait[T]):
     def _note_without_obstacle(self) -> str:
         search = self.search
         if search.change in (LEADER_OF_PEER, LEADER_OF_CLUSTER) and (leader := self._current_leader()):
+            # A peer that is down learns nothing, so a wait of the leader itself ends only after its restart.
+            is_own_wait = search.host is not None and search.host.id == leader
+            restart = ", and again once another peer leads" if is_own_wait else ""
             return (
-                f"Waiting for a new leader. {leader} still leads; click it to kill it.\n"
+                f"Waiting for a new leader. {leader} still leads; click it to kill it{restart}.\n"
                 "Or interrupt this cell, and await `leader_elected()` for the current leader."
             )
         if (missed := search.last_missed(beyond_causes=True)) is None:

@@ -100,6 +100,15 @@ def test_waiting_note_is_short_and_begins_with_what_to_do(front, before, wait, b
     assert len(note.splitlines()) == 2 and len(note) < 200
 
 
+def test_leaders_own_wait_for_a_new_leader_ends_if_the_user_follows_the_note(front):
+    front.run("kill = ipywidgets.Button()\nkill.on_click(lambda _: (cluster.kill('a'), cluster.at(8, 'restart', 'a')))")
+    kill = front.id_of("kill")
+    request = front.start("await cluster['a'].group.when().leader_changed()")
+    front.wait_text(request, "a still leads; click it to kill it, and again once another peer leads.")
+    front.click(kill)
+    assert not front.answers(front.finish(request), "error")
+
+
 def test_custom_logging_handler_receives_the_still_waiting_hint_instead_of_the_notebook_notice(front):
     text = front.run("""
 class Repair(logging.Handler):

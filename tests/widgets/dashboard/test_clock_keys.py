@@ -22,6 +22,7 @@ async def test_keys_send_requests_only_if_the_clock_can_be_controlled():
     for paused, advancing, ended, advice, rewind in states:
         state = {"paused": paused, "advancing": advancing, "ended": ended, "advice": advice, "pace": 1}
         requests = ask_node({"messages": [{**update, **state}], "rewind": rewind}, SCRIPT)
+        assert requests.pop("N") == requests["n"], "the manual names the key N, with or without Shift"
         if advancing or ended or advice or rewind:
             assert requests == {" ": [], ".": [], "n": []}, (state, rewind)
         else:

@@ -150,8 +150,11 @@ function stepsOfOriginal({ committed, exact }) {
 export const bandUntil = (band, now) => (band.open ? { ...band, end: Math.max(now, band.start) } : band);
 
 /** @type {(clause: [lead: string, band: Band | null], now: number) => string} Formats a line of `history.sentence`. */
-export const clauseText = ([lead, band], now) =>
-  band ? `${textsOf({ ...bandUntil(band, now), labels: [lead] })[0]}: ${band.why}` : lead;
+export const clauseText = ([lead, band], now) => {
+  if (!band) return lead;
+  const justBegun = lead.replace(" for {duration},", ""); // such as "Outage since 2.2 s"
+  return `${textsOf({ ...bandUntil(band, now), labels: [lead, justBegun] })[0]}: ${band.why}`;
+};
 
 /** @param {Band} band */
 const isOngoingOutage = ({ look, open }) => look === "outage" && open;
