@@ -119,7 +119,7 @@ class Lesson(BaseLesson):
     async def show(self, cluster: Cluster) -> None:
         """Replaces the cluster in the panel with this one, which then runs in real time."""
         cluster.clock.pace = 1
-        await self._replace(cluster, show=("ring", "state"))
+        self.watch(cluster, show=("ring", "state"))
 
     async def check_office(self, machine: type[StateMachine]) -> None:
         """Prints whether an office sells each seat once."""

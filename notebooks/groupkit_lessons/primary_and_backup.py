@@ -12,7 +12,6 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
-from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import ADD
 
 __all__ = ["Lesson"]
@@ -87,12 +86,12 @@ class Lesson(BaseLesson):
     def reveal_tickets(self, at_a: object, at_b: object) -> None:
         """Marks the prediction of the tickets. Pass each server's response."""
         measured = f"at `a`: {at_a}; at `b`: {at_b}."
-        Experiment(self._shown, section=4).reveal(self.guess_tickets, compare(at_a, at_b), measured=measured)
+        self.guess_tickets.reveal(compare(at_a, at_b), measured=measured)
 
     def reveal_patient(self, cluster: Cluster, response: object) -> None:
         """Marks the prediction of the response, and counts the requests that the primary still holds."""
         measured = f"requests that `a` has in `waiting`: {len(cluster['a'].node.waiting)}."
-        Experiment(cluster, section=5, down=["b"]).reveal(self.guess_patient, response, measured=measured)
+        self.guess_patient.reveal(response, measured=measured)
 
 
 def replicate(self: Any, request: Any, result: object) -> None:

@@ -14,7 +14,6 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
-from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import READ
 
 __all__ = ["Lesson"]
@@ -116,21 +115,20 @@ class Lesson(BaseLesson):
 
     def reveal_partition(self, cluster: Cluster, response: object) -> None:
         """Marks the prediction of the response, and shows each server's copy."""
-        Experiment(cluster, section=4).reveal(self.guess_partition, response, measured=describe_copies(cluster))
+        self._reveal_step(cluster, self.guess_partition, response, describe_copies(cluster))
 
     def reveal_copy(self, cluster: Cluster) -> None:
         """Marks the prediction of the value on c, and shows each server's copy."""
         _, value = cluster["c"].node.copy
-        experiment = Experiment(cluster, section=4, harmless=("Recover", "Write"))  # The cell ends the partition too.
-        experiment.reveal(self.guess_copy, value, measured=describe_copies(cluster))
+        self._reveal_step(cluster, self.guess_copy, value, describe_copies(cluster))
 
     def reveal_tickets(self, cluster: Cluster, first: object, second: object) -> None:
         """Marks the prediction of the tickets, and shows the copies that a and b have read."""
-        # A server that was stopped before its request has no attribute ``got``.
+        # A server that has received no request has no attribute ``got``.
         read = {name: listed(getattr(cluster[name].node, "got", {}).values()) for name in "ab"}
         measured = f"`a` read the copies {read['a']}, and `b` read {read['b']}."
         tickets = listed(sorted([first, second], key=str))
-        Experiment(cluster, section=5).reveal(self.guess_tickets, tickets, measured=measured)
+        self.guess_tickets.reveal(tickets, measured=measured)
 
 
 def finish_read(self: Any, copy: Copy) -> None:

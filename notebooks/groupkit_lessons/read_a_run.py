@@ -189,7 +189,7 @@ def judge_stuck(function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) ->
     for rows in (stuck, doubled):  # Numbers that were copied by hand fit only the first.
         if problem := problem_with_totals(function(rows.copy()), rows):
             return f"Not yet: {problem}"
-    totals = stuck.groupby("peer", observed=True)["duration"].sum()
+    totals = stuck.groupby("peer")["duration"].sum()
     return "Right: " + ", ".join(f"{peer} {total:.1f} s" for peer, total in totals.items())
 
 
@@ -205,7 +205,7 @@ def problem_with_totals(answer: Any, stuck: pd.DataFrame) -> str:
         return "you return several columns. Select the one with the seconds"
     if not isinstance(answer, pd.Series | dict) or any(peer not in answer for peer in stuck["peer"]):
         return "return one number for each peer. Group by peer"
-    durations = stuck.groupby("peer", observed=True)["duration"]
+    durations = stuck.groupby("peer")["duration"]
     for name in ("sum", "max", "mean", "count"):
         if all(abs(answer[str(peer)] - value) < 0.06 for peer, value in durations.agg(name).items()):
             return "" if name == "sum" else f"that is the {name} of each peer's rows. Add up their durations"

@@ -14,7 +14,6 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed, subsets
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
-from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Lesson"]
 
@@ -102,13 +101,20 @@ class Lesson(BaseLesson):
         cluster = Cluster(situation, seed=1, latency=0.005, pace=pace, autopause=True)
         cluster.clock.pause(until="await")
         await cluster.clock.advance(0.0025)  # A leader's first messages are now halfway.
-        await self._replace(cluster, show=("ring", "logs"))
+        self.watch(cluster, show=("ring", "logs"))
         return cluster
 
     async def play(self, cluster: Cluster, seconds: float) -> None:
         """Runs the clock for this many simulated seconds, and then pauses it."""
         await cluster.clock.sleep(seconds)
         cluster.clock.pause(until="await")
+
+    async def play_round_trip(self) -> Cluster:
+        """Plays the next round trip of the repair in section 3, and returns the paused cluster."""
+        cluster = await self.resume(3)
+        await self.play(cluster, seconds=0.01)
+        self.checkpoint(3, cluster)  # The next call continues from here.
+        return cluster
 
     def check_vote(self, function: Vote) -> None:
         """Prints whether a voting rule is right for all pairs of short logs."""
@@ -136,8 +142,7 @@ class Lesson(BaseLesson):
 
     def reveal_majority(self, cluster: Cluster) -> None:
         """Marks the prediction of the log of b, and shows all the logs."""
-        experiment = Experiment(cluster, down=["a"])
-        experiment.reveal(self.guess_majority, log_of(cluster["b"]), measured=describe_logs(cluster))
+        self.guess_majority.reveal(log_of(cluster["b"]), measured=describe_logs(cluster))
 
     def reveal_safe(self, situation: Situation) -> None:
         """Marks the prediction of the safe entries, and shows who can win."""
@@ -147,11 +152,11 @@ class Lesson(BaseLesson):
 
     def reveal_commit(self, cluster: Cluster) -> None:
         """Marks the prediction of what a commits, and shows all the logs."""
-        Experiment(cluster).reveal(self.guess_commit, committed_entries(cluster["a"]), measured=describe_logs(cluster))
+        self.guess_commit.reveal(committed_entries(cluster["a"]), measured=describe_logs(cluster))
 
     def reveal_extra(self, cluster: Cluster) -> None:
         """Marks the prediction of the log of c, and shows all the logs."""
-        Experiment(cluster).reveal(self.guess_extra, log_of(cluster["c"]), measured=describe_logs(cluster))
+        self.guess_extra.reveal(log_of(cluster["c"]), measured=describe_logs(cluster))
 
 
 def solved_vote(mine: list[int], theirs: list[int]) -> bool:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from math import inf
-from typing import Any, Final
+from numbers import Real
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple
 
 from groupkit import (
     Cluster,
@@ -20,6 +23,26 @@ __all__ = ["Lesson"]
 
 CARD_SUMMARY: Final = '<summary style="display: list-item; cursor: pointer">Explanation (it hints at the fix)</summary>'
 NATS_SYNC_DELAY: Final = 120
+LEAD_SECONDS: Final = 1.5  # for which the dashboard shows a healthy cluster before the incident
+MAX_STORY_SECONDS: Final = 300
+
+Story = Callable[[Cluster], Awaitable[object]]
+
+
+class Incident(NamedTuple):
+    """A failure that the lesson reproduces. Its times are seconds after the first leader was elected."""
+
+    start: float
+    faults: Sequence[tuple[Any, ...]]  # the arguments of ``Cluster.at``, in order of time
+    sync_delay: float = 0
+
+
+INCIDENTS: Final = MappingProxyType({
+    "cloudflare": Incident(2, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "recover")]),
+    "etcd": Incident(2, [*[(2, "slow_disk", peer, 4) for peer in "abc"], (62, "recover")]),
+    "nats": Incident(150, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")], NATS_SYNC_DELAY),
+    "nats, leader only": Incident(150, [(150, "kill", "a"), (151, "recover")], NATS_SYNC_DELAY),
+})  # fmt: skip
 
 
 class Lesson(BaseLesson):
@@ -27,6 +50,7 @@ class Lesson(BaseLesson):
 
     def __init__(self) -> None:
         super().__init__()
+        self._shown_case = ""  # the failure that ``play`` has last shown
         self.guess_failover = Predict(
             "With an election timeout of 5 s, how long does it take to elect a new leader, on average?",
             ["under 10 s", "10 to 30 s", "over 30 s"],
@@ -62,6 +86,10 @@ class Lesson(BaseLesson):
         self, election_timeout: float = 1.0, pre_vote: bool = False, check_quorum: bool = False, sync_delay: float = 0
     ) -> Cluster:
         """Starts three peers with these settings, and waits until a leads."""
+        settings = {"election_timeout": election_timeout, "pre_vote": pre_vote, "check_quorum": check_quorum}
+        for name, value in (settings | {"sync_delay": sync_delay}).items():
+            if problem := problem_with_setting(name, value):
+                raise ValueError(problem)
         timers: dict[str, Any] = {"election_timeout": election_timeout, "election_timeout_jitter": election_timeout}
         config = ConsensusConfig(heartbeat_interval=0.1, **timers)
         rules = Rules(pre_vote=pre_vote, check_quorum=check_quorum)
@@ -73,19 +101,36 @@ class Lesson(BaseLesson):
 
     async def record(self, case: str, **cure: Any) -> Timeline:
         """Returns the recording of a failure. Keyword arguments change its settings."""
-        cases: dict[str, tuple[dict[str, Any], list[Any]]] = {  # each fault starts with its time in seconds
-            "cloudflare": ({}, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "recover")]),
-            "etcd": ({}, [*[(2, "slow_disk", peer, 4) for peer in "abc"], (62, "recover")]),
-            "nats": ({"sync_delay": NATS_SYNC_DELAY}, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")]),
-            "nats, leader only": ({"sync_delay": NATS_SYNC_DELAY}, [(150, "kill", "a"), (151, "recover")]),
-        }
-        settings, faults = cases[case]
-        async with await self.start(**settings | cure) as cluster:
-            cluster.client(every=0.2, peer="c", timeout=20)
-            for fault in faults:
-                cluster.at(*fault)
-            await cluster.clock.advance(faults[-1][0] + 20)
+        if case != self._shown_case:  # The text has moved on to another failure.
+            self._replace_shown(None)
+        async with await self._start_incident(case, cure) as cluster:
+            end, *_ = INCIDENTS[case].faults[-1]
+            await cluster.clock.advance(end + 20)
         return Mystery(cluster.recorder)
+
+    async def play(self, case: str, **cure: Any) -> Cluster:
+        """Plays a failure in the dashboard, from just before it begins. Keyword arguments change its settings."""
+        cluster = await self._start_incident(case, cure)
+        await cluster.clock.advance(INCIDENTS[case].start - LEAD_SECONDS)
+        self._show_live(cluster, "timeline")
+        self._shown_case = case
+        return cluster
+
+    async def _start_incident(self, case: str, cure: Mapping[str, Any]) -> Cluster:
+        """Returns a cluster with a client, in which the faults of this case are scheduled."""
+        if case not in INCIDENTS:
+            raise ValueError(f"case must be one of {[*INCIDENTS]}, not {case!r}")
+        incident = INCIDENTS[case]
+        cluster = await self.start(**{"sync_delay": incident.sync_delay, **cure})
+        cluster.client(every=0.2, peer="c", timeout=20)
+        for fault in incident.faults:
+            cluster.at(*fault)
+        return cluster
+
+    def _show_live(self, cluster: Cluster, view: str) -> None:
+        """Shows a cluster that has run as fast as possible. It continues in real time, until it has settled."""
+        cluster.clock.pace, cluster.clock.autopause = 1, True
+        self.watch(cluster, show=("ring", view))
 
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""
@@ -136,8 +181,8 @@ class Lesson(BaseLesson):
         show_verdict(await async_verdict_of(self._judge_cure, case, cure))
 
     async def _judge_cure(self, case: str, cure: object) -> str:
-        original = {"election_timeout": 1, "pre_vote": False, "check_quorum": False}
-        original["sync_delay"] = NATS_SYNC_DELAY if case == "nats" else 0
+        original: dict[str, float] = {"election_timeout": 1, "pre_vote": False, "check_quorum": False}
+        original["sync_delay"] = INCIDENTS[case].sync_delay
         names = list(original)
         if cure is Ellipsis:
             return "Not written yet"
@@ -145,23 +190,79 @@ class Lesson(BaseLesson):
             return f"Not yet: cure must be a dict with one of the keys {names}"
         if len(cure) > 1:
             return f"Not yet: change only one setting, not {len(cure)}"
-        if not 0.5 <= cure.get("election_timeout", 1) <= 10:
-            return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
         ((setting, value),) = cure.items()
-        if (value or 0) == original[setting]:
+        if problem := problem_with_setting(setting, value):
+            return f"Not yet: {problem}"
+        if setting == "election_timeout" and not 0.5 <= value <= 10:
+            return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
+        if value == original[setting]:
             return f"Not yet: {setting} was already {original[setting]} during the failure, so this changes nothing"
-        if (case, setting) == ("nats", "sync_delay") and value and value < 0.5:  # The run may be lucky.
+        if (case, setting) == ("nats", "sync_delay") and 0 < value < 0.5:  # The run may be lucky.
             return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
 
         run = await self.record(case, **cure)
         plot_overview(run)
-        outages, lost = run.outages()["duration"], sum(run.commands()["outcome"] == "reverted")
+        outages, lost = run.outages()["duration"], count_lost(run)
         measured = f"Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
         if lost or (len(outages) and case != "nats"):
             return f"Not yet. {measured}\n{why_it_fails(case, setting, value)}"
         if case == "etcd" and value < 4.1:
             return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
         return f"Right. {measured}"
+
+    async def check_loss(self, story: Story) -> None:
+        """Shows your run in the dashboard, and prints whether one power cut has lost a committed write in it."""
+        show_verdict(await async_verdict_of(self._judge_loss, story))
+
+    async def _judge_loss(self, story: Story) -> str:
+        cluster = await self._run_story(story, NATS_SYNC_DELAY)
+        self._show_live(cluster, "logs")
+        power_cuts = len(cluster.timeline.faults().query("verb == 'kill'"))
+        if power_cuts == 0:
+            return "Not yet: no peer loses power. Use kill, and then restart"
+        if power_cuts > 1:
+            return f"Not yet: you may cut the power only once, not {power_cuts} times"
+        if not count_lost(cluster.timeline):
+            return (
+                "Not yet: no committed write is lost.\n"
+                "Two peers that lack the write must elect a leader, while the third is cut off"
+            )
+        async with await self._run_story(story, sync_delay=0) as synced:
+            if count_lost(synced.timeline):
+                return "Not yet: your run loses the write even with fsync. Do not wipe a disk"
+        return "Right: one power cut has lost a committed write"
+
+    async def _run_story(self, story: Story, sync_delay: float) -> Cluster:
+        """Runs the student's function on a new cluster, waits for any election, and then repairs all faults."""
+        cluster = await self.start(sync_delay=sync_delay)
+        # In a notebook, a write without a majority would wait for a click, but there is no dashboard yet.
+        task, limit = asyncio.ensure_future(story(cluster)), cluster.clock.sleep(MAX_STORY_SECONDS)
+        await asyncio.wait([task, limit], return_when=asyncio.FIRST_COMPLETED)
+        limit.cancel()
+        if task.cancel():
+            raise TimeoutError(
+                f"your function is still waiting after {MAX_STORY_SECONDS} simulated seconds. "
+                "A write needs a leader that can reach a majority"
+            )
+        task.result()
+        await cluster.clock.advance(10)
+        cluster.recover()
+        await cluster.clock.advance(10)
+        return cluster
+
+
+def count_lost(run: Timeline) -> int:
+    """Counts the writes that were acknowledged and later lost."""
+    return sum(run.commands()["outcome"] == "reverted")
+
+
+def problem_with_setting(name: str, value: object) -> str:
+    """Says why a value does not fit one of the four settings, or returns "" if it does."""
+    if name in ("pre_vote", "check_quorum"):
+        return "" if value in (True, False) else f"{name} must be True or False, not {value!r}"
+    if isinstance(value, bool) or not isinstance(value, Real):
+        return f"{name} must be a number of seconds, such as 2, not {value!r}"
+    return "" if 0 <= float(value) < inf else f"{name} must be finite and must not be negative, not {value!r}"
 
 
 def plot_overview(run: Timeline) -> None:
@@ -197,7 +298,7 @@ def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:
             "Keep only a's messages in term 1. Use diff()",
         ),
         "lost": (
-            lambda x: x == sum(run.commands()["outcome"] == "reverted"),
+            lambda x: x == count_lost(run),
             "the number of lost writes",
             "Count the reverted rows",
         ),

@@ -14,7 +14,6 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
-from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Lesson"]
 
@@ -27,7 +26,6 @@ class Lesson(BaseLesson):
 
     def __init__(self) -> None:
         super().__init__()
-        self._cluster: Cluster | None = None  # ``reveal_job`` keeps it for the later questions.
         self.guess_job = Predict(
             "After that election, where does a copy of the job exist?",
             ["on the old leader", "on the new leader", "on both"],
@@ -71,6 +69,13 @@ class Lesson(BaseLesson):
             },
         )
 
+    async def start_over(self) -> Cluster:
+        """Replaces the cluster in the panel with three new peers, which have elected a leader."""
+        cluster = Cluster(3, seed=7, autopause=True)
+        await cluster.clock.advance(5)
+        self.watch(cluster, show=("ring", "feed"))
+        return cluster
+
     def count_stale(self, store: Any) -> int:
         """Counts the writes that a store has kept after one from a higher term."""
         terms = [term for _, term in store.writes]
@@ -107,26 +112,18 @@ class Lesson(BaseLesson):
         result = {1: only, 2: "on both"}.get(len(peers), f"on {len(peers)} peers")
         names = listed((f"`{peer}`" for peer in peers), "no peer")
         measured = f"the old leader is `{old}`, and the job exists on {names}."
-        self._cluster = cluster
-        self._latest_freeze(section=4).reveal(self.guess_job, result, measured=measured)
+        self.guess_job.reveal(result, measured=measured)
 
     def reveal_stale(self, store: Any) -> None:
         """Marks the prediction of the stale writes."""
         measured = describe_writes(store.writes)
-        self._latest_freeze(section=4).reveal(self.guess_stale, self.count_stale(store), measured=measured)
+        self.guess_stale.reveal(self.count_stale(store), measured=measured)
 
     def reveal_early(self, writes: Sequence[Write], old: str) -> None:
         """Marks the prediction about the old leader's write. Pass the writes that were kept after the election."""
         result = "it is kept" if old in dict(writes) else "it is refused"
         measured = f"after the election, {describe_writes(writes)}"
-        self._latest_freeze().reveal(self.guess_early, result, measured=measured)
-
-    def _latest_freeze(self, section: int | None = None) -> Experiment:
-        """Returns the experiment that began when a leader was last frozen. All experiments use the same cluster."""
-        if self._cluster is None:
-            return Experiment(None, section)
-        freezes = self._cluster.timeline.faults().query("verb == 'freeze'")["time"]
-        return Experiment(self._cluster, section, since=max(freezes, default=0))
+        self.guess_early.reveal(result, measured=measured)
 
 
 class FencedStore:

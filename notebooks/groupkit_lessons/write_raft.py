@@ -13,9 +13,8 @@ from groupkit import (
 )
 from groupkit.exercises import Exercise, Grade
 from groupkit.textbook import Raft
-from groupkit_lessons.base import BaseLesson, Predict, listed, stopped_peers
+from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import SEE_TABLE, not_yet, run_exercise, show_verdict, with_verdict
-from groupkit_lessons.experiment import Experiment
 
 __all__ = ["Lesson", "LogRules"]
 
@@ -161,8 +160,7 @@ class Lesson(BaseLesson):
         values = listed(
             f"`{peer.id}` ({peer.node.role}) has the value {peer.node.value}" for peer in cluster if peer.alive
         )
-        experiment = Experiment(cluster, section=8, down=stopped_peers(cluster))
-        experiment.reveal(self.guess_winner, result, measured=f"{values}.")
+        self.guess_winner.reveal(result, measured=f"{values}.")
 
 
 async def first_timeout(node: type[Node], latency: tuple[float, float]) -> float:

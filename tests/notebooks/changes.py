@@ -15,7 +15,6 @@ class Change(NamedTuple):
     choices: list[str]  # the buttons that make up the right answer to the next question
     measured: str  # a pattern
     explanation: str  # words that are true only of this result, where the question has several explanations
-    after_write: str = ""  # a second pattern, if a click on *Write* changes a number but not the explanation
 
 
 CHANGES = [
@@ -57,9 +56,7 @@ CHANGES = [
         r"(1\.99 s.*){3}less than the timeout of 2\.5 s",
         "No timer has expired",
     ),
-    Change(
-        7, "sleep(2)", "sleep(0.1)", ["a does not respond"], "at a: no response; at b: 1", "only postponed", "at b: 2"
-    ),
+    Change(7, "sleep(2)", "sleep(0.1)", ["a does not respond"], "at a: no response; at b: 1", "only postponed"),
     Change(
         8,
         "weak, strong =",

@@ -1,6 +1,5 @@
-"""Runs a whole lesson in the test process, for a reader who edits its cells or stops its peers."""
+"""Runs a whole lesson in the test process, for a reader who edits its cells."""
 
-import ast
 import asyncio
 
 import matplotlib.pyplot as plt
@@ -41,14 +40,6 @@ class CuriousReader(SlowReader):
     @property
     def can_click(self):
         return self.shown is not None and not self.shown._run.ended
-
-    def uses_shown_cluster(self, position):
-        """Whether a cell reads a variable that holds the dashboard's cluster, or a request that is still pending."""
-        nodes = list(ast.walk(ast.parse(self.sources[position])))
-        names = [node for node in nodes if isinstance(node, ast.Name)]
-        read = {name.id for name in names} - {name.id for name in names if isinstance(name.ctx, ast.Store)}
-        values = map(self.names.get, read - {node.arg for node in nodes if isinstance(node, ast.arg)})
-        return any(value is self.shown or (asyncio.isfuture(value) and not value.done()) for value in values)
 
     async def wait(self):
         if self.can_click and self.shown.clock.autopause and not self.shown.clock.paused:

@@ -12,6 +12,7 @@ HERE = Path(__file__).parent
 LESSONS = sorted((HERE.parents[1] / "notebooks").glob("*.ipynb"))
 SOLUTION = re.compile(r">A solution</summary>.*?```python\n(.*?)```", re.DOTALL)
 REVEAL = re.compile(r"\.reveal\w*\(")
+CHECK = re.compile(r"lesson\.check(?!point)")
 VERDICT = re.compile(r"(?m)^(Right|Not yet|Not written yet)\b")
 PASSED = re.compile(r"(?m)^Right\b|^holds: |^<\w+: (\d+) of \1 parts passed")
 
@@ -21,7 +22,7 @@ def is_a(tag, cell):
 
 
 def is_check(cell):
-    return cell.cell_type == "code" and (is_a("check", cell) or "lesson.check" in cell.source)
+    return cell.cell_type == "code" and (is_a("check", cell) or bool(CHECK.search(cell.source)))
 
 
 def expected_results(path):

@@ -44,5 +44,5 @@ async def test_right_answer_to_a_changed_experiment_can_be_chosen_and_is_explain
     choose(await reader.run_code(sources[last - 1]), change.choices)
     printed = await reader.run_cell(last)
     _, _, reveal = printed.partition("✓ You chose")
-    assert change.explanation in reveal and "Why" not in reveal and predict.START_AGAIN not in reveal, printed
+    assert change.explanation in reveal and "Why" not in reveal, printed
     assert re.search(change.measured, reveal.partition("In this run:")[2]), printed

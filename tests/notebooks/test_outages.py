@@ -1,12 +1,14 @@
 """Tests the real outages that lesson 15 reproduces. The expected values come from its reports and solutions."""
 
 import re
+from math import inf, nan
 
 import matplotlib.pyplot as plt
 import pytest
+from pandas.testing import assert_frame_equal
 
 from groupkit import Counter, Timeline
-from groupkit_lessons import checks, real_outages
+from groupkit_lessons import base, checks, real_outages
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
@@ -62,15 +64,20 @@ async def test_lesson_15_election_is_listed_one_disk_write_after_its_timer_expir
 
 
 @virtual
-async def test_lesson_15_one_power_cut_loses_a_committed_command_if_disk_syncs_are_delayed():
+async def test_lesson_15_one_power_cut_and_one_lost_message_lose_a_committed_command():
+    says(15, "`c` refuses its vote, but `a` grants it, so `b` leads without the command")
     cluster = await definitions(15)["lesson"].start(sync_delay=120)
-    cluster.isolate("b")
+    cluster.cut("a", "b", one_way=True)
     assert (await cluster["a"].group.execute(Counter.Increment(100))).result == 100
-    cluster.kill("c")
+    cluster.kill("a")
     cluster.heal()
-    cluster.isolate("a")
-    cluster.restart("c")
+    cluster.restart("a")
+    assert len(cluster.timeline.messages().query("fate == 'cut' and entries > 0")) == 1
+    await cluster.clock.advance(0.5)
+    cluster.timeout_now("b")
     await cluster.clock.advance(10)
+    votes = cluster.timeline.votes().query("term == 2")
+    assert dict(zip(votes["voter"], votes["granted"])) == {"a": True, "b": True, "c": False}
     assert (await cluster["c"].group.query(Counter.Value())).result == 0
 
 
@@ -110,3 +117,39 @@ async def test_lesson_15_plot_of_a_right_diagnosis_fits_above_its_verdict_on_a_l
     lesson.check_cause(await lesson.record(case), **answer)
     assert plt.gcf().axes and heights[0] <= 420  # pixels above the verdict, in a window of 1366 by 768
     plt.close("all")
+
+
+@pytest.mark.parametrize(
+    "case, start, cure",
+    [("cloudflare", 2, {}), ("cloudflare", 2, {"pre_vote": True}), ("etcd", 2, {}), ("nats", 150, {"sync_delay": 5})],
+)
+@virtual
+async def test_lesson_15_dashboard_plays_the_recorded_run_from_just_before_its_fault(case, start, cure, monkeypatch):
+    shown, lesson = [], real_outages.Lesson()
+    monkeypatch.setattr(base, "show_dashboard", lambda cluster, **options: shown.append(cluster))
+    cluster = await lesson.play(case, **cure)
+    run = await lesson.record(case, **cure)
+    elected = run.leadership()["start"].min()
+    assert shown == [cluster] and cluster.clock.pace == 1 and cluster.clock.autopause
+    assert 1 < elected + start - cluster.clock.now < 2 and cluster.leader() == "a"
+    await cluster.clock.advance(run.end - cluster.clock.now)
+    assert_frame_equal(cluster.timeline.entries(), run.entries())
+
+    await lesson.record("nats, leader only")
+    assert "closed" in repr(cluster), "the panel must not show one failure beside the text about another"
+
+
+@pytest.mark.parametrize(
+    "case, cure, message",
+    [
+        ("aws", {}, "case must be one of .*'etcd'.*, not 'aws'"),
+        ("etcd", {"election_timeout": "5"}, "election_timeout must be a number of seconds, such as 2, not '5'"),
+        ("etcd", {"election_timeout": True}, "must be a number of seconds, such as 2, not True"),
+        ("etcd", {"check_quorum": "no"}, "check_quorum must be True or False, not 'no'"),
+        *[("nats", {"sync_delay": bad}, f"must not be negative, not {bad}") for bad in (-0.5, inf, nan)],
+    ],
+)
+@virtual
+async def test_lesson_15_refuses_to_play_an_unknown_case_or_an_invalid_setting(case, cure, message):
+    with pytest.raises(ValueError, match=message):
+        await real_outages.Lesson().play(case, **cure)

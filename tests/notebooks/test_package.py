@@ -13,16 +13,14 @@ from groupkit import Cluster, ConsensusConfig, Counter, Timeline
 from groupkit_lessons import (
     break_it,
     changing_the_members,
-    first_group,
     paxos,
     read_a_run,
     real_outages,
     wait_for_a_change,
     what_if,
 )
-from groupkit_lessons.base import NOTEBOOK_BACKENDS, RERUN, BaseLesson, Predict, list_attempts, listed, subsets
+from groupkit_lessons.base import NOTEBOOK_BACKENDS, Predict, list_attempts, listed, subsets
 from groupkit_lessons.checks import show_verdict
-from groupkit_lessons.experiment import Experiment
 from groupkit_lessons.number import perform
 from tests.front_end import front_end, with_packages
 from tests.helpers import virtual
@@ -38,58 +36,11 @@ def test_helpers_list_values_attempts_and_subsets():
     assert subsets("ab") == [(), ("a",), ("b",), ("a", "b")]
 
 
-@virtual
-async def test_revive_restarts_only_the_peers_that_should_run_and_says_so_once(capsys):
-    cluster = Cluster(5)
-    cluster.kill("a", "b", "e")
-    for _ in range(2):
-        BaseLesson().revive(cluster, but=["b"])
-    assert [peer.id for peer in cluster if not peer.alive] == ["b"]
-    assert capsys.readouterr().out == f"Restarted a and e for this experiment.\n{RERUN}\n"
-
-
-@pytest.mark.parametrize(
-    "module, name, arguments, section",
-    [
-        (first_group, "leader", (), 1),
-        (first_group, "return", ("e",), 3),
-        (break_it, "cut", (), 1),
-        (break_it, "reads", (0, 10), 3),
-        (break_it, "winner", (), 4),
-        (break_it, "deposed", (), 6),
-        (wait_for_a_change, "response", ("closed",), 3),
-    ],
-)
-@pytest.mark.parametrize("stopped, words", [("a", "a is"), ("ab", "a and b are")])
-@virtual
-async def test_reveal_marks_nothing_after_a_click_has_stopped_a_peer(module, name, arguments, section, stopped, words):
-    cluster = Cluster(5, machine=Counter)
-    await cluster.when().leader_elected()
-    cluster.kill(*stopped)
-    with captured_output() as printed:
-        getattr(module.Lesson(), f"reveal_{name}")(cluster, *arguments)
-    advice = f"To get a mark, rerun from the first cell of section {section}."
-    assert printed.getvalue() == f"Nothing is marked, because {words} down.\n{advice}\n"
-
-
-@pytest.mark.parametrize("has_cluster", [True, False])
-@virtual
-async def test_result_without_an_explanation_is_shown_but_not_marked_even_if_no_button_was_pressed(has_cluster):
-    question = Predict("Who leads?", ["a", "b"], explain={"a": "Its timer expires first."})
-    with captured_output() as printed:
-        Experiment(Cluster(3) if has_cluster else None).reveal(question, "b", measured="`b` won term 1.")
-    assert printed.getvalue().splitlines() == [
-        "In this run: b won term 1.",
-        "Nothing is marked, because the lesson describes a run with a different result.",
-        "To get a mark, undo any changes and rerun this cell.",
-    ]
-
-
 def test_figures_precede_the_advice_of_an_experiment_that_is_not_marked(monkeypatch):
     monkeypatch.setattr("groupkit_lessons.base.show_figures", lambda: print("figures"))
     with captured_output() as printed:
-        Experiment(None).reveal(Predict("Who?", ["a", "b"]), "a", measured="`a` won.")
-    assert printed.getvalue().startswith("figures\nIn this run")
+        Predict("Who?", ["a", "b"]).reveal("a")
+    assert printed.getvalue().startswith("figures\nThe result was “a”.\nNothing is marked")
 
 
 @pytest.mark.parametrize("mark", ["Right", "Not yet"])
@@ -198,17 +149,8 @@ async def test_lesson_03_diagram_counts_from_the_cut_and_gives_its_height_to_the
     assert all(ax.figure.bbox.contains(*corner) for corner in ax.get_tightbbox().corners())
 
 
-@virtual
-async def test_catch_failure_explains_a_failed_request_but_hides_no_other_error(capsys):
-    cluster = Cluster(3, machine=Counter)
-    cluster.kill("a")
-    with BaseLesson().catch_failure():
-        await cluster["a"].group.execute(Counter.Increment(1), timeout=1)
-    assert RERUN in capsys.readouterr().out
-    with BaseLesson().catch_failure():
-        await cluster["b"].group.when().leader_is("a", timeout=1)
-    assert "The wait has timed out" in capsys.readouterr().out
-    with pytest.raises(ValueError, match=r"call must be .* not \('raed',\)"), BaseLesson().catch_failure():
+def test_unknown_call_is_refused_with_the_calls_that_exist():
+    with pytest.raises(ValueError, match=r"call must be .* not \('raed',\)"):
         perform(0, ("raed",))
 
 

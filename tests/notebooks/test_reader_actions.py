@@ -1,7 +1,7 @@
 """Tests that no lesson hangs or raises if a reader reruns cells, interrupts them, or clicks as the text suggests.
 
-For this, each lesson runs in a real kernel. Another test runs it in this process, and kills each peer in the dashboard
-between each two cells. A further test checks that each section starts a slide when a lesson is exported.
+For this, each lesson runs in a real kernel. Another test
+checks that each section starts a slide when a lesson is exported.
 
 Each line of a lesson's file in ``clicks/`` has a regular expression for an instruction in the text (in lower case), and
 the reader's action, which uses the functions of ``reader.py``. The actions are never undone.
@@ -15,14 +15,10 @@ import nbformat
 import pytest
 from jupyter_client.manager import run_kernel
 
-import groupkit
-from tests.notebooks.curious_reader import CuriousReader
 from tests.notebooks.hurry import hurry
 from tests.notebooks.lesson_cells import HERE, LESSONS
-from tests.notebooks.slow_reader import no_wall_time_and_no_pictures  # noqa: F401
 
 TIMEOUT = 180  # seconds; the slowest cell needs a few
-ADVICE = re.compile(r"rerun this section|To get a mark|Start again|Restart or thaw")
 
 
 class Notebook:
@@ -95,66 +91,6 @@ def test_lesson_neither_hangs_nor_raises_after_reruns_interrupts_and_suggested_c
             above, clicks = cell, clicks if "Dashboard(" in cell.source else []  # A task may start with a dashboard.
     if notebook.errors:
         pytest.fail("\n\n".join(notebook.errors), pytrace=False)
-
-
-def statements_in(printed):
-    """Returns what a cell has printed, without the measurements, leaders and terms that no text quotes."""
-    return re.sub(r"(?m)^(In this run|new leader): .*|^. has started; . leads\n|(?<=fenced: term )\d+", "", printed)
-
-
-async def read_undisturbed(reader):
-    """Returns what each cell prints, and (first cell, later cell, peer) for each peer that can be killed.
-
-    The first cell is the one that has created the dashboard's cluster. The kill comes just before the later cell.
-    """
-    outputs, kills, first_cells = [], [], {}
-    for position in range(len(reader.sources)):
-        if reader.can_click and reader.uses_shown_cluster(position):
-            kills += [(first_cells[reader.shown], position, peer.id) for peer in reader.shown if peer.alive]
-        outputs.append(await reader.run_cell(position))
-        first_cells.setdefault(reader.shown, position)
-    return outputs, kills
-
-
-# The kills in lesson 1 are divided among three cases, of which CI runs the first.
-KILL_SHARES = [
-    *[pytest.param(1, slice(start, None, 3), id=f"lesson_01_{start}") for start in range(3)],
-    *[pytest.param(number, slice(None), id=f"lesson_{number:02}") for number in range(2, len(LESSONS) + 1)],
-]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("number, share", KILL_SHARES)
-def test_after_a_peer_is_killed_between_two_cells_a_lesson_prints_the_same_or_says_what_to_do(
-    number, share, monkeypatch
-):
-    reader, problems = CuriousReader(number, monkeypatch), []
-
-    async def main():
-        expected, kills = await read_undisturbed(reader)
-        for first, later, peer in kills[share]:
-            positions = sorted({first, *[position for start, position, _ in kills if start == first]})
-            advised = False
-            for position in range(first, positions[-1] + 1):
-                if position == later:
-                    reader.shown.kill(peer)
-                    await reader.wait()
-                elif position not in positions and "lesson.check_" in reader.sources[position]:
-                    continue  # A check takes long, and has its own clusters.
-                try:
-                    printed = await reader.run_cell(position)
-                except Exception as error:
-                    if f"{peer} is down" in str(error):
-                        break  # The error says what to restart.
-                    problems.append(f"killing {peer} before cell {later}: cell {position} raises {error!r}")
-                    break
-                advised = advised or bool(ADVICE.search(printed))
-                if not advised and statements_in(printed) != statements_in(expected[position]):
-                    problems.append(f"killing {peer} before cell {later}: cell {position} prints {printed!r}")
-
-    groupkit.run(main)
-    if problems:
-        pytest.fail("\n".join(problems), pytrace=False)
 
 
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)

@@ -16,10 +16,6 @@ from tests.notebooks.changes import CHANGES
 from tests.notebooks.clicking_student import ADVICE, clicking_student, is_marked_right
 from tests.notebooks.lesson_cells import LESSONS, expected_results
 
-# The experiments of these lessons continue one run, so a repetition has other leaders, terms and counters.
-LESSONS_WITH_ONE_CLUSTER = {1, 13}
-# These changes edit only a class or some data. Like any definition, it takes effect only once its cell has run.
-LESSONS_WITH_CHANGED_DEFINITION = {5, 6, 10}
 # CI runs these lessons, which continue clusters or reuse their names, with the last of their changes.
 LESSONS_IN_CI = {1, 2, 3, 7, 8, 9, 16}
 
@@ -35,14 +31,7 @@ class Rereader:
 
     def run(self, position, may_advise=True):
         self.history.append(position)
-        try:
-            printed, _ = self.student.run(position)
-        except Exception as error:
-            if not hasattr(error, "_render_traceback_"):  # IPython shows the result of this method instead.
-                raise AssertionError(f"a traceback after the cells {self.history}") from error
-            printed = "\n".join(error._render_traceback_())
-        self.student.read()
-
+        printed = self.student.read_cell(position)
         context = f"after the cells {self.history}:\n{printed}"
         if ADVICE.search(printed):
             assert may_advise and "You chose" not in printed, context
@@ -55,8 +44,6 @@ class Rereader:
     def _check_explanation(self, position, mark, context):
         if change := self.changes.get(position):
             assert change.explanation in mark and re.search(change.measured, mark), context
-        if self.number in LESSONS_WITH_ONE_CLUSTER:
-            mark = re.sub(r"(?m)^In this run: .*", "", mark)
         assert mark == self.first_marks.setdefault(position, mark), context
 
     def repeat(self, experiment):
@@ -71,8 +58,8 @@ class Rereader:
         student.sources[edited] = student.sources[edited].replace(change.old, change.new)
         student.answers[experiment], self.changes[experiment] = change.choices, change
         del self.first_marks[experiment]
-        if edited != experiment and self.number in LESSONS_WITH_CHANGED_DEFINITION:
-            self.run(edited)
+        for position in range(edited, experiment - 1):  # An edit takes effect only once its cell has run.
+            self.run(position)
         self.repeat(experiment)
 
 

@@ -17,7 +17,7 @@ WIDGET = "application/vnd.jupyter.widget-view+json"
 SUMMARY = re.compile(r"<details><summary[^>]*>(.*?)</summary>")
 LIVE = re.compile("data-gk-still|groupkit-note")  # a widget's image for saved notebooks, and a note during a wait
 # For each lesson, how many of its questions are answered by a table, a figure or a report.
-OUTPUTS = {4: 2, 5: 2, 6: 1, 7: 1, 8: 1, 9: 2, 13: 1, 15: 1, 17: 1}
+OUTPUTS = {4: 1, 5: 2, 6: 1, 7: 1, 8: 1, 9: 2, 13: 1, 17: 1}
 
 
 def static_outputs(page, code):
@@ -53,7 +53,7 @@ def test_table_and_figure_are_folded_until_the_student_has_chosen(tmp_path):
     experiment = "guess.display(pd.DataFrame({'wins': [30]}))\nplt.plot([1, 2])\nguess.reveal('all')"
     with front_end(tmp_path) as page:
         page.run("import matplotlib.pyplot as plt, pandas as pd\nfrom groupkit_lessons.base import Predict")
-        page.run("guess = Predict('How many?', ['all', 'none'])")
+        page.run("guess = Predict('How many?', ['all', 'none'], explain={'all': 'Always.'})")
         skipped = static_outputs(page, experiment)
         page.finish(page.click(page.id_of("guess.children[1].children[0]")))
         answered = static_outputs(page, experiment)
@@ -77,10 +77,13 @@ def test_question_is_skipped_only_if_a_student_could_answer_it_and_has_not(butto
     assert question.is_skipped == (button is None and not is_batch_run)
 
 
-def test_question_displays_the_outputs_in_order(monkeypatch):
+def test_next_reveal_displays_the_outputs_in_order(monkeypatch):
     shown = []
     monkeypatch.setattr(base, "display", shown.append)
-    Predict("Who can win?", ["a", "b"]).display("table", "report")
+    question = Predict("Who can win?", ["a", "b"])
+    question.display("table", "report")
+    question.reveal("a")
+    question.reveal("a")
     assert shown == ["table", "report"]
 
 

@@ -211,6 +211,11 @@ class Predict(VBox):
             guess.chosen = frozenset([choice])
         self._draw_guess()
 
+    def _reopen(self) -> None:
+        """Clears and unlocks the student's choice."""
+        self._guess.chosen, self._guess.locked = None, False
+        self._draw_guess()
+
     def _draw_guess(self) -> None:
         """Updates the buttons and the hint of each widget that shares this guess."""
         guess = self._guess
@@ -268,8 +273,7 @@ class Predict(VBox):
         """Adds the question as HTML, for saved notebooks. A batch run gets no buttons, as they would not work."""
         guess = self._guess
         if guess.locked and guess.revealed_in != _execution_count():  # The student is repeating the experiment.
-            guess.chosen, guess.locked = None, False
-            self._draw_guess()
+            self._reopen()
         if in_document_cell():
             return self._static_output()
         return {"application/vnd.jupyter.widget-view+json": self.get_view_spec(), **self._static_output()}

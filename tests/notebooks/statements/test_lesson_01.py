@@ -2,10 +2,8 @@
 
 import pytest
 
-from groupkit import Cluster, Counter
 from groupkit.pictures.static import health_of
 from groupkit.timeline.content.health import HURT
-from groupkit_lessons.progress import OutOfOrder
 from tests.helpers import virtual
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
 from tests.notebooks.statements.common import TWICE, counters, leaders, step_to_commit
@@ -37,51 +35,25 @@ async def test_lesson_01_peer_e_is_elected_first_and_the_leader_applies_a_write_
     assert cluster.timeline.elections()[["term", "pre"]].to_numpy().tolist() == [[1, True], [1, False]]
 
     reader.reads("the other counters have not changed", "The client is still waiting", "Each click adds 1")
-    for index, value in [(1, 0), (3, 4), (5, 8)]:
+    for _ in TWICE:
         await reader.run("reveal_replies")
-        assert reader.printed.startswith("The result was “2”") and not reader["write"].done()
-        assert counters(cluster) == [value] * 4 + [value + 3]
-        assert await reader["write"] == index
-        await reader.wait()
+        assert "The result was “2”" in reader.printed
+        assert counters(cluster) == [0] * 4 + [3]
+        assert await reader.run("Increment(4)") == 2 and counters(cluster) == [7] * 5
         reader.press_write()
         await step_to_commit(cluster)
-        assert counters(cluster) == [value + 3] * 4 + [value + 4]
+        assert counters(cluster) == [7] * 4 + [8]
         await cluster.clock.advance(1)
-        assert counters(cluster) == [value + 4] * 5
-
-
-@virtual
-async def test_lesson_01_outage_has_the_explained_length_whenever_the_leader_crashes():
-    for tenths in range(30):
-        reader, cluster = await start_lesson()
-        await reader.run("# seconds between writes")
-        await cluster.clock.advance(tenths / 10)
-        await reader.run("reveal_outage")
-        assert "The heartbeats stop" in reader.printed
-        assert f"new leader: {cluster.leader()}\n" in reader.printed and cluster.leader() != reader["leader"]
-
-
-@pytest.mark.parametrize("seed", [98, 7, 1])
-@virtual
-async def test_lesson_01_replies_to_a_restart_have_arrived_before_the_write_is_committed(seed):
-    reader = SlowReader(1)
-    await reader.run("# Set-up")
-    cluster = reader.names["cluster"] = Cluster(5, machine=Counter, seed=seed)
-    for name in "abcde":
-        cluster.clock.resume()
-        cluster.kill(name)
-        await cluster.clock.advance(5)
-        await reader.run("reveal_replies")
-        assert reader.printed.startswith("The result was “2”")
-        assert len([message for message in cluster.in_flight() if message.dst == reader["leader"]]) <= 2
+        assert counters(cluster) == [8] * 5
 
 
 @virtual
 async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_after_its_restart():
-    reader, cluster = await start_lesson()
+    reader, _ = await start_lesson()
     reader.reads("a new leader is elected in a higher term", "continue from their old")
     for _ in TWICE:
         await reader.run("# seconds between writes")
+        cluster = reader["cluster"]
         term, value = cluster[await cluster.when().leader_elected()].group.term(), max(counters(cluster))
         await reader.run("reveal_outage")
         crash = cluster.timeline.faults()["time"].max()
@@ -100,8 +72,6 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
     assert 0 < len(returned.log) < len(current.log)
     await reader.run("reveal_return")
     assert returned.role == "follower" and counters(cluster) == counters(cluster)[:1] * 5
-    with pytest.raises(OutOfOrder, match="section 3"):  # The old leader would lack no entries this time.
-        await reader.run("# restarts all stopped peers")
 
     reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
     await reader.run("committed = ")

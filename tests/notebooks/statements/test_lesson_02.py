@@ -45,7 +45,8 @@ async def commits_with(reader, kept):
 @pytest.mark.further
 @virtual
 async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_link_is_cut():
-    reader, cluster = await start_section("reveal_cut")
+    reader, cluster = await start_section("checkpoint(1")
+    await reader.run("reveal_cut")
     reader.reads("The others refuse the pre-vote", "There is no election", "keeping the term unchanged")
     votes = cluster.timeline.votes().query("time > 3 and voter != candidate")
     assert len(votes) and votes["pre"].all() and not votes["granted"].any()

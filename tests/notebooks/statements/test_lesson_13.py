@@ -20,7 +20,7 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
     cluster = reader["cluster"]
 
     def count(words):
-        return cluster.timeline.events()["text"].str.contains(words).sum()
+        return reader["cluster"].timeline.events()["text"].str.contains(words).sum()
 
     async def experiment(fragment):
         """Returns the terms of the lines in the cell's plot."""
@@ -47,22 +47,22 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         assert kept == sorted(kept) and len(set(kept)) == 2
     for _ in TWICE:
         await reader.run("reveal_job")
-        assert len(cluster.apps["report"].peers) == 2 and cluster.clock.paused
+        assert len(reader["cluster"].apps["report"].peers) == 2 and reader["cluster"].clock.paused
         (kept,) = (await experiment("reveal_stale")).values()
         assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["lesson"].count_stale(reader["store"])
 
     reader.reads("The refused write is the red cross")
-    for refusals in (1, 2):
+    for _ in TWICE:
         lines = await experiment("with fencing")
         assert lines["kept"] == sorted(lines["kept"]) and lines["refused"] == lines["kept"][:1]
-        assert count("fenced") == refusals
+        assert count("fenced") == 1
 
     reader.reads("This write is not stale", "while the new leader is still preparing its first report")
     await reader.run("reveal_early")
     first, *later = [peer for peer, _ in reader["store"].writes[reader["count"] :]]
     assert (
         first == reader["old"]
-        and set(later) == {cluster.leader()}
+        and set(later) == {reader["cluster"].leader()}
         and reader["lesson"].count_stale(reader["store"]) == 0
     )
 

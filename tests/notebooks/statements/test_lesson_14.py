@@ -23,21 +23,22 @@ async def test_lesson_14_new_peer_receives_the_log_as_an_observer_until_it_is_ad
     student = Student(14)
     await student.run("cluster = Cluster(3")
     for _ in range(2):
-        assert await student.run("add_peer(") == "the role of d: observer\n"
-    assert student.shown["d"].group.committed() == student["group"].committed() >= 5
-    for _ in range(2):
-        assert await student.run("add_voter(") == "voters: a b c d\n"
-        assert await student.run("add_peer(") == "the role of d: follower\n"
+        assert (await student.run("add_peer(")).endswith("the role of d: observer\n")
+        assert student.shown["d"].group.committed() == student["group"].committed() >= 5
+        for _ in range(2):
+            assert (await student.run("add_voter(")).endswith("voters: a b c d\n")
 
 
 @pytest.mark.further
+@pytest.mark.parametrize("stopped, voters", [("c", "a b c"), ("d", "")])
 @virtual
-async def test_lesson_14_stopping_the_needed_voter_fails_the_joint_change_and_loses_only_the_old_majority():
+async def test_lesson_14_joint_entry_is_committed_after_stopping_the_new_voter_but_not_the_old_one(stopped, voters):
+    says(14, "Then click on one of the peers to stop it, and press *Play*")
     student = Student(14)
     await student.run("at_leader = ")
-    student.shown.kill("c")
-    assert "rerun this section from its first cell" in await student.run("await change")
-    assert "the majority of the voters a b c is lost" in str(student["change"].exception())
+    student.shown.kill(stopped)
+    await student.shown.clock.advance(10)
+    assert student.shown.timeline.voters().query("peer == 'a'")["before"].iloc[-1] == voters
 
 
 @pytest.mark.further
@@ -79,7 +80,7 @@ async def test_lesson_14_dashboard_shows_a_dead_voter_and_its_replacement_throug
         await paused.clock.advance(0.2)
         assert len(paused["d"].node.log) == 2 and paused["a"].node.committed == 1
         paused.heal()
-        await student.run("await change")
+        await student.run("resume(3)")
         voters = student.shown.timeline.voters().query("peer == 'a'")
         assert [*zip(voters["before"], voters["voters"])] == [("", "a b c"), ("a b c", "a c d"), ("", "a c d")]
 
@@ -227,7 +228,6 @@ def test_lesson_14_committed_command_stays_in_the_logs_until_recover_and_play_di
         student.read()
         assert holders() == ["b", "c"] and student.shown.clock.now == end
 
-        student.press("Recover")
-        student.press("Play")
+        student.notebook.click("student.send({'do': 'recover'}); student.send({'do': 'resume'})")
         student.notebook.read(3)
         assert holders() == [] and student.shown.clock.now == pytest.approx(end + 3, abs=0.1)

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from groupkit import Cluster, OutcomeUnknown
+from groupkit import Cluster
 from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
@@ -22,7 +22,7 @@ async def test_lesson_16_two_phase_commit_takes_three_rounds_and_blocks_if_the_c
         for _ in range(2):
             await student.run("advance(3600)")
             assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
-            assert isinstance(student["response"].exception(), OutcomeUnknown)
+            assert [*cluster.timeline.commands()["outcome"]] == ["unknown"]
         cluster.restart("boss")
         assert cluster["boss"].node.asked and cluster["boss"].node.decision is cluster["boss"].node.request is None
 

@@ -1,0 +1,81 @@
+"""``Checkpoint``: the state in which one cell has left a cluster, so that the next cell can continue from it.
+
+A student may click anything between two cells, and may run them in any order. Instead of finding out what has happened,
+the next cell replays the saved recording, and gives the result to the cluster, as ``Cluster.reload`` does. The cluster
+stays the same object, so its dashboard, its peers and their groups keep working.
+
+A replay cannot restore apps or futures. An experiment with apps must therefore start its own cluster, and a cell must
+not await a future from an earlier cell.
+"""
+
+from __future__ import annotations
+
+from math import inf
+
+from groupkit import Cluster, GroupkitError, ReplayDiverged, replay
+from groupkit.cluster.network import run_of
+from groupkit.cluster.run import Position
+from groupkit.cluster.run_switch import switch_run
+from groupkit.internal.printing import silence
+from groupkit.runtime.notebook.cells import outside_cells
+
+
+class CannotResume(GroupkitError):
+    """Ends a cell with advice instead of a traceback."""
+
+    def __init__(self, reason: str, section: int) -> None:
+        super().__init__(f"This cell did not run, because {reason}.\nRerun from the first cell of section {section}.")
+
+    def _render_traceback_(self) -> list[str]:
+        """Returns the lines that IPython shows."""
+        return str(self).splitlines()
+
+
+class Checkpoint:
+    """The state of a cluster once the running cell has played out.
+
+    If the cell has called ``pause(until="await")``, that is the present state. Otherwise, autopause keeps the clock
+    running after the cell, so it is the state once the cluster has settled. The student's own *Pause* does not count.
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        run = run_of(cluster)
+        self._settles = run.pump.on_foreground_await is None
+        self._calls, events = run.position().calls, run.world.events
+        self._timeline = cluster.timeline.until(cluster.clock.now)
+        # Several events can have the same time. With their number, a replay stops between the same two as the cell.
+        self._timeline.recorder.events = lambda: events
+
+    async def restore(self, cluster: Cluster) -> bool:
+        """Puts an open cluster into the saved state, and returns whether it was in another one.
+
+        Raises ``ReplayDiverged`` if the cluster has changed, and the student's code does not repeat its run.
+        """
+        try:
+            copy = await self.new_cluster(pace=cluster.clock.pace)
+        except ReplayDiverged:
+            if run_of(cluster).position().calls == self._calls:  # No fault or request has been added.
+                return False
+            raise
+        if point_of(copy) == point_of(cluster):
+            await copy.close()
+            return False
+        switch_run(cluster, copy, run_of(copy).clients, self._calls)
+        return True
+
+    async def new_cluster(self, pace: float) -> Cluster:
+        """Returns a new, paused cluster in the saved state. What the student's code prints on the way is hidden."""
+        with outside_cells(), silence():
+            copy = replay(self._timeline, pace=inf)
+            if self._settles:
+                copy.clock.resume()
+                await copy.clock.settle()
+                copy.clock.pause()
+        copy.clock.pace = pace
+        return copy
+
+
+def point_of(cluster: Cluster) -> tuple[Position, int]:
+    """Returns how far a run has got. Time, a fault, a request or a single step each change the result."""
+    run = run_of(cluster)
+    return run.position(), run.world.events
