@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from math import inf
 from numbers import Real
 from types import MappingProxyType
@@ -11,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit import (
     Cluster,
+    CommandError,
     ConsensusConfig,
     Counter,
     Rules,
@@ -233,10 +235,11 @@ class Lesson(BaseLesson):
         return "Right: one power cut has lost a committed write"
 
     async def _run_story(self, story: Story, sync_delay: float) -> Cluster:
-        """Runs the student's function on a new cluster, waits for any election, and then repairs all faults."""
+        """Runs the student's function on a new cluster, writes at the next leader, and then repairs all faults."""
         cluster = await self.start(sync_delay=sync_delay)
         # In a notebook, a write without a majority would wait for a click, but there is no dashboard yet.
-        task, limit = asyncio.ensure_future(story(cluster)), cluster.clock.sleep(MAX_STORY_SECONDS)
+        task = asyncio.ensure_future(story(cluster))
+        limit: asyncio.Future[Any] = cluster.clock.sleep(MAX_STORY_SECONDS)
         await asyncio.wait([task, limit], return_when=asyncio.FIRST_COMPLETED)
         limit.cancel()
         if task.cancel():
@@ -246,6 +249,9 @@ class Lesson(BaseLesson):
             )
         task.result()
         await cluster.clock.advance(10)
+        if leader := cluster.leader():  # Until a new leader commits an entry, a peer with the write could replace it.
+            with suppress(CommandError):
+                await cluster[leader].group.execute(Counter.Increment(1), timeout=1)
         cluster.recover()
         await cluster.clock.advance(10)
         return cluster
@@ -259,7 +265,7 @@ def count_lost(run: Timeline) -> int:
 def problem_with_setting(name: str, value: object) -> str:
     """Says why a value does not fit one of the four settings, or returns "" if it does."""
     if name in ("pre_vote", "check_quorum"):
-        return "" if value in (True, False) else f"{name} must be True or False, not {value!r}"
+        return "" if isinstance(value, bool) else f"{name} must be True or False, not {value!r}"
     if isinstance(value, bool) or not isinstance(value, Real):
         return f"{name} must be a number of seconds, such as 2, not {value!r}"
     return "" if 0 <= float(value) < inf else f"{name} must be finite and must not be negative, not {value!r}"

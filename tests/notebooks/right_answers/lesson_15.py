@@ -1,7 +1,6 @@
 """Answers that the checks of lesson 15 must accept. ``test_checks.py`` describes the tables."""
 
 STYLES = [
-    (1, "True", "1"),
     (5, ": 0}", ": 0.0}"),
     (6, 'cluster.isolate("b")', 'cluster.cut("a", "b")'),
     (6, 'cluster.restart("c")', 'cluster.restart("c")\n    await cluster.clock.sleep(20)\n    cluster.heal()'),
