@@ -328,3 +328,20 @@ def test_chart_ends_the_bar_of_a_leader_stalled_by_a_slow_disk_when_the_outage_s
     (start,) = timeline.outages().start
     (strong,) = lanes_of(chart_of(timeline))["Leader"]
     assert strong["end"] == pytest.approx(start, abs=1e-5)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("detailed", [False, True])
+@pytest.mark.parametrize(
+    ("verb", "label"), [("isolate", "east isolated"), ("kill", "east (a, b) down"), ("partition", "east | west")]
+)
+def test_lane_names_the_place_of_a_fault(verb, label, detailed):
+    async def main():
+        async with Cluster(5, places={"east": ["a", "b"], "west": ["c", "d", "e"]}) as cluster:
+            cluster.at(3, verb, "east")
+            await cluster.clock.advance(6)
+            return cluster.timeline
+
+    page = chart_of(run(main), width=600, height=400, detailed=detailed)
+    [piece] = fault_pieces(page)
+    assert label in piece["texts"][0] and all("east" in text for text in piece["texts"][:2])

@@ -173,11 +173,14 @@ function endWithText({ start, end, texts, lasts }, { time, measure }) {
  * @type {(bars: Bar[], leaders: Bar[]) => string[]}
  */
 function textsOfFault(bars, leaders) {
-  const [{ start, subject, name = subject, members, sides, isPartlyHealed }] = bars;
+  const [{ start, subject, name = subject, members, sides, isPartlyHealed, placeLabel }] = bars;
   if (bars.some((bar) => bar.isPartlyHealed !== isPartlyHealed)) {
     const who = listNames(members, 3);
     return [`${who} isolated, at times only from some peers`, `${who} fully or partly isolated`];
   }
+
+  if (placeLabel && sides?.length) return [`network ${name}`, name, placeLabel];
+  if (placeLabel) return [name];
 
   const leader = leaders.find((bar) => bar.look === "leads" && bar.start < start && start <= bar.end)?.leader;
   if (sides?.length === 2 && !isPartlyHealed) return textsOfSplit(sides, leader);

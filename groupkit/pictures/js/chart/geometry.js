@@ -41,6 +41,7 @@ import { SIZE, label, timeText, timeTicks, vertical } from "../base/shapes.js";
  * @property {boolean} [lasts]
  * @property {boolean} [isPartlyHealed]
  * @property {string[][]} [sides] for a partition: the peers on each side
+ * @property {string} [placeLabel] for a fault of whole places: its peers, links or sides by their names
  * @property {string} [valueLabel] for a link setting or a partition: a label with only its value
  * @property {string | null} [nameLabel] a label with only the leader's name, shortened
  */

@@ -217,6 +217,10 @@ function faultTexts(bars, isNamed) {
   const count = bars.length > 1 ? [`${bars.length} ${look === "mark" ? "events" : "faults"}`] : [];
   if (bars.length > MOST_LISTED) return count;
   if (isNamed && BY_VALUE.has(subject)) return [listed(bars.map(({ valueLabel }) => valueLabel)), ...count];
+  if (isNamed && bars.some((bar) => bar.placeLabel)) {
+    const who = bars.map((bar) => bar.placeLabel || bar.members.join(", "));
+    return [listed(bars.map((bar) => bar.name)), listed(who), ...count];
+  }
   if (isNamed && BY_MEMBERS.has(subject) && !bars.some((bar) => bar.isPartlyHealed)) {
     const members = [...new Set(bars.flatMap((bar) => bar.members))].sort();
     const counted = members.length > 1 ? [`${members.length} ${subject === "cut" ? "links" : "peers"}`] : [];

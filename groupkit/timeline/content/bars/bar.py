@@ -94,6 +94,7 @@ class Bar(NamedTuple):
     # For a setting or a partition: the label to use if the lane is named after the kind of fault.
     value_label: str = ""
     scope: Scope | None = None  # For a cut or a setting: its links by the names of places, if they have such a name.
+    place_label: str = ""  # Its peers, links or sides by the names of places, if they have such names.
 
     @property
     def duration(self) -> float:

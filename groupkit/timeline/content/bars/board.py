@@ -61,4 +61,4 @@ def _as_period(kind: str, bar: Bar) -> Period:
     # ``js/run/past.js`` reads the details in this order.
     details = bar.style, bar.term, bar.labels, bar.members, bar.colour, bar.leader, bar.is_partly_healed, bar.sides
     name = bar.name if bar.style in (DOWN, FAULT) else ""
-    return Period(kind, bar.subject, bar.start, end, (*details, bar.value_label, bar.name_label, name))
+    return Period(kind, bar.subject, bar.start, end, (*details, bar.value_label, bar.name_label, name, bar.place_label))
