@@ -14,7 +14,7 @@ from groupkit.pictures.page.json_data import whole_run
 from groupkit.sim.places import checked_latencies
 from groupkit.sim.verbs import links_between
 from groupkit.timeline.analysis.fault_calls import fault_calls
-from groupkit.timeline.content.bars.bar import DOWN, FAULT
+from groupkit.timeline.content.bars.bar import DOWN, FAULT, untimed
 from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.findings.actions import experiment_in
@@ -292,6 +292,31 @@ def test_links_are_named_by_place_only_if_the_name_covers_exactly_these_links(en
     places = Places(checked_latencies(0.01, PLACES, "abcdef"), "abcdef")
     scope = places.scope_of({pair for one, other in ends for pair in links_between(one, other)})
     assert (scope and scope.where()) == expected
+
+
+def test_too_many_places_are_not_listed():
+    peers = "abcdefghi"
+    places = Places(checked_latencies(0.01, {peer.upper(): [peer] for peer in peers}, peers), peers)
+    assert places.sides_text(["abcd", "efgh"]) == "A B C D | E F G H" and places.sides_text(["abcd", "efghi"]) == ""
+    assert places.names("abcd") == ["a (A)", "b (B)", "c (C)", "d (D)"] and places.names("abcde") == []
+
+
+@virtual
+async def test_card_and_why_name_the_places_of_earlier_faults_and_of_the_repair():
+    def isolate_both(cluster):
+        cluster.isolate("west")
+        cluster.at(1, "isolate", "east")
+
+    run = await with_faults(isolate_both, lambda cluster: cluster.heal("east"))
+    assert run.outages().why.tolist() == ["east was isolated while west was isolated"]
+    assert "At 6.00 s, the isolation of east ended." in " ".join(str(run.explain()).split())
+
+
+@virtual
+async def test_labels_of_the_only_peer_of_a_place_keep_its_name():
+    run = await with_faults(lambda cluster: cluster.kill("eu"), id)
+    [bar] = bars_between(run, 0, run.end, DOWN)
+    assert (untimed(bar.labels), bar.place_label) == (["eu (e) down", "e down", "down"], "e (eu)")
 
 
 def test_links_between_all_places_are_not_named_after_one_of_them():

@@ -237,3 +237,16 @@ async def test_wait_for_a_leader_change_is_not_stuck_while_a_leadership_transfer
     changed, reasons = cluster.when().leader_changed(), set()
     await cluster.when().holds(lambda nodes: changed.done() or reasons.add(changed.stuck()))  # after each event
     assert await changed == follower and reasons == {""}
+
+
+@script
+async def test_wait_for_writes_fails_only_once_the_whole_place_of_the_only_client_is_down():
+    cluster = Cluster(5, machine=Counter, places={"east": ["a", "b", "c"], "west": ["d", "e"]})
+    cluster.timeout_now("a")
+    await cluster.when().leader_elected()
+    cluster.client(peer="west")
+    cluster.kill("d")
+    await cluster["a"].group.when().committed().reaches(30)
+    cluster.kill("e")
+    with pytest.raises(RuntimeError, match=r"no client writes to a running .* \(client 1 stays in west\)"):
+        await cluster["a"].group.when().committed().reaches(100)
