@@ -11,7 +11,7 @@ from random import Random
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, Counter, Node, Timeline, UnknownPeer, fork, replay
+from groupkit import Cluster, Counter, GroupTerminated, Node, Timeline, UnknownPeer, fork, replay
 from tests.helpers import virtual
 from tests.place_scripts import (
     VERBS,
@@ -101,6 +101,7 @@ async def test_fork_without_the_rows_of_one_place_gives_the_run_with_only_the_fa
         ([("isolate", "east"), ("isolate", "west"), ("heal", "c", "e"), ("heal", "east")], both("ac ad bc bd de")),
         ([("isolate", "west"), ("heal",), ("isolate", "east"), ("heal", "east")], set()),
         ([("isolate", "east"), ("isolate", "c"), ("heal", "east")], both("ac bc cd ce")),
+        ([("isolate", "a"), ("isolate", "east"), ("heal", "east")], both("ab ac ad ae")),
         ([("isolate", "e"), ("heal", "eu")], set()),
         ([("isolate", "east"), ("heal", "a", "c"), ("isolate", "east"), ("heal", "east")], set()),
         ([("partition", "east", "west")], AROUND_EAST | AROUND_WEST),
@@ -116,7 +117,7 @@ async def test_cut_links_agree_with_the_open_rows_of_the_run_and_of_an_excerpt(c
     await cluster.clock.advance(0.2)
     assert cut_links(cluster) == expected
     for run in cluster.timeline, cluster.timeline.last(0.1):
-        is_isolated = run.faults().query("open and verb == 'isolate' and place == 'east'").size > 0
+        is_isolated = run.faults().query("open and verb == 'isolate' and place == 'east' and peer.isna()").size > 0
         assert run.faults().open.any() == bool(expected)
         assert not is_isolated or ("heal", "east") not in calls
 
@@ -187,6 +188,7 @@ async def test_at_passes_keywords_to_faults_methods_and_functions():
         (TypeError, "must be a pair", lambda cluster: cluster.set_loss(0.3, between="eu")),
         (TypeError, "must be a pair", lambda cluster: cluster.set_latency(0.3, between=("east", "west", "eu"))),
         (TypeError, "not both", lambda cluster: cluster.set_loss(0.3, "eu", between=("east", "west"))),
+        (TypeError, "at most one peer", lambda cluster: cluster.set_loss(0.3, "east", "west")),
         (TypeError, "pass between=", lambda cluster: cluster.at(1, "set_loss", 0.3, "east", "west")),
         (TypeError, "set_loss.*betwen", lambda cluster: cluster.at(1, "set_loss", 0.3, betwen=("east", "west"))),
         (TypeError, "restart takes a peer", lambda cluster: cluster.at(1, "restart", wipe=True)),
@@ -238,6 +240,25 @@ async def test_client_fails_over_within_its_place_and_never_leaves_it():
     other = fork(cluster.timeline, 0.5)
     await other.clock.advance(4.5)
     assert other.timeline.digest() == cluster.timeline.digest()
+
+
+@virtual
+async def test_fork_leaves_out_one_of_two_equal_calls_at_the_same_time():
+    cluster = regions()
+    for verb in "isolate", "heal", "isolate":
+        cluster.at(0.1, verb, "east")
+    await cluster.clock.advance(0.2)
+    other = fork(cluster.timeline, without=cluster.timeline.faults().iloc[2])
+    await other.clock.advance(0.2)
+    assert other.timeline.faults().verb.tolist() == ["isolate", "heal"]
+
+
+@virtual
+async def test_closed_cluster_refuses_to_schedule_a_fault():
+    cluster = regions()
+    await cluster.close()
+    with pytest.raises(GroupTerminated):
+        cluster.at(1, "kill", "east")
 
 
 class Silent(Node):

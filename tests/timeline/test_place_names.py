@@ -294,6 +294,24 @@ def test_links_are_named_by_place_only_if_the_name_covers_exactly_these_links(en
     assert (scope and scope.where()) == expected
 
 
+@virtual
+async def test_why_does_not_blame_a_whole_place_that_has_gained_a_peer_since_its_fault():
+    def add_and_kill(cluster):
+        cluster.add_peer("f", place="west")
+        cluster.kill("b")
+
+    run = await with_faults(lambda cluster: cluster.kill("west"), add_and_kill)
+    assert run.outages().why.tolist() == ["b was killed while c and d were down"]
+
+
+@virtual
+async def test_health_line_lists_the_remaining_links_of_a_cut_that_was_partly_healed():
+    run = await with_faults(
+        lambda cluster: cluster.cut("east", "west"), lambda cluster: (cluster.heal("a", "west"), cluster.cut("c", "d"))
+    )
+    assert [text for text, kind in health_of(run).phrases if kind == "fault"] == ["3 links are cut"]
+
+
 def test_too_many_places_are_not_listed():
     peers = "abcdefghi"
     places = Places(checked_latencies(0.01, {peer.upper(): [peer] for peer in peers}, peers), peers)
