@@ -49,7 +49,10 @@ class UsedFiles:
         _in_use.add(self)
 
     def _add_modules(self, code: Sequence[Any]) -> list[str]:
-        """Notes the modules behind ``code`` that are new. It keeps ``code`` while a lazy import may add more."""
+        """Notes the new modules behind ``code``, and returns the names of those that are not merely packages.
+
+        It keeps ``code`` in ``lazy_code`` as long as a lazy import may lead to further modules.
+        """
         imports = user_imports()
         has_lazy_import = any(type(value) is LAZY_IMPORT for _, value, _ in used_values(code, imports))
         self.lazy_code = code if has_lazy_import else ()

@@ -9,6 +9,7 @@ from types import FunctionType
 from groupkit import textbook
 from groupkit.experiments.explore.models.copies import in_cell
 from groupkit.internal.bytecode import does_nothing, same_instructions
+from groupkit.internal.lazy_imports import variable
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
@@ -60,7 +61,7 @@ def _student_functions(solution: type[Node]) -> Iterator[FunctionType]:
             continue
         seen.add(function)
         yield function
-        values = [function.__globals__.get(name) for name in function.__code__.co_names]
+        values = [variable(function.__globals__, name) for name in function.__code__.co_names]
         waiting += [value for value in values if isinstance(value, FunctionType)]
 
 
@@ -75,7 +76,8 @@ def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[st
     """
     names = function.__code__.co_names
     cells = [value for cell in function.__closure__ or () for value in in_cell(cell)]
-    values = [Raft if value is textbook else value for value in map(function.__globals__.get, names)] + cells
+    used_globals = [variable(function.__globals__, name) for name in names]
+    values = [Raft if value is textbook else value for value in used_globals] + cells
     classes = [value for value in values if isinstance(value, type) and issubclass(value, Raft)]
     if "super" in names:
         defining = next((cls for cls in solution.__mro__ if function in vars(cls).values()), solution)

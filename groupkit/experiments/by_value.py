@@ -9,14 +9,17 @@ from __future__ import annotations
 import io
 import sys
 from annotationlib import ForwardRef
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import import_module
 from types import FunctionType, ModuleType
 from typing import Any, Final, ParamSpec, TypeAliasType, TypeVar, TypeVarTuple
 from uuid import uuid4
+from weakref import WeakValueDictionary
 
 import cloudpickle
 
-from groupkit.internal.annotations import value_of_alias, with_plain_annotations
+from groupkit.internal.annotations import evaluated, value_of_alias, with_plain_annotations
 from groupkit.internal.lazy_imports import LAZY_IMPORT, LazyName, resolved
 from groupkit.internal.new_builtins import SENTINEL
 from groupkit.plain.user_code import MAIN_MODULES
@@ -26,6 +29,7 @@ ALIAS_VALUE: Final = "_value"  # The global variable from which an unpickled ali
 # A sentinel is compared by identity. So each one that has been sent or received gets a token, which identifies it in
 # every pickle, including those in which a worker sends it back.
 _sentinels: Final[dict[str, Any]] = {}
+_received: Final[WeakValueDictionary[str, Any]] = WeakValueDictionary()  # See ``received_in_main``.
 
 
 def dumps(value: Any) -> bytes:
@@ -50,13 +54,23 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             parameters = [parameter.__name__ for parameter in value.__type_params__]
             # The value is set afterwards, because it can refer back to the alias.
             return _make_alias, (value.__name__, parameters), [value_of_alias(value)], None, None, _set_alias_value
-        if kind in (TypeVar, ParamSpec, TypeVarTuple) and value.__module__ == "typing":  # as in ``class Bank[T]``
-            return kind, (value.__name__,)  # A bound matters only to type checkers, and may be an undefined name.
+        if kind is TypeVar and value.__module__ == "typing":  # as in ``class Bank[T: Money]``
+            bound, constraints = evaluated(value.evaluate_bound, value), evaluated(value.evaluate_constraints, value)
+            return _type_variable, (value.__name__, bound, constraints)
+        if kind in (ParamSpec, TypeVarTuple) and not _is_importable(value, value.__name__):
+            return kind, (value.__name__,)
         if kind is ForwardRef:
             return ForwardRef, (value.__forward_arg__,)  # The original holds all the variables of its module.
-        if kind is FunctionType and value.__annotate__ is not None and not _is_importable(value, value.__qualname__):
-            return super().reducer_override(with_plain_annotations(value))
-        return super().reducer_override(value)
+
+        is_annotated = kind is FunctionType and value.__annotate__ is not None
+        if is_annotated and not _is_importable(value, value.__qualname__):
+            reduced = super().reducer_override(with_plain_annotations(value))
+        else:
+            reduced = super().reducer_override(value)
+        if reduced is NotImplemented or not _is_variable_of_main(value):
+            return reduced
+        make, arguments, state, _, _, set_state = reduced
+        return make, arguments, (set_state, state), None, None, _receive
 
 
 def _is_sent_by_value(module: str) -> bool:
@@ -69,6 +83,38 @@ def _is_importable(value: Any, qualified_name: str) -> bool:
     for name in qualified_name.split("."):
         found = getattr(found, name, None)
     return found is value and not _is_sent_by_value(value.__module__)
+
+
+# -- the classes and functions of the main module
+
+
+def _is_variable_of_main(definition: Any) -> bool:
+    main = vars(sys.modules["__main__"])
+    return definition.__module__ == "__main__" and main.get(definition.__qualname__) is definition
+
+
+def _receive(definition: Any, setter_and_state: tuple[Any, Any]) -> None:
+    set_state, state = setter_and_state
+    set_state(definition, state)
+    _received[definition.__qualname__] = definition
+
+
+@contextmanager
+def received_in_main() -> Iterator[None]:
+    """Lets pickle find the classes and functions that this process has received from another one's main module.
+
+    A worker needs this for a snapshot or a command that contains such a class, because those are ordinary pickles.
+    """
+    main = vars(sys.modules["__main__"])
+    received = dict(_received)
+    own = {name: main[name] for name in received if name in main}
+    main.update(received)
+    try:
+        yield
+    finally:
+        for name in received:
+            main.pop(name, None)
+        main.update(own)
 
 
 # -- lazy imports
@@ -133,7 +179,12 @@ def _sentinel(token: str, name: str, text: str, module: str) -> Any:
     return _sentinels[token]
 
 
-# -- aliases
+# -- aliases and type parameters
+
+
+def _type_variable(name: str, bound: Any, constraints: Any) -> Any:
+    make: Any = TypeVar  # A type checker accepts only a literal name.
+    return make(name, *(constraints or ()), bound=bound)
 
 
 def _make_alias(name: str, parameters: list[str]) -> Any:

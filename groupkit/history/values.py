@@ -169,7 +169,7 @@ def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
     seen[id(value)] = len(seen), value
     if kind is list or kind is set:
         return kind, *[_exact(part, seen) for part in value]
-    if kind is dict:
+    if kind in DICTS:
         return kind, *[_exact(part, seen) for pair in value.items() for part in pair]
     # Decompose any other object in the same way as pickle.
     reduced: Any = copyreg.dispatch_table.get(kind, lambda _: value.__reduce_ex__(4))(value)

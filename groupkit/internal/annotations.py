@@ -10,10 +10,12 @@ from __future__ import annotations
 import inspect
 from annotationlib import Format, call_annotate_function, call_evaluate_function, get_annotations
 from functools import partial
+from operator import is_
 from types import FunctionType, MethodType, UnionType
 from typing import Any, TypeAliasType, get_origin
 
 from groupkit.internal.lazy_imports import LAZY_IMPORT, resolved_variables, variable
+from groupkit.internal.new_builtins import DICTS
 
 
 def signature_of(function: Any, *, follow_wrapped: bool = True) -> inspect.Signature:
@@ -36,16 +38,22 @@ def value_of_alias(alias: TypeAliasType) -> Any:
 
 
 def evaluated(evaluate: Any, owner: Any) -> Any:
-    """Calls a function such as ``evaluate_bound``, which Python generates for an alias or a type parameter."""
+    """Calls a function such as ``evaluate_bound``, which Python generates for a type parameter. It may be None."""
+    if evaluate is None:
+        return None
     if _uses_lazy_import(evaluate):
         evaluate = _with_resolved_globals(evaluate)
     return call_evaluate_function(evaluate, Format.FORWARDREF, owner=owner)
 
 
 def without_type_arguments(value: Any) -> Any:
-    """Returns ``Bank`` for ``Bank[int]`` or for a ``type`` alias of either, and any other value unchanged."""
-    if type(value) is TypeAliasType:
-        return without_type_arguments(value_of_alias(value))
+    """Returns ``Bank`` for ``Bank[int]``, also inside a ``partial`` or a dict. Any other value is unchanged."""
+    if type(value) is partial:
+        function = without_type_arguments(value.func)
+        return value if function is value.func else partial(function, *value.args, **value.keywords)
+    if isinstance(value, DICTS):
+        items = {key: without_type_arguments(item) for key, item in value.items()}
+        return value if all(map(is_, items.values(), value.values())) else items
     origin = get_origin(value)
     return origin if isinstance(origin, type) and origin is not UnionType else value
 

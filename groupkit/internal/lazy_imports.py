@@ -14,7 +14,10 @@ from __future__ import annotations
 import gc
 import sys
 import types
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from importlib.machinery import PathFinder
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from groupkit.internal.new_builtins import Absent
@@ -79,3 +82,21 @@ def resolved_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a copy of a module's variables, without the lazy imports that would have to be run."""
     values = {name: resolved(value) for name, value in list(variables.items())}
     return {name: value for name, value in values.items() if type(value) is not LAZY_IMPORT}
+
+
+@contextmanager
+def eager_imports_from(folder: Path) -> Iterator[None]:
+    """Makes a ``lazy import`` of a module in ``folder`` a plain import, for a folder that leaves ``sys.path`` soon."""
+    if LAZY_IMPORT is Absent:
+        yield
+        return
+
+    def stays_lazy(importer: str | None, name: str, imported_names: Any) -> bool:
+        return PathFinder.find_spec(name.partition(".")[0], [str(folder)]) is None
+
+    earlier_filter = sys.get_lazy_imports_filter()
+    sys.set_lazy_imports_filter(stays_lazy)
+    try:
+        yield
+    finally:
+        sys.set_lazy_imports_filter(earlier_filter)

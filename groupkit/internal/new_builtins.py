@@ -15,4 +15,4 @@ class Absent:
 
 FROZENDICT: Final[Any] = getattr(builtins, "frozendict", Absent)
 SENTINEL: Final[Any] = getattr(builtins, "sentinel", Absent)
-DICTS: Final[tuple[type[dict[Any, Any]], ...]] = (dict, FROZENDICT)
+DICTS: Final[tuple[type[dict[Any, Any]], type[dict[Any, Any]]]] = (dict, FROZENDICT)

@@ -18,6 +18,8 @@ from typing import Any, Final
 
 from groupkit.internal.annotations import signature_of
 from groupkit.internal.bytecode import attributes_set, global_paths, imports
+from groupkit.internal.lazy_imports import LAZY_IMPORT, LazyName, variable
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.internal.warning_types import NodeWarning, RepeatabilityWarning
 from groupkit.nodes.adapter import Adapter, owner_of
 from groupkit.nodes.node import Node
@@ -116,9 +118,15 @@ def _check_class_once(cls: type[Node]) -> list[tuple[Warning, FunctionType]]:
     return likely
 
 
+def _is_mutable_container(value: Any) -> bool:
+    if type(value) is FROZENDICT:
+        return any(map(_is_mutable_container, value.values()))
+    return isinstance(value, list | dict | set | deque | bytearray)
+
+
 def _check_class_attribute(where: str, name: str, value: object) -> None:
     """Raises ``TypeError`` if a value in a class body is a mutable container, or shadows an attribute of ``Node``."""
-    if isinstance(value, list | dict | set | deque | bytearray) and not name.startswith("__"):  # not __annotations__
+    if _is_mutable_container(value) and not name.startswith("__"):  # not __annotations__
         if name not in ("durable", "shows"):  # these settings of the class may be lists of names
             raise TypeError(
                 f"{where} is a {type(value).__name__} in the class body, which all peers would share: set it "
@@ -181,7 +189,7 @@ def modules_used(function: FunctionType) -> dict[str, str]:
     modules = {module: module for module in imports(function.__code__)}
     for used, *path in global_paths(function.__code__):
         if used in function.__globals__:
-            module = _module_of(function.__globals__[used])
+            module = _module_of(variable(function.__globals__, used))
             if module == "datetime" and not {"now", "today", "utcnow"}.isdisjoint(path):
                 modules[used] = "time"
             else:
@@ -193,6 +201,8 @@ def _module_of(value: object) -> str:
     """Returns the name of the top-level module that ``value`` is, or comes from."""
     if isinstance(value, ModuleType):
         name: object = value.__name__
+    elif type(value) is LAZY_IMPORT:
+        name = LazyName.of(value).module
     else:
         name = getattr(value, "__module__", None) or type(getattr(value, "__self__", None)).__module__
     return str(name).partition(".")[0]

@@ -19,6 +19,8 @@ from itertools import islice
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from groupkit.internal.lazy_imports import resolved_variables
+from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.nodes.node import Node, empty_copy
 from groupkit.plain import attributes, plain_copy, set_state
 from groupkit.plain.aliasing import parts_of
@@ -78,6 +80,8 @@ def _members(holder: Any) -> Iterable[Any]:
         return ()
     if issubclass(kind, dict):
         return dict.values(holder)
+    if kind is FROZENDICT:
+        return cast("Iterable[Any]", holder.values())
     if kind in (list, tuple, set, frozenset):
         return cast("Iterable[Any]", holder)
     with suppress(Exception):  # it may have no ``__dict__``
@@ -105,8 +109,8 @@ def _outside_objects(host: NodeHost) -> Iterator[Any]:
     for cls in type(host.node).__mro__:
         if cls not in (Node, object):
             around += vars(cls).values()
-            yield from list(getattr(sys.modules.get(cls.__module__), "__dict__", {}).values())
-    yield from list(getattr(make, "__globals__", {}).values())
+            yield from resolved_variables(getattr(sys.modules.get(cls.__module__), "__dict__", {})).values()
+    yield from resolved_variables(getattr(make, "__globals__", {})).values()
     for value in around:
         yield value
         if isinstance(value, FunctionType):

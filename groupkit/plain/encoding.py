@@ -14,7 +14,8 @@
 | anything else | ``{"shown": its text, "type": "module:name", "fields": {…}}`` |
 
 A value in the last category, such as a user's command, is decoded as a ``Shown`` placeholder, so that reading a file
-never runs code. Only dataclasses and named tuples have ``fields``.
+never runs code. Dataclasses and named tuples have ``fields``. A ``frozendict`` has the single field "items", from which
+it is decoded. Releases before 2.2 read it as a placeholder, so it needs no new version of the format.
 """
 
 from __future__ import annotations
@@ -100,7 +101,7 @@ def _encode_object(value: Any) -> dict[str, Any]:
         form["fields"] = {f.name: encode(getattr(value, f.name)) for f in fields(kind)}
     elif is_named_tuple(kind):
         form["fields"] = dict(zip(kind._fields, map(encode, value)))
-    elif kind is FROZENDICT:  # Earlier releases, and Python 3.14, read this form as a ``Shown`` with the same text.
+    elif kind is FROZENDICT:
         form["fields"] = {"items": encode(dict(value))}
     return form
 

@@ -23,14 +23,14 @@ from typing import Any
 from groupkit.internal.new_builtins import DICTS
 from groupkit.plain.copies import FIXED
 from groupkit.plain.objects import taken_apart
-from groupkit.plain.text import container_text, full_repr, is_named_tuple, plain_type, stable_repr
+from groupkit.plain.text import CONTAINERS, container_text, full_repr, is_named_tuple, plain_type, stable_repr
 
 
 def same_value(first: Any, second: Any, owner: Any = None) -> bool:
     """Whether two values have the same ``exact_text``. Parts that are the same object are skipped, for speed."""
     if first is second:
         return True
-    if type(first) is type(second) and type(first) in (list, tuple, dict):
+    if type(first) is type(second) and type(first) in (list, tuple, *DICTS):
         return len(first) == len(second) and all(same_value(*pair, owner) for pair in zip(*_unshared(first, second)))
     return exact_text(first, owner) == exact_text(second, owner)
 
@@ -45,7 +45,7 @@ def certainly_same(first: Any, second: Any) -> bool:
     if type(first) is not type(second):
         return False
     try:
-        if type(first) in (list, tuple, dict):
+        if type(first) in (list, tuple, *DICTS):
             if len(first) != len(second):
                 return False
             first, second = _unshared(first, second)
@@ -56,7 +56,7 @@ def certainly_same(first: Any, second: Any) -> bool:
 
 def _unshared(first: Any, second: Any) -> tuple[list[Any], list[Any]]:
     """Returns the elements of two containers of equal length, omitting positions where both hold the same object."""
-    if type(first) is dict:
+    if type(first) in DICTS:
         first, second = [*first, *first.values()], [*second, *second.values()]
     differs = list(map(is_not, first, second))
     return list(compress(first, differs)), list(compress(second, differs))
@@ -88,7 +88,7 @@ def exact_text(value: Any, owner: Any = None) -> str:
         kind = type(value)
         if kind in FIXED or plain_type(value) or isinstance(value, Enum | type):
             return stable_repr(value)
-        if kind in (list, tuple, *DICTS, set, frozenset):
+        if kind in CONTAINERS:
             return container_text(value, text_of)
         if value is owner:
             return "(owner)"

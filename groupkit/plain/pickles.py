@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import io
 import pickle
+from collections.abc import Mapping
+from types import MappingProxyType
 from typing import Any
 
 import groupkit
+from groupkit.plain.old_iterators import OLD_ITERATORS
+
+Substitutes = Mapping[tuple[str, str], Any]  # The keys are (module, name).
 
 
 class Packed:
@@ -42,16 +47,31 @@ def to_bytes(value: Any) -> bytes:
     return pickle.dumps(value, protocol=5)
 
 
-def from_bytes(data: bytes) -> Any:
-    """Returns the value that ``to_bytes`` wrote, in this version of groupkit or an earlier one."""
-    return Unpickler(io.BytesIO(data)).load()
+def from_bytes(data: bytes, substitutes: Substitutes = MappingProxyType({})) -> Any:
+    """Returns the value that ``to_bytes`` wrote, in this version of groupkit or an earlier one.
+
+    ``substitutes`` holds objects to use instead of those that the pickle names.
+    """
+    reader = _Unpickler(io.BytesIO(data))
+    reader.substitutes = substitutes
+    try:
+        return reader.load()
+    except pickle.UnpicklingError:
+        # The real classes are tried first, because a value may also be such a class, or hold ``chain.from_iterable``.
+        if b"itertools" not in data or substitutes.keys() >= OLD_ITERATORS.keys():
+            raise
+    return from_bytes(data, {**substitutes, **OLD_ITERATORS})
 
 
-class Unpickler(pickle.Unpickler):
+class _Unpickler(pickle.Unpickler):
     """An unpickler that can also find groupkit classes that have moved to another module."""
+
+    substitutes: Substitutes
 
     def find_class(self, module: str, name: str) -> Any:
         """Returns the class or function that a pickle names."""
+        if (module, name) in self.substitutes:
+            return self.substitutes[module, name]
         try:
             return super().find_class(module, name)
         except ImportError, AttributeError:  # an earlier version had the class in another module

@@ -24,7 +24,7 @@ from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from groupkit.internal.new_builtins import DICTS
+from groupkit.internal.new_builtins import DICTS, FROZENDICT
 from groupkit.plain.encoding import Shown, decode, encode
 from groupkit.plain.pickles import of_groupkit
 from groupkit.plain.text import is_named_tuple
@@ -33,6 +33,7 @@ SAFE_CLASSES: Final[dict[str, Any]] = {  # Keyed by the name that appears in the
     **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},
     **{f"datetime.{kind.__name__}": kind for kind in (date, datetime, time, timedelta, timezone)},
     "zoneinfo.ZoneInfo": ZoneInfo,
+    "frozendict": FROZENDICT,
     # These two accept only the kind of arguments that their ``repr`` has. Otherwise, a file that contains
     # ``bytearray(9999999999)`` could exhaust the memory.
     "Fraction": lambda above, below: Fraction(above, below),
@@ -98,16 +99,21 @@ def standard_value(value: Shown) -> Any:
 
 
 def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
-    """Evaluates an expression that is a literal or a call to one of ``classes``."""
+    """Evaluates an expression that consists of literals and calls to ``classes``."""
     if isinstance(node, ast.Call):
         named = {str(keyword.arg): _read(keyword.value, classes) for keyword in node.keywords}
         return classes[ast.unparse(node.func)](*[_read(part, classes) for part in node.args], **named)
+    if isinstance(node, ast.Dict):  # An ``OrderedDict`` or a ``Counter`` can contain calls.
+        return dict(_read(ast.Tuple([key, part]), classes) for key, part in zip(node.keys, node.values) if key)
+    if isinstance(node, ast.List | ast.Tuple):
+        parts = [_read(part, classes) for part in node.elts]
+        return parts if isinstance(node, ast.List) else tuple(parts)
     return UTC if ast.unparse(node) == "datetime.timezone.utc" else ast.literal_eval(node)
 
 
 def _modules(machine: Any) -> list[str]:
     """Returns the name of the module that defines ``machine`` or, for a dict, the module of each of its values."""
-    if isinstance(machine, dict):
+    if isinstance(machine, DICTS):
         return [module for each in machine.values() for module in _modules(each)]
     if isinstance(machine, partial):
         return _modules(machine.func)

@@ -13,6 +13,7 @@ from __future__ import annotations
 import copyreg
 import io
 import pickle
+import sys
 import threading
 import weakref
 from collections.abc import Callable, Mapping
@@ -23,8 +24,9 @@ from typing import Any, Final
 
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.new_builtins import SENTINEL
-from groupkit.plain.definitions import Scope, definitions, is_local
-from groupkit.plain.pickles import Unpickler
+from groupkit.plain.definitions import Definition, definitions, is_local
+from groupkit.plain.old_names import OldNames
+from groupkit.plain.pickles import from_bytes
 from groupkit.plain.text import short_str
 
 LOCK: Final = type(threading.Lock())
@@ -70,6 +72,8 @@ class States:
     contain local functions or classes, provided that these are reachable from ``first`` or from the class itself.
     """
 
+    _module_count = 0  # The length of ``sys.modules`` when ``_definitions`` was last brought up to date.
+
     def __init__(self, owner: Any, first: Any) -> None:
         roots = self._roots = [type(owner)]
 
@@ -85,8 +89,12 @@ class States:
             _dumps(first, collect_local)
 
     @cached_property
-    def _definitions(self) -> dict[str, tuple[Any, Scope]]:
+    def _definitions(self) -> dict[str, Definition]:
         return definitions(self._roots)
+
+    @cached_property
+    def _old_names(self) -> OldNames:
+        return OldNames(self._roots)
 
     @cached_property
     def _names(self) -> dict[int, str]:
@@ -112,11 +120,10 @@ class States:
             raise TypeError("cannot pickle a weak reference")
         if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
             return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
-        if (
-            kind is object or is_local(value) or (kind is SENTINEL and not _is_global(value))
-        ):  # a bare ``object()`` is a sentinel
+        is_unnamed_sentinel = kind is object or (kind is SENTINEL and not _is_global(value))
+        if is_unnamed_sentinel or is_local(value):
             # A function is looked up by its code, since each evaluation of a ``lambda`` makes a new function object.
-            name = self._names.get(id(value.__code__ if kind is FunctionType else value))
+            name = self._name_of(value.__code__ if kind is FunctionType else value)
             if name is not None and kind is FunctionType:
                 dict_and_slots = vars(value), {"__kwdefaults__": value.__kwdefaults__}
                 return local_function, (name, value.__defaults__, value.__closure__), dict_and_slots
@@ -124,20 +131,44 @@ class States:
                 return definition, (name,)
         return NotImplemented
 
+    def _name_of(self, value: Any) -> str | None:
+        if id(value) not in self._names:
+            self._follow_new_imports()
+        return self._names.get(id(value))
+
+    def _follow_new_imports(self) -> None:
+        """Forgets the definitions if a module has been imported, because a lazy import may lead to further ones."""
+        if self._module_count != len(sys.modules):
+            self._module_count = len(sys.modules)
+            vars(self).pop("_definitions", None)
+            vars(self).pop("_names", None)
+
     def load(self, data: bytes, owner: Any) -> Any:
         """Returns the state that ``dump`` wrote. Its references to the old owner now refer to ``owner``."""
-        reader = _StateReader(io.BytesIO(data))
-        reader.rebuilders = {
-            "the_owner": lambda: owner,
-            "definition": lambda name: self._find(name)[0],
-            "local_function": lambda name, defaults, cells: FunctionType(*self._find(name), None, defaults, cells),
-        }
-        return reader.load()
 
-    def _find(self, name: str) -> tuple[Any, Scope]:
-        if name not in self._definitions:
-            raise pickle.UnpicklingError(f"the state has {name}, which {self._roots[0].__name__} no longer uses")
-        return self._definitions[name]
+        def make_function(name: str, defaults: Any, cells: Any) -> FunctionType:
+            return FunctionType(*self._find(name, data), None, defaults, cells)
+
+        rebuilders = {
+            (__name__, "the_owner"): lambda: owner,
+            (__name__, "definition"): lambda name: self._find(name, data)[0],
+            (__name__, "local_function"): make_function,
+        }
+        return from_bytes(data, rebuilders)
+
+    def _find(self, name: str, data: bytes) -> Definition:
+        if "#" in name:
+            found = self._old_names.find(name, data)
+        else:
+            if name not in self._definitions:
+                self._follow_new_imports()
+            found = self._definitions.get(name)
+        if found is None:
+            raise pickle.UnpicklingError(
+                f"the state has {name}, which {self._roots[0].__name__} no longer uses. If it is in a module that is "
+                "imported lazily, import that module first"
+            )
+        return found
 
     def obstacles(self, attributes: Mapping[str, Any], owner: Any) -> dict[str, str]:
         """Returns the names of the ``attributes`` that cannot be pickled, each with the reason."""
@@ -185,14 +216,3 @@ def _dumps(value: Any, reduce: Callable[[Any], Any]) -> bytes:
     writer.reducer_override = reduce
     writer.dump(value)
     return file.getvalue()
-
-
-class _StateReader(Unpickler):
-    """An unpickler that calls ``rebuilders`` in place of the placeholders of this module."""
-
-    rebuilders: dict[str, Callable[..., Any]]
-
-    def find_class(self, module: str, name: str) -> Any:
-        if module == __name__ and name in self.rebuilders:
-            return self.rebuilders[name]
-        return super().find_class(module, name)

@@ -20,6 +20,7 @@ MAX_TEXT_LENGTH: Final = 200  # The default maximum length of a value's text wit
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")  # differs from run to run
 _NOT_IN_XML: Final = re.compile(r"\x1b\[[0-9;]*m|[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types whose ``repr`` is stable
+CONTAINERS: Final = frozenset({tuple, list, *DICTS, set, frozenset})  # the types that ``container_text`` accepts
 
 
 def short_repr(value: Any, most: int = MAX_TEXT_LENGTH) -> str:
@@ -75,7 +76,7 @@ def stable_repr(value: Any) -> str:
     kind = type(value)
     if kind in PLAIN:
         return full_repr(value)
-    if kind in (tuple, list, *DICTS, set, frozenset):
+    if kind in CONTAINERS:
         return container_text(value, stable_repr)
     if kind is Packed:
         return stable_repr(value.open())
@@ -83,34 +84,34 @@ def stable_repr(value: Any) -> str:
         inside = ", ".join(f"{f.name}={stable_repr(getattr(value, f.name))}" for f in fields(value) if f.repr)
         return f"{kind.__qualname__}({inside})"
     base = plain_type(value)
-    return _repr_with_sorted_sets(value) if base is None else full_repr(base(value))
+    return repr_with_sorted_sets(value) if base is None else full_repr(base(value))
 
 
-def _repr_with_sorted_sets(value: Any) -> str:
+def repr_with_sorted_sets(value: Any) -> str:
     """Returns the ``repr`` of an object of any class, such as a named tuple, with the sets inside it sorted.
 
     Sets of numbers are left unsorted, because their order is the same in every process and appears in stored runs.
     """
     text = full_repr(value)
-    for elements in _sets_in(value) if "{" in text else ():
+    for elements in outermost(set | frozenset, value) if "{" in text else ():
         if not all(map(_is_numeric, elements)):
-            unsorted, ordered = map(full_repr, elements), sorted(map(_repr_with_sorted_sets, elements))
+            unsorted, ordered = map(full_repr, elements), sorted(map(repr_with_sorted_sets, elements))
             text = text.replace(f"{{{', '.join(unsorted)}}}", f"{{{', '.join(ordered)}}}")
     return text
 
 
-def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
-    """Yields the outermost sets in the containers and dataclasses of ``value``."""
+def outermost(kind: Any, value: Any) -> Iterator[Any]:
+    """Yields the outermost instances of ``kind`` in the containers and dataclasses of ``value``."""
     parts, seen = [value], set()
     for part in parts:  # The list grows during the iteration.
         if id(part) in seen:
             continue
         seen.add(id(part))
-        if isinstance(part, set | frozenset):
+        if isinstance(part, kind):
             yield part
         elif isinstance(part, DICTS):
             parts += [*part, *part.values()]
-        elif isinstance(part, tuple | list | deque):
+        elif isinstance(part, tuple | list | deque | set | frozenset):
             parts += part
         elif is_dataclass(type(part)):
             parts += [getattr(part, field.name, None) for field in fields(part)]
@@ -131,7 +132,7 @@ def is_named_tuple(kind: type) -> bool:
 
 
 def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
-    """Formats a tuple, list, dict or set as Python source, using ``text_of`` for each element. Sets are sorted."""
+    """Formats one of the ``CONTAINERS`` as Python source, using ``text_of`` for each element. Sets are sorted."""
     kind = type(value)
     if kind is dict:
         return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"

@@ -14,6 +14,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.internal.colours import TERMS
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import cut, short_repr, stable_repr
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.scene import roles_of
@@ -174,7 +175,7 @@ def _periods(moments: Moments, restless: Sequence[str]) -> list[_Period]:
 
 def _in_order(value: Any) -> Any:
     """Returns ``value`` with its dicts sorted, so that equal values have the same text."""
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return {key: _in_order(value[key]) for key in sorted(value, key=stable_repr)}
     return type(value)(map(_in_order, value)) if type(value) in (list, tuple) else value
 

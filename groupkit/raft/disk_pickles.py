@@ -26,7 +26,7 @@ from types import FunctionType
 from typing import Any, Final
 
 from groupkit.internal.bases import GroupkitError
-from groupkit.internal.new_builtins import SENTINEL
+from groupkit.internal.new_builtins import DICTS, SENTINEL
 from groupkit.plain import BLANK, Packed, of_groupkit
 from groupkit.plain.states import REBUILDERS, definition, local_function, the_owner
 from groupkit.plain.user_code import file_of, is_library, package_of
@@ -85,7 +85,7 @@ DATA_BASE_CLASSES: Final = (
     bytes,
     tuple,
     list,
-    dict,
+    *DICTS,
     set,
     frozenset,
     StateMachine,

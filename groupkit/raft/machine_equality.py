@@ -25,6 +25,7 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Final, NoReturn
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import attributes, full_repr, short_repr, stable_repr, without_address
 from groupkit.plain.differences import first_difference, looks_unclear
 from groupkit.plain.objects import blank_copy, set_state, state_is_vars, state_of, without_caches
@@ -125,8 +126,8 @@ def outline(value: Any, depth: int = 3) -> object:
     The summary is meant to change when a cache is filled. It does not detect that an item in a long container has been
     replaced.
     """
-    length = len(value) if isinstance(value, dict | list | set | deque) else 0
-    parts = list(value.values()) if isinstance(value, dict) and length <= MAX_OUTLINED_ITEMS else []
+    length = len(value) if isinstance(value, (*DICTS, list, set, deque)) else 0
+    parts = list(value.values()) if isinstance(value, DICTS) and length <= MAX_OUTLINED_ITEMS else []
     if not isinstance(value, type | ModuleType):
         with suppress(Exception):  # its ``__getattr__`` may return anything
             parts += attributes(value).values()
@@ -170,7 +171,7 @@ def differences(replica: Replica, other: MachineFingerprint) -> tuple[tuple[str,
         if type(machine).snapshot is StateMachine.snapshot:
             ours, theirs = without_caches(machine, ours), without_caches(machine, theirs)
             path, ours, theirs = _first_different(ours, theirs, machine)
-        while type(ours) is type(theirs) and isinstance(ours, dict | list | tuple) and _is_long(ours, theirs):
+        while type(ours) is type(theirs) and isinstance(ours, (*DICTS, list, tuple)) and _is_long(ours, theirs):
             key, ours, theirs = _first_different(_by_key(ours), _by_key(theirs), machine)
             path += f"[{short_repr(key)}]"
         if isinstance(ours, set | frozenset) and isinstance(theirs, set | frozenset) and _is_long(ours, theirs):
@@ -199,7 +200,7 @@ def _first_different(ours: dict[Any, Any], theirs: dict[Any, Any], owner: Any) -
 
 
 def _by_key(container: Any) -> dict[Any, Any]:
-    return dict(container) if isinstance(container, dict) else dict(enumerate(container))
+    return dict(container) if isinstance(container, DICTS) else dict(enumerate(container))
 
 
 def _is_long(*values: Any) -> bool:

@@ -18,6 +18,7 @@ from dataclasses import fields, is_dataclass
 from itertools import combinations, islice, zip_longest
 from typing import Any, Final, NamedTuple
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import Shown, cut, decode, opened, short_repr, without_address
 from groupkit.plain.text import is_named_tuple, valid_xml
 from groupkit.sim.recorder import Recorder
@@ -98,7 +99,7 @@ def command_texts(command: Any) -> CommandTexts:
             full, own_text = short_repr(command, MAX_FULL_LENGTH), _handwritten_text(command)
             if own_text or not has_short_form(command, full):
                 words = _words(command)[:MAX_WORDS]
-                preferred = own_text or " ".join(_keyed_words(command) if isinstance(command, dict) else words)
+                preferred = own_text or " ".join(_keyed_words(command) if isinstance(command, DICTS) else words)
                 return CommandTexts(full, cut(preferred, MAX_FULL_LENGTH) or full, tuple(words))
     text = command_text(command)
     return CommandTexts(text, text)
@@ -149,7 +150,7 @@ def _words(command: Any) -> list[str]:
         return field_text(command).split(maxsplit=MAX_WORDS - 1)
     if isinstance(command, tuple | list):
         return _field_words(enumerate(command)) if len(command) <= MAX_WORDS else []
-    if isinstance(command, dict):
+    if isinstance(command, DICTS):
         # The values of {"op": "set", "key": "x"} make sense without their keys, but those of {"x": 1, "y": 2} do not.
         is_record = len(command) > 1 and any(isinstance(value, str) for value in command.values())
         return _field_words(command.items()) if is_record else _keyed_words(command)

@@ -11,6 +11,7 @@ from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from typing import Any, Final
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import Shown, cut, decode
 from groupkit.plain.text import is_named_tuple
 from groupkit.timeline.command_labels import field_text
@@ -59,7 +60,7 @@ def _parts(value: Any) -> Iterable[tuple[Any, Any]]:
         if value.form is not None and "fields" in value.form:
             return [(name, decode(part)) for name, part in value.form["fields"].items()]
         value = restored(value)
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return value.items()
     if is_named_tuple(type(value)):
         return zip(value._fields, value)

@@ -13,7 +13,9 @@ from fractions import Fraction
 from numbers import Real
 from typing import Any, Final
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import Shown, decode, encode
+from groupkit.plain.old_texts import with_current_ordered_dicts
 from groupkit.timeline.short_texts import value_text
 
 # Each row holds a full copy of a value, so a state machine's growing container would need quadratic time and memory.
@@ -34,8 +36,8 @@ def restored(value: Any) -> Any:
     These are ``Decimal``, ``Fraction``, and the dicts of ``collections`` if they contain only literals.
     """
     kind = type(value)
-    if kind is dict:
-        return {restored(key): restored(part) for key, part in value.items()}
+    if kind in DICTS:
+        return kind({restored(key): restored(part) for key, part in value.items()})
     if kind in (list, tuple):
         return kind(map(restored, value))
     if kind is Shown and value.form is not None:
@@ -50,7 +52,7 @@ def _from_text(type_name: str | None, text: str) -> Any:
     if type_name == "fractions:Fraction" and (found := re.fullmatch(r"Fraction\((-?\d+), (\d+)\)", text)):
         return Fraction(int(found[1]), int(found[2]))
     if type_name in _DICT_TYPES:
-        _, brace, items = text.removesuffix(")").partition("{")
+        _, brace, items = with_current_ordered_dicts(text).removesuffix(")").partition("{")
         return dict(ast.literal_eval(brace + items)) if brace or not text.endswith("()") else {}
     raise ValueError(f"{text} is neither a number nor a dict")
 
@@ -74,7 +76,7 @@ def numbers_in(values: Iterable[tuple[str, Any]]) -> dict[str, float]:
     for name, recorded in values:
         value = restored(recorded) if type(recorded) is Shown else recorded
         parts = {name: value}
-        if isinstance(value, dict) and len(value) <= MAX_DRAWN_KEYS:
+        if isinstance(value, DICTS) and len(value) <= MAX_DRAWN_KEYS:
             parts = {label_of(name, key): part for key, part in value.items()}
         for label, part in parts.items():
             number = as_number(part)
@@ -85,10 +87,10 @@ def numbers_in(values: Iterable[tuple[str, Any]]) -> dict[str, float]:
 
 def item_of(container: Any, key: Any) -> Any:
     """Returns the item ``key`` of a dict, list or tuple, or None if there is no such item."""
-    if not isinstance(container, dict | list | tuple):
+    if not isinstance(container, (*DICTS, list, tuple)):
         container = restored(container)
     with suppress(IndexError, TypeError):
-        if isinstance(container, dict):  # In a loaded run, a key such as an ``Enum`` member is a placeholder.
+        if isinstance(container, DICTS):  # In a loaded run, a key such as an ``Enum`` member is a placeholder.
             return container[key] if key in container else container.get(decode(encode(key)))
         if isinstance(container, list | tuple):
             return container[key]

@@ -43,6 +43,7 @@ REFERENCES = {  # the definitions, and a statement with which ``root`` uses them
     "value of a dict": ("held = {'put': target}", "held['put'](nodes)"),
     "key of a dict": ("held = {target: 'put'}", "min(held)(nodes)"),
     "nested containers": ("held = {'put': [(1, target)]}", "held['put'][0][1](nodes)"),
+    "frozendict": ("held = frozendict(put=target)", "held['put'](nodes)"),
     "read-only dict": ("held = types.MappingProxyType({'put': target})", "held['put'](nodes)"),
     "function of a partial": ("held = functools.partial(target)", "held(nodes)"),
     "argument of a partial": ("held = functools.partial(call, target)", "held(nodes)"),
@@ -141,6 +142,7 @@ def test_no_traversal_reports_a_target_that_does_nothing(kind, monkeypatch):
 # what it found in 2.0. A state that holds a lambda which it does not find is refused.
 NAMED_IN_STORED_STATES = {
     "global", "nested function", "closure", "default", "list", "tuple", "value of a dict", "function of a partial",
+    "frozendict",
     "module", "static method", "attribute of a class", "inherited method", "constructor", "property",
     "closure in a table",
 }  # fmt: skip
@@ -148,7 +150,7 @@ NAMED_IN_STORED_STATES = {
 
 @pytest.mark.parametrize("kind", REFERENCES)
 def test_definitions_follows_the_same_references_as_for_stored_states(kind, monkeypatch):
-    assert ("target#1" in definitions([load(kind, monkeypatch).root])) == (kind in NAMED_IN_STORED_STATES)
+    assert ("target@1" in definitions([load(kind, monkeypatch).root])) == (kind in NAMED_IN_STORED_STATES)
 
 
 def test_closure_that_a_partial_holds_is_not_watched_because_it_may_belong_to_one_node():

@@ -26,6 +26,7 @@ from groupkit.check.models import READS, Operation
 from groupkit.check.monitor import WorkMonitor
 from groupkit.history.short_text import brief_repr
 from groupkit.history.values import hashable_key, same
+from groupkit.internal.new_builtins import DICTS
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
 KEY_VALUE_CALLS: Final = {"read": "get", "write": "put"}  # one register per key is a key-value store
@@ -106,7 +107,7 @@ def _client_events(items: Iterable[tuple[int, Any]], times: Times) -> list[Jepse
     events = [
         _parse_event(item, f"line {line}, event {number}", times)
         for number, (line, item) in enumerate(items, 1)
-        if not (isinstance(item, dict) and item.get("process") in ("nemesis", ":nemesis"))
+        if not (isinstance(item, DICTS) and item.get("process") in ("nemesis", ":nemesis"))
     ]
     times.check()
     for event in events:
@@ -120,7 +121,7 @@ def _client_events(items: Iterable[tuple[int, Any]], times: Times) -> list[Jepse
 
 def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
     """Validates one map from the file, and returns it as an event."""
-    if not isinstance(item, dict) or not {"process", "type", "f"} <= item.keys():
+    if not isinstance(item, DICTS) or not {"process", "type", "f"} <= item.keys():
         raise ValueError(f"{where} is {brief_repr(item)}: an event must be a map with :process, :type, :f and :value")
     process, value, key = item["process"], item.get("value"), (item["key"],) if "key" in item else ()
     time = item.get("time", item.get("timestamp", item.get("ts")))

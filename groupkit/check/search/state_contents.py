@@ -14,6 +14,7 @@ from types import FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
 from groupkit.history.values import exact, is_hashable
+from groupkit.internal.new_builtins import DICTS
 
 SCALARS: Final = frozenset({type(None), bool, int, float, str, bytes})
 NOT_DATA: Final = (type, ModuleType, FunctionType, Enum, Logger)
@@ -36,7 +37,7 @@ class StateBefore:
         self.contents = contents(state, model)
         self._copy = None
         kinds = [found.kind for found in self.contents if isinstance(found, _Summary)]
-        if any(kind not in (list, tuple, set, frozenset, dict) for kind in kinds):
+        if any(kind not in (list, tuple, set, frozenset, *DICTS) for kind in kinds):
             with suppress(Exception):  # without a copy, every change counts as a mutation
                 self._copy = self._copied(state)
 
@@ -104,7 +105,7 @@ def _taken_apart(value: Any) -> tuple[_Summary, list[Any]]:
     kind: Any = type(value)
     if isinstance(value, (list, tuple, set, frozenset, deque)):
         return _Summary(kind, len(value)), list(value)
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return _Summary(kind, len(value)), [*value, *value.values()]
     attributes = _attributes(value)
     if kind.__eq__ is object.__eq__:

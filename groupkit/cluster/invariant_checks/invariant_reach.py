@@ -31,7 +31,7 @@ from groupkit.internal.bytecode import (
     sets_attributes_or_globals,
     sets_outer_variables,
 )
-from groupkit.internal.lazy_imports import variable
+from groupkit.internal.lazy_imports import resolved, variable
 from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.nodes.node import Node
 from groupkit.plain import attributes
@@ -120,7 +120,7 @@ class _Reach:
         code = function.__code__
         self.may_remember |= sets_attributes_or_globals(code) or sets_outer_variables(code) or bool(imports(code))
         self.may_remember |= "__dict__" in attributes_read(code)
-        imported = [vars(module)[name] for module, name in imported_variables(code, self._user_code)]
+        imported = [variable(vars(module), name) for module, name in imported_variables(code, self._user_code)]
         return [*_values_used(function), *imported, *self._through_nodes(attributes_read(code))]
 
     def _through_nodes(self, names: Sequence[str]) -> Iterator[Any]:
@@ -155,4 +155,4 @@ def _values_used(function: FunctionType) -> Iterator[Any]:
         yield (value := variable(function.__globals__, first, getattr(builtins, first, _UNKNOWN)))
         for name in rest:
             if issubclass(type(value), ModuleType | type):
-                yield (value := getattr_static(value, name, _UNKNOWN))
+                yield (value := resolved(getattr_static(value, name, _UNKNOWN)))

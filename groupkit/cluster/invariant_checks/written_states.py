@@ -34,6 +34,7 @@ from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
+from groupkit.internal.new_builtins import DICTS, FROZENDICT
 from groupkit.nodes.requests import Request
 from groupkit.plain import opened
 from groupkit.plain.objects import attributes, replace_state
@@ -151,7 +152,7 @@ def _kinds_in(values: Iterable[Any]) -> set[type] | None:
         holders = {kind for kind in kinds if not issubclass(kind, ATOMS)}
         if not holders:
             return found
-        if not all(kind in CONTAINERS or issubclass(kind, tuple | frozenset) or _is_frozen(kind) for kind in holders):
+        if not all(kind in CONTAINERS or _is_frozen(kind) for kind in holders):
             return None
         each_once = {id(value): value for value in level if type(value) in holders}  # an object may occur many times
         level = [part for value in each_once.values() for part in _parts(value)]
@@ -159,11 +160,12 @@ def _kinds_in(values: Iterable[Any]) -> set[type] | None:
 
 
 def _is_frozen(kind: type) -> bool:
-    return bool(getattr(getattr(kind, "__dataclass_params__", None), "frozen", False))
+    is_frozen_dataclass = getattr(getattr(kind, "__dataclass_params__", None), "frozen", False)
+    return is_frozen_dataclass or issubclass(kind, (tuple, frozenset, FROZENDICT))
 
 
 def _parts(value: Any) -> Iterable[Any]:
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return value.values()
     return value if isinstance(value, tuple | list | set | deque | frozenset) else attributes(value).values()
 

@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from copy import copy
 from typing import Any, NamedTuple
 
+from groupkit.internal.annotations import without_type_arguments
 from groupkit.plain import short_repr
 from groupkit.textbook import Raft
 
@@ -159,6 +160,7 @@ def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any
 
     ``default`` is the default value of ``peers`` in the calling function.
     """
+    peers, node = without_type_arguments(peers), without_type_arguments(node)
     if isinstance(peers, GivenLogs):
         if node is not None:
             raise TypeError("pass node= to the Situation instead: Situation(logs, node=...)")

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from groupkit import exercises
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.exercise import Exercise
+from groupkit.internal.lazy_imports import eager_imports_from
 
 # The built-in exercises, by name.
 ALL: Final = {name: value for name in exercises.__all__ if isinstance(value := getattr(exercises, name), Exercise)}
@@ -71,7 +72,8 @@ def _imported(path: Path) -> ModuleType:
     module = sys.modules[path.stem] = module_from_spec(spec)
     sys.path.insert(0, str(path.parent))
     try:
-        spec.loader.exec_module(module)
+        with eager_imports_from(path.parent):  # Later, a student's file of the same name would be imported instead.
+            spec.loader.exec_module(module)
     except (Exception, SystemExit) as error:
         del sys.modules[path.stem]
         raise LookupError(f"{path.name} cannot be loaded: {type(error).__name__}: {error}{line_of(error)}") from None

@@ -36,6 +36,7 @@ from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.file_formats import Block, as_code, cleaned_cell
 from groupkit.exercises.grading.handed_out import classes_in, fingerprint, is_from_lessons
 from groupkit.exercises.grading.left_out import LeftOut
+from groupkit.internal.lazy_imports import resolved_variables
 from groupkit.nodes.node import Node
 
 MODULE: Final = "handed_in"
@@ -228,7 +229,7 @@ class LoadedFile:
 
     def _collect_classes(self, place: str, classes: dict[str, ast.ClassDef]) -> None:
         """Records any new ``Node`` subclasses. ``classes`` holds the class definitions in the statement just run."""
-        for name, value in list(self._namespace.items()):
+        for name, value in resolved_variables(self._namespace).items():
             if not isinstance(value, type) or not issubclass(value, Node) or value in self._first_attributes:
                 continue
             self._first_attributes[value] = dict(vars(value))

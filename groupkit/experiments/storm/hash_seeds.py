@@ -34,6 +34,7 @@ from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm.report import INTERRUPTED
 from groupkit.experiments.storm.trace import used_by
 from groupkit.internal.bytecode import globals_read
+from groupkit.internal.lazy_imports import variable
 from groupkit.internal.printing import silence
 from groupkit.internal.signal_errors import signals_end_it
 from groupkit.plain.user_code import under_test
@@ -92,7 +93,10 @@ def _call(pickled: bytes) -> bytes:
     global _is_new_process
     _is_new_process = True
     with silence(logs=True), warnings.catch_warnings(action="ignore"):
-        return by_value.dumps(pickle.loads(pickled)())
+        call = pickle.loads(pickled)
+        with by_value.received_in_main():
+            result = call()
+        return by_value.dumps(result)
 
 
 @signals_end_it()
@@ -166,7 +170,7 @@ def _has_sets(arguments: Mapping[str, Any]) -> bool:
 def _makes_set(function: Any) -> bool:
     if not inspect.isfunction(function):
         return False
-    if any(isinstance(function.__globals__.get(name), frozenset) for name in globals_read(function.__code__)):
+    if any(isinstance(variable(function.__globals__, name), frozenset) for name in globals_read(function.__code__)):
         return True
     with suppress(OSError, SyntaxError):  # the source is unavailable, or is only part of a statement
         return any(map(_is_set, ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function))))))

@@ -10,5 +10,6 @@ either a coroutine running up to its next ``await``, or a single callback.
 - ``task_errors.py``: detects whether an app retrieves the exception of one of its tasks.
 - ``timers.py``: runs asyncio's timers on a peer's clock, for ``app_time="virtual"``.
 - ``time_and_random.py``: simulates the ``time`` and ``random`` modules on a peer, for ``app_time="virtual"``.
+- ``uuid_times.py``: makes ``uuid7`` follow each of these clocks.
 - ``virtual_time.py``: sets the start times of these clocks, and determines which code other than apps sees them.
 """

@@ -55,10 +55,11 @@ def _plan(
 def _is_of_app(callback: Callable[..., object]) -> bool:
     """Whether ``callback`` is the app's own code, and so must be wrapped in a step.
 
-    A callback that resumes a task does not count, because ``_Steps`` already turns it into a step.
+    A callback that resumes a task does not count, because ``_Steps`` already turns it into a step. The exception is a
+    task from ``asyncio.Task(...)``, which has bypassed ``create_task``.
     """
-    if asyncio_internals.task_of(callback) is not None:
-        return False
+    if (task := asyncio_internals.task_of(callback)) is not None:
+        return not hasattr(task.get_coro(), "takes_steps")
     if getattr(callback, "__qualname__", "").startswith("run_coroutine_threadsafe."):  # It creates a task for the app.
         return True
     module = getattr(getattr(callback, "func", callback), "__module__", "")

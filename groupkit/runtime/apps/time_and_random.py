@@ -23,6 +23,7 @@ from functools import update_wrapper
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.runtime.apps import uuid_times
 from groupkit.runtime.apps.context import clock_watcher, current_app
 
 if TYPE_CHECKING:
@@ -48,6 +49,7 @@ class TimeAndRandom:
 
     def __init__(self, clocks: Clocks, name: str, now: Callable[[], float], numbers: random.Random) -> None:
         self.random = numbers
+        self.uuid_times = uuid_times.new_record()
         self.used = False  # Whether a stand-in has called one of these functions.
         self._clocks, self._name, self._now = clocks, name, now
         self._readings = 0  # The number of times that the clock has been read in this step.
@@ -186,6 +188,8 @@ class StandIn:
             package = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
             if package not in KEEP_REAL and functions.place() == place:
                 functions.used = True
+                if package == "uuid":
+                    uuid_times.use(functions.uuid_times)
                 return getattr(functions if self.module is time else functions.random, self.name)(*arguments, **named)
         return self.real(*arguments, **named)
 
@@ -234,6 +238,7 @@ def _remove_stand_ins(step: _Step) -> None:
         _running_steps.discard(id(step))
         if _running_steps:
             return
+        uuid_times.use(uuid_times.REAL_CLOCK)
         for namespace, name, stand_in in _patch_targets:
             if namespace[name] is stand_in:
                 namespace[name] = stand_in.real

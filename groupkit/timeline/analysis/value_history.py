@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import Shown
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
@@ -95,7 +96,7 @@ class ValueHistory:
 
         if type(value) is Shown:
             value = restored(value)
-        if isinstance(value, dict) and len(value) <= MAX_DRAWN_KEYS:
+        if isinstance(value, DICTS) and len(value) <= MAX_DRAWN_KEYS:
             keys.update((key, None) for key in value if key not in keys and as_number(value[key]) is not None)
             if len(keys) > MAX_DRAWN_KEYS:
                 self.number_keys[attribute] = None

@@ -13,6 +13,7 @@ from itertools import pairwise
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 
+from groupkit.internal.new_builtins import DICTS
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.value_history import PeerValues, values_of
@@ -87,7 +88,7 @@ def texts_of(values: Values, names: Sequence[str]) -> list[str]:
 
 
 def _text_of(value: object) -> str:
-    if isinstance(value, dict | list | tuple | set | frozenset) and len(value) > MAX_LABEL_ITEMS:
+    if isinstance(value, (*DICTS, list, tuple, set, frozenset)) and len(value) > MAX_LABEL_ITEMS:
         return f"{len(value):,} items"
     return "" if value is None else " ".join(value_text(restored(value)).split())
 

@@ -227,13 +227,15 @@ def test_state_machines_compared_across_processes_agree_despite_a_monkeypatch_an
 
 
 @pytest.mark.slow
-def test_deep_storm_reports_that_an_unpicklable_machine_was_not_compared_across_processes():
+def test_deep_storm_has_no_verdict_if_an_unpicklable_machine_was_not_compared_across_processes():
     class Guarded(Present):
         def __init__(self, lock):
             super().__init__()
 
     result = deep(partial(Guarded, threading.Lock()), seed=0, queries=None)
-    assert result and "Not compared: other hash seeds, since the machine cannot run" in unwrapped(result)
+    assert result.unknown and not result
+    assert "other hash seeds were not compared, since the machine cannot run" in unwrapped(result)
+    assert deep(partial(Guarded, threading.Lock()), seed=1, queries=None)
     assert "Compared between processes" not in unwrapped(result)
 
 

@@ -29,6 +29,7 @@ from types import (
 from typing import Any, Final
 
 from groupkit.experiments.explore.randomness.draws import Dice
+from groupkit.internal.new_builtins import DICTS, FROZENDICT
 from groupkit.nodes.requests import Request
 from groupkit.plain import short_repr, stable_repr
 
@@ -95,7 +96,7 @@ _keep_order(AnyFrozenOrder, frozenset)
 _OTHER_ORDER: Final[dict[type, type]] = {set: AnyOrder, frozenset: AnyFrozenOrder}
 _USUAL: Final[dict[type, type]] = {AnyOrder: set, AnyFrozenOrder: frozenset}
 _SETS: Final = frozenset({*_OTHER_ORDER, *_USUAL})
-_CONTAINERS: Final = frozenset({list, dict, *_SETS})
+_CONTAINERS: Final = frozenset({list, *DICTS, *_SETS})
 
 
 def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObjects = {}, ordered: bool = True) -> Any:  # noqa: B006
@@ -128,14 +129,14 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
     if id(value) in shared:
         return "shared", id(value)
     seen = {} if seen is None else seen
-    if kind is not frozenset and (kind in _CONTAINERS or _may_change(value)):
+    if kind not in (frozenset, FROZENDICT) and (kind in _CONTAINERS or _may_change(value)):
         if id(value) in seen:
             number, _ = seen[id(value)]
             return "again", number
         seen[id(value)] = len(seen), value  # keep a reference, so that the id cannot be reused
     if kind is list:
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
-    if kind is dict:
+    if kind in DICTS:
         if len(value) > 1:
             seen[HAS_ORDERED_DICT] = True
         items = [(content(k, seen, shared, ordered), content(v, seen, shared, ordered)) for k, v in value.items()]
@@ -252,6 +253,10 @@ class Copier:
             return new
         if kind is dict:
             return self._copy_dict(value, memo)
+        if kind is FROZENDICT:
+            items = reversed(value.items()) if self._reorder and self.dicts else value.items()
+            copied = FROZENDICT({self.copy(name, memo): self.copy(part, memo) for name, part in items})
+            return memo.setdefault(id(value), copied)
         if kind in _SETS:
             new_kind: Any = (_OTHER_ORDER if self._reorder else _USUAL).get(kind, kind)
             memo[id(value)] = new_kind([part if type(part) in PLAIN else self.copy(part, memo) for part in value])

@@ -21,7 +21,7 @@ from groupkit.nodes.node import Node
 from groupkit.nodes.requests import Request
 from groupkit.plain import attributes, full_repr, stable_repr
 from groupkit.plain.pickles import Packed
-from groupkit.plain.text import PLAIN, container_text
+from groupkit.plain.text import CONTAINERS, PLAIN, container_text
 
 MAX_DEPTH: Final = 20  # the maximum nesting depth that is inspected
 OPAQUE: Final = (Node, Request, Packed, Dice, Random, Enum, Logger, ModuleType, type)  # their attributes are not read
@@ -109,7 +109,7 @@ def _text(value: Any, seen: set[int], depth: int = 0) -> str:
         return full_repr(value)
     if id(value) in seen or depth > MAX_DEPTH:
         return "…"
-    if kind in (tuple, list, dict, set, frozenset):
+    if kind in CONTAINERS:
         seen.add(id(value))
         text = container_text(value, lambda part: _text(part, seen, depth + 1))
         seen.remove(id(value))

@@ -11,10 +11,11 @@ from functools import partial
 from typing import Final
 
 from groupkit.experiments.storm.call import MAX_HASH_SEED
+from groupkit.experiments.storm.left_out import with_unchecked
 from groupkit.experiments.storm.play import Storm
 from groupkit.experiments.storm.report import INTERRUPTED
 from groupkit.experiments.storm.trace import Trace, trace_of_error
-from groupkit.experiments.storm.twins.other_processes import NotCompared, two_processes
+from groupkit.experiments.storm.twins.other_processes import NoProcesses, NotCompared, two_processes
 from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, Pair
 from groupkit.experiments.storm.twins.texts import Coverage, failure_details, failure_text
 from groupkit.experiments.storm.twins.trials import Step, Trial, draw_trials, hash_seed_trial
@@ -56,8 +57,11 @@ def check_twins(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: 
         try:
             storm = _check_hash_seeds(storm, make, workload, random_queries, shrink=shrink)
             coverage = replace(coverage, hash_seeds=True)
-        except NotCompared as reason:
+        except NoProcesses as reason:
             coverage = replace(coverage, hash_obstacle=str(reason))
+        except NotCompared as reason:
+            way_round = f"To skip this comparison, use seeds that are not multiples of {SEEDS_PER_HASH_TRIAL}"
+            storm = with_unchecked(storm, f"other hash seeds were not compared, since {reason}. {way_round}")
     return replace(storm, twin_coverage=coverage)
 
 

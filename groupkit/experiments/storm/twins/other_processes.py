@@ -43,6 +43,10 @@ class NotCompared(GroupkitError):
     """The machine cannot run in a new process. The message explains why."""
 
 
+class NoProcesses(NotCompared):
+    """No program could start a process here, as in a browser. So no change to the machine would help."""
+
+
 class _Result(NamedTuple):
     text: str
     pickled: bytes | None  # None if the call raised an error.
@@ -63,7 +67,7 @@ def two_processes(make: MakeMachine, hash_seeds: Sequence[int]) -> Iterator[Call
     end when the ``with`` block exits. Both this context manager and the function can raise ``NotCompared``.
     """
     if pyodide.IN_BROWSER or IN_TWIN_PROCESS in os.environ:
-        raise NotCompared("no process can be started here")
+        raise NoProcesses("no process can be started here")
 
     with ExitStack() as stack:
         try:

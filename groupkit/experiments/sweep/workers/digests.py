@@ -26,6 +26,7 @@ from groupkit.experiments.sweep.workers.generators import is_generator
 from groupkit.experiments.sweep.workers.pickles import ATOMS, per_process_references
 from groupkit.experiments.sweep.workers.settings import Key, attributes_of, is_importable
 from groupkit.internal.lazy_imports import LAZY_IMPORT
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain.user_code import is_library, module_of
 
 CONTAINER_MODULES: Final = ("builtins", "collections", "functools", "types")  # Their objects hold the user's values.
@@ -115,7 +116,7 @@ def _parts_of(value: Any) -> Any:
     kind = type(value)
     if kind in (tuple, list) or issubclass(kind, set | frozenset):
         return value
-    if kind in (dict, MappingProxyType):
+    if kind in (*DICTS, MappingProxyType):
         return list(value), list(value.values())
     if kind is ModuleType:
         return [value.__name__]

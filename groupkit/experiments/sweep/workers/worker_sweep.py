@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from typing import Any, Final
 
+from groupkit.experiments.by_value import received_in_main
 from groupkit.experiments.sweep.runs import RunOutcome, run_jobs
 from groupkit.experiments.sweep.workers.adoption import Adoption, restore_own_settings
 from groupkit.experiments.sweep.workers.dask_random import separate_dasks_generator
@@ -26,6 +28,7 @@ class WorkerSweep:
 
     def __init__(self, shipment: Shipment, *, is_other_process: bool) -> None:
         self._shipment = shipment
+        self._is_other_process = is_other_process
         self._checks: list[Callable[[Callable[[], RunOutcome]], RunOutcome]] = []
         self._copied_generators: list[Any] = []
         self._groups_without_module: dict[Key, Any] = {}
@@ -55,7 +58,8 @@ class WorkerSweep:
                 run = partial(check, run)
             return parameter_watch.checked_run(run)
 
-        run_jobs(self._scenario, jobs, self._shipment.parameters, report, around=checked_run)
+        with received_in_main() if self._is_other_process else nullcontext():
+            run_jobs(self._scenario, jobs, self._shipment.parameters, report, around=checked_run)
 
     def starts(self) -> set[Start]:
         """Returns the states from which the runs have begun to draw from generators outside the scenario."""

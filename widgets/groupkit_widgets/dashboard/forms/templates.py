@@ -15,6 +15,7 @@ from types import NoneType
 from typing import Any, Final
 
 from groupkit import GroupkitError, KeyValue
+from groupkit.internal.new_builtins import DICTS
 from groupkit.plain import class_name, short_str
 from groupkit.plain.copies import is_immutable
 from groupkit.plain.equality import exact_text, same_value
@@ -214,9 +215,9 @@ def _shape_of(example: Any) -> str:
     kind = type(example)
     if is_record(kind):
         return class_name(kind)
-    if kind not in (tuple, list, dict) or not 0 < len(example) <= MAX_ITEMS:
+    if kind not in (tuple, list, *DICTS) or not 0 < len(example) <= MAX_ITEMS:
         return ""
-    if kind is dict:
+    if kind in DICTS:
         return repr(sorted(example)) if all(type(key) is str for key in example) else ""
     return f"{kind.__name__} of {len(example)}"
 
@@ -227,10 +228,10 @@ def _from_examples(shape: str, examples: Sequence[Any], classes: Sequence[type])
         return Template(shape, kind.__name__, _record(kind, examples, classes))
 
     parts = {}
-    for key in oldest if kind is dict else range(len(oldest)):
+    for key in oldest if kind in DICTS else range(len(oldest)):
         values = [example[key] for example in examples]
-        parts[key] = Field(str(key) if kind is dict else f"[{key}]", hint_of(values), values, classes)
-    content = Composite(parts, lambda values: values if kind is dict else kind(values.values()))
+        parts[key] = Field(str(key) if kind in DICTS else f"[{key}]", hint_of(values), values, classes)
+    content = Composite(parts, lambda values: kind(values if kind in DICTS else values.values()))
     return Template(shape, f"like {command_label(oldest, MAX_TITLE_LENGTH)}", content)
 
 
