@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Any
 
 import pandas as pd
+from matplotlib.figure import Figure
 
 import groupkit
 from groupkit import Cluster, ConsensusConfig, GroupKey, IndexRange, Network, NoOp, check, exercises, schedules
@@ -163,6 +164,7 @@ SPECIAL: dict[str, Callable[[Bench], Any]] = {
     "Cluster.add_peer.name": lambda b: "new",
     "Timeline.values.name": lambda b: "size",
     "plot.values.name": lambda b: "size",
+    "plot.faults.ax": lambda b: Figure().subplots(),
     "plot.cdf.value": lambda b: "z",
     "plot.heatmap.value": lambda b: "z",
 }

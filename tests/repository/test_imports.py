@@ -44,13 +44,13 @@ def test_simulation_and_raft_do_not_import_asyncio_time_or_pandas():
 def test_sim_package_imports_no_protocol_code():
     ours = [name.replace(".internal.", ".") for _, name in imports_of("groupkit/sim") if name.startswith("groupkit.")]
     inside = {name.split(".")[1] for name in ours}
-    assert inside <= {"sim", "plain", "arguments", "bases", "notes", "warning_types"}
+    assert inside <= {"sim", "plain", "annotations", "arguments", "bases", "notes", "warning_types"}
 
 
 @pytest.mark.habit
 def test_check_package_imports_only_the_standard_library_and_optional_extras():
     helpers = "bases", "console", "formulas", "interruptible", "report_layout", "secrets", "text_files", "wording"
-    shared = [f"groupkit.internal.{name}." for name in (*helpers, "garbage")]
+    shared = [f"groupkit.internal.{name}." for name in (*helpers, "garbage", "new_builtins")]
     libraries = {"matplotlib", "numpy", "openpyxl", "pandas"}
     strangers = [
         (file, name)
