@@ -135,3 +135,10 @@ async def test_fork_leaves_out_a_loss_by_its_row_and_points_a_query_for_link_row
     assert other.timeline.faults().empty and "without the set_loss at 0.5 s." in other.timeline.origin
     origin = fork(run, without=run.faults().query("verb == 'link'")).timeline.origin
     assert "No fault is left out" in origin and "'set_loss'" in origin and "'link'" not in origin
+
+
+@virtual
+async def test_latency_below_the_usual_one_is_a_period_too():
+    run = await faults_after((0.5, "set_latency", 0.001, "eu"), seconds=1)
+    assert rows(run.faults(), "args", "duration", "open") == [["0.001, 0.001", 0.5, True]]
+    assert "without the set_latency of eu at 0.5 s." in fork(run, without=run.faults()).timeline.origin
