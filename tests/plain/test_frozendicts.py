@@ -1,6 +1,7 @@
 """Tests that a ``frozendict`` is treated like a dict. The expected results are those for the same value with dicts."""
 
 import json
+from collections import OrderedDict
 from dataclasses import dataclass
 from random import Random
 
@@ -161,3 +162,13 @@ async def test_sentinel_in_a_command_is_refused_with_an_enum_as_the_fix():
     async with Cluster(1) as cluster:
         with pytest.raises(TypeError, match="use None, or a member of an enum"):
             cluster["a"].group.execute(Order(sentinel("AUTO")))
+
+
+def test_order_matters_for_the_key_of_an_ordered_dict_but_not_of_a_frozendict():
+    for mapping, is_same in ((frozendict, True), (OrderedDict, False)):
+        assert (history_values.frozen(mapping(a=1, b=2)) == history_values.frozen(mapping(b=2, a=1))) is is_same
+
+
+def test_only_a_small_frozendict_is_drawn_as_lines():
+    assert numbers_in([("sold", frozendict(tea=2))]) == {"sold[tea]": 2}
+    assert numbers_in([("sold", frozendict.fromkeys(range(9), 1))]) == {}

@@ -226,3 +226,8 @@ def is_asked_once(nodes):
 def test_search_with_requests_can_be_pickled():
     result = explore(Asked, invariants=[is_asked_once], requests={"a": 1, "b": 2}, progress=False)
     assert pickle.loads(pickle.dumps(result)).verdict == "broken"
+
+
+def test_damaged_pickle_that_mentions_itertools_still_raises():
+    with pytest.raises(pickle.UnpicklingError):
+        from_bytes(to_bytes(["itertools"])[:-2], {("module", "name"): None})

@@ -15,6 +15,7 @@ import groupkit
 from groupkit import Adapter, Cluster, StateMachine, explore, storm
 from groupkit.__main__ import main
 from groupkit.codegen.source_writer import written
+from groupkit.edits.used_files import look_at_files, used_files
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.plain.states import States
 from groupkit_widgets.dashboard.forms.field_text import parse
@@ -117,21 +118,35 @@ def test_lambda_of_a_lazily_imported_module_never_takes_the_number_of_another_on
         assert states.load(imported, None)["key"] == 0
 
 
+# -- edits
+
+
+def test_files_behind_a_lazy_import_are_watched_once_it_has_run(tmp_path):
+    with user_modules(tmp_path, lazy_rules="FEE = 1"):
+        fee = variables_of("lazy import lazy_rules\ndef fee(): return lazy_rules.FEE")["fee"]
+        files = used_files([fee])
+        assert not files.modules and fee() == 1
+        look_at_files()
+        assert list(files.modules) == ["lazy_rules"] and not files.change and not files.lazy_code
+
+
 # -- clocks
 
 
-def test_storm_does_not_pass_an_adapter_that_reads_the_real_date():
+@pytest.mark.parametrize(("kind", "is_simulated"), [(datetime.date, False), (datetime.datetime, True)])
+def test_storm_passes_an_adapter_that_reads_the_date_only_if_that_date_is_simulated(kind, is_simulated):
     class Lease(Adapter):
         def receive(self, sender, kind, /, **fields):
             pass
 
         def on_client_request(self, request, value):
-            self.day = str(datetime.date.today())
+            self.day = str(kind.today())
+            self.broadcast("hello")
             self.answer(request, 1)
 
     with warnings.catch_warnings(action="ignore"):
         result = storm(1, node=Lease, peers=2, requests=lambda random: 1, invariants=[lambda nodes: len(nodes) < 3])
-    assert result.unknown and "date.today()" in str(result)
+    assert bool(result) is is_simulated and ("date.today()" in str(result)) is not is_simulated
 
 
 def test_lazily_imported_clock_is_simulated_in_an_adapter():
