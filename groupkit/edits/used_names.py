@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import pickle
 import sys
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from inspect import unwrap
 from types import CodeType, FunctionType, ModuleType
@@ -108,31 +108,6 @@ class UsedNames:
         lengths = {name: len(value) for name, value in values.items() if type(value) in CONTAINERS}
         lengths.update({name: self._lengths[name] for name in self._lengths if self._values[name] is values.get(name)})
         self._values, self._lengths = values, lengths
-
-
-def leftover_class(code: Any, ignored: Iterable[Any]) -> str:
-    """Names a class that a cell has defined again, and of whose earlier version ``code`` holds an instance, or "".
-
-    This happens if only the enum's cell is rerun after ``class Hall: empty = Status.FREE``. The contents of the
-    ``ignored`` containers do not count.
-    """
-    used = list(used_values([code], user_imports(), ignored))
-    variables = vars(sys.modules["__main__"])
-    named_classes = list(_named_classes(used, variables))
-    for _, value, _ in used:
-        kind = type(value)
-        current = variables.get(kind.__qualname__) if kind.__module__ == "__main__" else None
-        is_replaced = issubclass(type(current), type) and current not in kind.__mro__
-        # An earlier class that the code names, as in ``OldPay``, is kept on purpose.
-        if is_replaced and kind not in named_classes:
-            return kind.__qualname__
-    return ""
-
-
-def _named_classes(used: Iterable[tuple[str, Any, Any]], variables: dict[str, Any]) -> Iterator[type]:
-    for name, value, scope in used:
-        if scope is variables and variables.get(name) is value and issubclass(type(value), type):
-            yield value
 
 
 def _is_users_class_or_module(value: Any) -> bool:

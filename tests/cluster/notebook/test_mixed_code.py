@@ -5,6 +5,7 @@ The expected values are counted from the commands: a hall has 20 seats, and a ti
 
 import itertools
 import random
+import re
 
 import pytest
 
@@ -211,7 +212,8 @@ def test_reload_converts_values_whose_class_the_machine_never_names(workspace, v
 
     if stale_cell:
         (refusal,) = workspace.run("cluster.reload()")
-        assert "holds a value of the earlier class: rerun the cells that use" in refusal
+        name = "WANTED" if place == "own cell" else "Ledger"
+        assert f"holds a value of the earlier class: rerun the definition of {name}, and reload" in refusal
         workspace.run(stale_cell)
     count = f"(await cluster['a'].group.query({value})).result"
     assert workspace.run(f"cluster.reload()\n{write}\nassert {count} == 2") == []
@@ -224,7 +226,7 @@ def test_reload_is_refused_until_a_default_of_the_earlier_class_is_defined_again
     workspace.run(STATUS)
     assert workspace.run("cluster.reload()") == [
         "ERROR ValueError: Status was defined again, but the cluster's code holds a value of the earlier class: rerun "
-        "the cells that use Status, and reload again"
+        "the definition of Hall, and reload again"
     ]
     workspace.run(hall)
     assert_stops_until_reload(workspace, "Status was defined again", 18)
@@ -385,3 +387,52 @@ def test_cluster_stops_in_a_real_kernel(tmp_path):
         assert_stops_until_reload(workspace, "shop.py was imported again", 24)
         workspace.save({"shop": SHOP.replace("PRICE = 10", "PRICE = 12").replace("TIMES = 1", "TIMES = 2")})
         assert_stops_until_reload(workspace, "shop.py was imported again", 72)
+
+
+ORDERS = {  # a class of commands, and whether it holds a member of the enum
+    "annotation": ("@dataclasses.dataclass(frozen=True)\nclass Order:\n    status: Status", False),
+    "named tuple": ("class Order(typing.NamedTuple):\n    status: Status", False),
+    "default": ("@dataclasses.dataclass(frozen=True)\nclass Order:\n    status: Status = Status.FREE", True),
+}
+ORDER_COUNTER = """
+class Shop(StateMachine):
+    sold = 0
+    {attribute}
+    def apply(self, order: Order, ctx):
+        self.sold += isinstance(order, Order) and order.status is Status.SOLD
+        return self.sold
+"""
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("attribute", ["", "commands = (Order,)", "first = Status.FREE"])
+@pytest.mark.parametrize(
+    "order, is_above_enum",
+    [(name, is_above) for name in ORDERS for is_above in (False, True) if not (is_above and name == "default")],
+)
+def test_notice_after_a_rerun_of_an_enum_names_each_definition_that_holds_a_member_in_order(
+    workspace, order, is_above_enum, attribute
+):
+    definition, has_default = ORDERS[order]
+    cells = {"Status": STATUS, "Order": definition, "Shop": ORDER_COUNTER.format(attribute=attribute)}
+    notebook = ["Order", "Status", "Shop"] if is_above_enum else ["Status", "Order", "Shop"]
+    write = "sold = (await cluster['a'].group.execute(Order(Status.SOLD))).result"
+    workspace.run("import dataclasses, typing")
+    for cell in *map(cells.get, notebook), f"cluster = Cluster(3, machine=Shop, pace=math.inf)\n{write}", STATUS:
+        assert workspace.run(cell) == []
+
+    is_shop_stale = "Status" in attribute or ("Order" in attribute and has_default)
+    stale = ["Order"] * has_default + ["Shop"] * is_shop_stale
+    (notice,) = workspace.run("await cluster.clock.advance(1)")
+    named = re.findall(r"\bof (Order|Shop)\b", notice)
+    assert sorted(named) == stale and ("Order" not in attribute or named == stale), notice
+    if stale:
+        (refusal,) = workspace.run("cluster.reload()")
+        assert re.findall(r"\bof (Order|Shop)\b", refusal) == named
+    for name in named:
+        workspace.run(cells[name])
+    assert workspace.run(f"cluster.reload()\n{write}\nassert sold == 2") == []
+
+    for name in notebook:  # Rerunning all three cells from the top works too.
+        workspace.run(cells[name])
+    assert workspace.run(f"cluster.reload()\n{write}\nassert sold == 3") == []
