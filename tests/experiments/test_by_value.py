@@ -6,6 +6,7 @@ import threading
 from types import ModuleType
 from unittest.mock import patch
 
+import cloudpickle
 import pytest
 
 from groupkit.experiments import by_value
@@ -73,6 +74,17 @@ def test_undefined_names_in_annotations_and_bounds_do_not_drag_in_other_variable
     variables["unrelated"] = threading.Lock()
     assert sent(variables["Box"])().get("key") == 7
     assert sent(variables["Box"].get)(None, "key") == 7
+
+
+def test_annotated_function_of_a_module_that_is_sent_by_value_needs_no_import(tmp_path):
+    with user_modules(tmp_path, local="def two() -> Undefined: return 2"):
+        local = variables_of("import local")["local"]
+        cloudpickle.register_pickle_by_value(local)
+        try:
+            data = by_value.dumps(local.two)
+        finally:
+            cloudpickle.unregister_pickle_by_value(local)
+    assert pickle.loads(data)() == 2
 
 
 def test_received_classes_and_functions_can_be_pickled_by_name_only_inside_the_block():

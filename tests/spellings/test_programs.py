@@ -12,7 +12,7 @@ from typing import Annotated, TypedDict
 import pytest
 
 import groupkit
-from groupkit import Adapter, Cluster, StateMachine, explore, storm
+from groupkit import Adapter, Cluster, Node, StateMachine, explore, storm
 from groupkit.__main__ import main
 from groupkit.codegen.source_writer import written
 from groupkit.edits.used_files import look_at_files, used_files
@@ -94,6 +94,18 @@ def test_generated_source_keeps_a_placeholder():
 
 
 # -- snapshots
+
+_PLAIN, _TAKEN, FREE = object(), sentinel("TAKEN"), sentinel("FREE")
+
+
+class Seats:
+    def markers(self):
+        return _PLAIN, _TAKEN, FREE
+
+
+def test_each_kind_of_marker_keeps_its_identity_in_a_snapshot():
+    states = States(Seats(), None)
+    assert states.load(states.dump(Seats().markers(), lambda _: False), None) == Seats().markers()
 
 
 def test_lambda_of_a_lazily_imported_module_never_takes_the_number_of_another_one(tmp_path):
@@ -214,3 +226,27 @@ def test_lecturers_file_can_import_its_neighbour_lazily(tmp_path):
     with user_modules(tmp_path, **modules):
         sys.path.remove(str(tmp_path))
         assert look_up(f"{tmp_path / 'lazy_course.py'}:task").exercise is groupkit.exercises.vote
+
+
+# -- invariants
+
+
+class Asked(Node):
+    def on_client_request(self, request, value):
+        self.answer(request, 1)
+
+
+@pytest.mark.parametrize(
+    ("source", "verdict"),
+    [
+        ("lazy from lazy_checks import is_up\ndef check(nodes): is_up(nodes)", "gave up"),
+        ("lazy from lazy_checks import assert_up as up\ndef check(nodes): up(nodes)", "holds"),
+        ("def check(nodes):\n def is_up(node: Node) -> bool: return True\n is_up(nodes)", "gave up"),
+        ("def check(nodes):\n type Nodes = list\n len(nodes)", "gave up"),
+        ("def check(nodes):\n def verify(node: Node) -> None: assert node\n verify(nodes)", "holds"),
+    ],
+)
+def test_invariant_without_return_gets_a_verdict_only_if_it_can_fail(source, verdict, tmp_path):
+    with user_modules(tmp_path, lazy_checks="def is_up(nodes): return True\ndef assert_up(nodes): assert nodes"):
+        check = variables_of(source)["check"]
+        assert explore(Asked, invariants=[check], requests={"a": 1}, progress=False).verdict == verdict
