@@ -55,13 +55,6 @@ ALL_TESTS = ""
 SELECTIONS = {
     "--ci": CI_TESTS,
     "--all": ALL_TESTS,
-    # Other names for the tiers:
-    "--quick": MAIN_TESTS,
-    "--sample": CI_TESTS,
-    "--measure": CI_TESTS,
-    "--rest": ALL_TESTS,
-    "--exhaustive": ALL_TESTS,
-    "--long": ALL_TESTS,
 }
 
 

@@ -5,14 +5,10 @@ from collections import defaultdict
 from contextlib import contextmanager, suppress
 from queue import Empty
 
-import ipykernel
 import pytest
 from jupyter_client.manager import start_new_kernel
 
 from tests.repository.environments import uv
-
-# An older kernel, such as Colab's, shows the output of a task below the last request, not below the cell of the task.
-KEEPS_CELLS = ipykernel.version_info >= (6, 29)
 
 
 def other_ipykernel(version, folder):
@@ -107,7 +103,7 @@ class FrontEnd:
         raise AssertionError("the cell does not end")
 
     def wait_text(self, request, text, count=1):
-        self._listen(lambda: self.text_of_tasks(request).count(text) >= count)
+        self._listen(lambda: self.text(request).count(text) >= count)
 
     def wait_update(self, request, text):
         """Waits until one of the cell's outputs is updated in place to contain ``text``."""
@@ -116,13 +112,6 @@ class FrontEnd:
     def wait_state(self, text):
         """Waits until the kernel has sent a widget a state that contains ``text``."""
         self._listen(lambda: any(text in str(self.answers(request, "comm_msg")) for request in self._heard))
-
-    def text_of_tasks(self, request):
-        """Returns the output of a cell. Unless ``KEEPS_CELLS`` is true, this includes the output of later requests."""
-        requests = list(self._heard)
-        if KEEPS_CELLS or request not in requests:
-            return self.text(request)
-        return "\n".join(filter(None, map(self.text, requests[requests.index(request) :])))
 
     def _listen(self, enough):
         while not enough():

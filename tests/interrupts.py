@@ -27,7 +27,7 @@ class Finger:
         former, collects = sys.getprofile(), gc.isenabled()
         try:
             # A collection can begin as Python calls the profile function. After a press inside that collection,
-            # the outer call raises in the midst of an event, or Python 3.11 crashes.
+            # the outer call raises in the midst of an event, or Python crashes.
             gc.disable()
             if self.left:
                 sys.setprofile(self._count)

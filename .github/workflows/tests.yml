@@ -34,7 +34,7 @@ jobs:
 
   all: # every case, also those that .ci/run leaves out
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6

@@ -107,6 +107,7 @@ def show_answer(question, output):
 
 ipywidgets.Widget._ipython_display_ = show_control
 TqdmHBox._ipython_display_ = lambda bar: None  # a progress bar would stay at 0 %
+Predict._ipython_display_ = None  # It shows its question, and not the placeholder of a control.
 Predict._display_answer = show_answer
 SavedWidget._ipython_display_ = lambda widget: displayed.append(widget)
 Replay._ipython_display_ = lambda replay: display(page(replay))

@@ -26,8 +26,6 @@ from groupkit.internal.bytecode import globals_read, globals_read_outside_functi
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
 FUTURE_IMPORT: Final = "from __future__ import annotations"
 LAZY_ANNOTATIONS: Final = __future__.annotations.compiler_flag
-# The prefixes of ``co_name`` for top-level code. The second is used by IPython 7.34, as in Colab.
-TOP_LEVEL: Final = ("<module>", "<cell line:")
 
 
 class Statement(NamedTuple):
@@ -80,7 +78,7 @@ class MainModule:
     def _running_line(self, cell: str) -> int:
         """Returns the line at which ``cell`` is running now, or ``sys.maxsize`` if it is not running."""
         for frame, line in walk_stack(sys._getframe()):
-            at_top = frame.f_globals is self.variables and frame.f_code.co_name.startswith(TOP_LEVEL)
+            at_top = frame.f_globals is self.variables and frame.f_code.co_name == "<module>"
             if at_top and "".join(linecache.getlines(frame.f_code.co_filename)).strip() == cell.strip():
                 return line
         return sys.maxsize

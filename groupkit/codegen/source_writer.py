@@ -126,7 +126,7 @@ class SourceWriter:
     def _numpy_value(self, value: Any) -> str:
         """Returns the source for a NumPy array or scalar.
 
-        ``repr`` is not suitable: it omits the module name in NumPy 1, and it omits elements of large arrays.
+        ``repr`` is not suitable, because it omits elements of large arrays.
         """
         dtype = getattr(value, "dtype", None)
         # Only booleans (b), numbers (iufc), text (U) and bytes (S) are written. Long doubles (gG) do not fit a float.

@@ -25,8 +25,7 @@ def cores() -> int:
     """
     if pyodide.IN_BROWSER:
         return 1
-    allowed = getattr(os, "sched_getaffinity", None)  # not on every system
-    visible = len(allowed(0)) if allowed is not None else os.cpu_count() or 1
+    visible = os.process_cpu_count() or 1
     return math.ceil(min(visible, _limit(os.environ.get("CPU_LIMIT", "")), *_cgroup_quotas()))
 
 

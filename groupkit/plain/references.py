@@ -65,7 +65,7 @@ def special_methods(kind: type, user_code: Container[str]) -> Iterator[FunctionT
     """Yields the special methods that the user has written for ``kind``, which run implicitly, as ``__init__`` does."""
     for owner in kind.__mro__:
         for name, method in vars(owner).items() if owner.__module__ in user_code else ():
-            # Python 3.14 generates ``__annotate_func__`` for a class's annotations.
+            # Python generates ``__annotate_func__`` for a class's annotations.
             is_special = name.startswith("__") and name != "__annotate_func__" and isinstance(method, FunctionType)
             if is_special and method.__module__ in user_code and not _is_generated(method):
                 yield method

@@ -78,7 +78,7 @@ def test_stepper_puzzle_can_be_solved_with_clicks_and_keys_while_a_cell_awaits(n
 
 
 @pytest.mark.browser
-@pytest.mark.parametrize(("peers", "theme"), [(3, "no colours"), (5, "Colab, dark")])
+@pytest.mark.parametrize(("peers", "theme"), [(3, "no colours"), (5, "dark with light variables")])
 def test_stepper_labels_are_readable_in_a_narrow_side_panel_and_in_the_static_image(page, peers, theme):
     stepper, random = Stepper(peers=peers, rules=SHORT, timers=8, losses=1, requests={"a": "W" * 60}), Random(3)
     page.set_viewport_size({"width": 1100, "height": 514})

@@ -4,7 +4,7 @@ import json
 
 THEMES = {
     "no colours": "",
-    "Colab, dark": """:root { --jp-ui-font-color1: #d5d5d5; --jp-ui-font-color2: rgb(0 0 0 / 54%);
+    "dark with light variables": """:root { --jp-ui-font-color1: #d5d5d5; --jp-ui-font-color2: rgb(0 0 0 / 54%);
         --jp-layout-color0: white; --jp-layout-color1: white } body { color: #d5d5d5; background: #383838 }""",
     "VS Code, dark, with widgets on white": """:root { color-scheme: dark; --jp-ui-font-color1: #ccc }
         body { color: #ccc; background: #1f1f1f } body > div { color: black; background: white }""",

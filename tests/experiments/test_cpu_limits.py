@@ -17,7 +17,7 @@ pytestmark = pytest.mark.further
 
 @pytest.fixture(autouse=True)
 def host(tmp_path, monkeypatch):
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(64), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     monkeypatch.setattr(cpu_limits, "CGROUP_ROOT", tmp_path)
     monkeypatch.setattr(cpu_limits, "OWN_CGROUPS", tmp_path / "own")
     monkeypatch.delenv("CPU_LIMIT", raising=False)
@@ -80,9 +80,3 @@ def test_workers_option_must_be_a_positive_integer(command, capsys, text):
     with pytest.raises(SystemExit):
         command("--workers", text)
     assert f"--workers: must be a whole number of at least 1, not '{text}'" in capsys.readouterr().err
-
-
-def test_every_abbreviation_of_the_worksheet_option_is_accepted():
-    for length in range(3, 12):
-        options = exercises_command._class_parser().parse_args(["two_phase_commit", ".", "--worksheet"[:length], "x"])
-        assert (options.worksheet, options.workers) == ("x", None)

@@ -1,4 +1,4 @@
-"""Tests the pytest plugin with old versions of pytest, such as Anaconda's.
+"""Tests the pytest plugin with old versions of pytest, which another project may have pinned.
 
 pytest loads the plugin for every project in an environment, so the plugin must not break unrelated tests.
 """

@@ -17,7 +17,7 @@ OLD_ATTRS = {"scenario": "election", "sweep": "election-4cd3725a5347-0", "planne
 async def election(seed, peers):
     async with Cluster(peers, seed=seed) as cluster:
         leader = await cluster.when().leader_elected()
-        return {"seconds": cluster.clock.now, "leader": str(leader)}  # pandas 2 would keep the ``PeerId``
+        return {"seconds": cluster.clock.now, "leader": str(leader)}
 
 
 class WithoutGroupkit(pickle.Unpickler):

@@ -30,12 +30,6 @@ def selects(expression, markers):
         (["-x", "--all"], ""),
         (["./tests/browser"], "not long"),
         (["-k", "menu"], "not long"),
-        (["--quick"], MAIN),
-        (["--sample"], CI),
-        (["--measure"], CI),
-        (["--rest"], ""),
-        (["--exhaustive"], ""),
-        (["--long"], ""),
     ],
 )
 def test_dev_test_translates_its_options_and_paths_into_a_marker_expression(monkeypatch, arguments, markers):

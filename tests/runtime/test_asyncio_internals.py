@@ -10,7 +10,6 @@ import signal
 import socket
 import sys
 import threading
-from functools import partial
 
 import pytest
 
@@ -160,15 +159,9 @@ def test_raise_in_thread_raises_the_exception_in_the_given_thread():
 
 @pytest.mark.parametrize("combine", [asyncio.gather, asyncio.shield])
 def test_task_that_only_created_a_combined_asyncio_future_does_not_count_as_awaiting_it(combine, loop):
-    def forget_creator(creator, future):
-        """Imitates the callbacks of Python 3.14.8, so that older versions test this too."""
-
-    forget_creator.__module__ = "asyncio.tasks"
-
     async def main():
         inner = loop.create_future()
         outer = combine(inner)
-        outer.add_done_callback(partial(forget_creator, asyncio.current_task()))
         waiting = asyncio_internals.all_waiting_for(inner)
         assert outer in waiting and asyncio.current_task() not in waiting
 

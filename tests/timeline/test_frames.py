@@ -65,7 +65,7 @@ COLUMNS = {
 
 
 def dtypes_of(frame: pd.DataFrame) -> dict[str, str]:
-    text = {"object": "str", "string": "str"}  # older pandas keeps text as objects
+    text = {"object": "str"}  # A column of tuples or lists has this type too.
     return {name: text.get(str(kind), str(kind)) for name, kind in frame.dtypes.items()}
 
 

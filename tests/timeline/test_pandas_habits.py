@@ -222,7 +222,7 @@ def test_every_dataframe_survives_a_round_trip_through_pickle_and_parquet(run, r
     for status in frames["status"], frames["lag"], frames["status"].loc[1:].ffill():
         back = pd.read_parquet(io.BytesIO(status.to_parquet()))
         assert list(back) == list(status) and back.columns.names == status.columns.names
-        # The names of the peers come back as plain text, which pandas 2 does not call equal to categories.
+        # The names of the peers come back as plain text, rather than as categories.
         pd.testing.assert_frame_equal(back.set_axis(status.columns, axis="columns"), status)
 
 

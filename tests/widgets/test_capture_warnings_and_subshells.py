@@ -3,7 +3,6 @@
 The cells run in a real kernel, and the tests inspect the messages that it sends.
 """
 
-import ipykernel
 import pytest
 
 from tests.front_end import front_end
@@ -66,7 +65,6 @@ def test_captured_static_image_is_updated_after_it_is_shown(front):
     front.run("dashboard.close()")
 
 
-@pytest.mark.skipif(ipykernel.version_info < (7,), reason="this kernel has no subshells")
 def test_cell_on_a_subshell_does_not_draw_widgets_outside_the_main_thread(front):
     front.run("""
 threads = set()

@@ -5,7 +5,6 @@ A stub of the Jupyter shell collects the outputs, which are compared with the ac
 
 import asyncio
 import base64
-import gc
 import math
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -289,20 +288,6 @@ def test_static_image_is_updated_only_after_cells_on_the_thread_of_the_simulatio
 
     with ThreadPoolExecutor(1) as subshell:
         subshell.submit(asyncio.run, main()).result()
-
-
-def test_widget_in_colab_publishes_no_separate_output_for_its_static_image(shell, monkeypatch):
-    monkeypatch.setitem(saved.sys.modules, "google.colab", SimpleNamespace())
-
-    async def main():
-        async with Cluster(3) as cluster:
-            with pytest.raises(NotImplementedError):  # IPython then uses the MIME bundle.
-                Dashboard(cluster)._ipython_display_()
-
-    monkeypatch.setattr("anywidget.widget.in_colab", lambda: False)
-    asyncio.run(main())
-    gc.collect()
-    assert not shell.outputs
 
 
 @pytest.mark.further(main=1)

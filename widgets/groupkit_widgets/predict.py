@@ -266,9 +266,6 @@ class Predict(VBox):
     def __repr__(self) -> str:
         return self._static_output()["text/plain"]
 
-    # ipywidgets 7, which Colab has, would display only the buttons with this method. It has no ``_repr_mimebundle_``.
-    _ipython_display_ = None
-
     def _repr_mimebundle_(self, **kwargs: Any) -> dict[str, Any]:
         """Adds the question as HTML, for saved notebooks. A batch run gets no buttons, as they would not work."""
         guess = self._guess

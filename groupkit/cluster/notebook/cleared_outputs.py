@@ -119,5 +119,5 @@ def _open_widgets() -> dict[str, Any]:
     widgets: dict[str, Any] = {}
     with IPYWIDGETS_GUARD:
         module = sys.modules[ipywidgets.Widget.__module__]
-        widgets = module._instances if hasattr(module, "_instances") else ipywidgets.Widget.widgets
+        widgets = module._instances
     return widgets

@@ -6,6 +6,8 @@ replaying.
 
 from __future__ import annotations
 
+from typing import override
+
 from groupkit.cluster.old_rules import up_to_2_1
 from groupkit.raft.bonded import BondedRaft, end_of_append
 from groupkit.raft.messages import Append
@@ -16,6 +18,7 @@ class OldBondedRaft(BondedRaft):
 
     __slots__ = ()
 
+    @override
     def _leaders_log_end(self, message: Append) -> tuple[int, int]:
         """A follower assumes that the leader's log ends where the append does, and so can depose a healthy leader."""
         return end_of_append(message)

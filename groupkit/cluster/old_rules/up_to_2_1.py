@@ -6,6 +6,7 @@ Do not fix the bugs in this file, or old recordings will stop replaying.
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import override
 
 from groupkit.raft.host import RaftHost
 from groupkit.raft.slow_writes import SlowWrites
@@ -14,6 +15,7 @@ from groupkit.raft.slow_writes import SlowWrites
 class OldSlowWrites(SlowWrites):
     """A slow disk as in 2.1.0 and earlier."""
 
+    @override
     def _can_be_overtaken(self, action: Callable[..., None]) -> bool:
         """A queued election timer ends the batch, so a slow follower can fall behind without limit."""
         return False

@@ -16,7 +16,7 @@ from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.notes import limits_text
 from groupkit.experiments.explore.sequence import picture
 from groupkit.experiments.explore.sequence.rows import Diagram
-from groupkit.experiments.explore.sequence.values import LONGEST
+from groupkit.experiments.explore.sequence.values import MAX_VALUE_CHARS
 from groupkit.internal.report_layout import join_sections, labelled, paragraph, table
 from groupkit.internal.wording import counted
 from groupkit.plain import cut, short_repr
@@ -162,7 +162,7 @@ def _final_state(result: Exploration, diagram: Diagram) -> list[str]:
     for peer, values in diagram.last.items():
         peers_by_state.setdefault(tuple(f"{name}={value}" for name, value in values.items()), []).append(peer)
     rows = labelled(
-        (", ".join(peers), ", ".join(cut(attribute, LONGEST) for attribute in state))
+        (", ".join(peers), ", ".join(cut(attribute, MAX_VALUE_CHARS) for attribute in state))
         for state, peers in peers_by_state.items()
     )
     title = "State before the exception:" if result._stopped else "Final state:"

@@ -165,8 +165,7 @@ def _hidden_differences(shown: Mapping[str, str], values: Mapping[str, Any]) -> 
 
 def _file_text(file: str) -> str:
     shell = jupyter_shell()
-    names_cells = shell is not None and hasattr(shell.compile, "format_code_name")  # Colab's IPython 7 does not
-    if names_cells and (cell := shell.compile.format_code_name(file)):
+    if shell is not None and (cell := shell.compile.format_code_name(file)):
         return " ".join(cell)
     short = short_path(file)
     return f'File "{file if short.startswith(os.pardir) else short}"'

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.front_end import KEEPS_CELLS, front_end
+from tests.front_end import front_end
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not KEEPS_CELLS, reason="this kernel prints below the last cell")]
+pytestmark = pytest.mark.slow
 
 REPORT = "a background task failed"
 SETUP = """

@@ -429,7 +429,7 @@ def test_explore_reorders_two_requests_to_the_same_peer():
 
 
 def test_explore_treats_class_annotations_as_neither_state_nor_a_check():
-    """From Python 3.14 on, annotations are a function, which can raise and which refers to the dict of the class."""
+    """Annotations are a function, which can raise and which refers to the dict of the class."""
 
     @dataclass
     class Entry:

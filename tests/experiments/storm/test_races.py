@@ -388,7 +388,7 @@ def test_storm_cli_counts_message_race_runs_and_keeps_the_races_flag_in_the_reru
     file = tmp_path / "racing_store.py"
     file.write_text(STORE_FILE, encoding="utf-8")
 
-    assert command.main([f"{file}:Quorums", "--races", "--seeds", "2", "--r", "requests"]) == 0
+    assert command.main([f"{file}:Quorums", "--races", "--seeds", "2", "--requests", "requests"]) == 0
     assert f"They ran {2 * RACES_PER_SEED} races. Races check only safety" in capsys.readouterr().out
 
     assert command.main([f"{file}:LastArrivalWins", "--races", "--seeds", "3"]) == 1

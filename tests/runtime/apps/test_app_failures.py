@@ -459,7 +459,7 @@ def test_notebook_reports_unretrieved_app_exceptions_sys_exit_and_replaced_apps(
         cell = page.finish(page.start(CELL))
         page.run("await cluster.clock.advance(2)")
         page.wait_text(cell, "KeyError: 'lost'")
-        shown = page.text_of_tasks(cell)
+        shown = page.text(cell)
         assert "app on a has not yet retrieved this exception" in shown and "tasks.py" not in shown
         page.run("app.stop()\nasync def work(): sys.exit()")
         page.wait_text(page.finish(page.start(CELL)), "it raised SystemExit")

@@ -48,7 +48,7 @@ async def test_bug_or_interrupt_inside_groupkit_is_not_a_mistake(statement):
     assert not is_mistake(error, error.__traceback__)
 
 
-def shell_that_omits_notes():
+def simple_shell():
     def format_whole(kind, error, traceback):
         return [["heading", *(frame.name for frame in extract_tb(traceback)), kind.__name__]]
 
@@ -60,10 +60,9 @@ def shell_that_omits_notes():
 
 @pytest.mark.parametrize("cell", ["cluster.kill(0)", "len(5)"])
 @virtual
-async def test_only_the_first_display_of_a_mistake_is_shortened_and_each_includes_its_notes(cell, monkeypatch):
-    display = shell_that_omits_notes().InteractiveTB.format_exception_as_a_whole
+async def test_only_the_first_display_of_a_mistake_is_shortened(cell, monkeypatch):
+    display = simple_shell().InteractiveTB.format_exception_as_a_whole
     error = await error_of(cell)
-    error.add_note("a note")
     arguments = TypeError, error, error.__traceback__
     monkeypatch.setattr(sys, "last_value", error, raising=False)
     try:
@@ -71,12 +70,8 @@ async def test_only_the_first_display_of_a_mistake_is_shortened_and_each_include
     except TypeError:
         [first] = display(*arguments)
     [again] = display(*arguments)
-    try:
-        raise AttributeError  # IPython 7 is handling such an error even during %tb.
-    except AttributeError:
-        assert display(*arguments) == [again]
     if cell == "len(5)":
         assert first == again == ["heading", "<module>", "TypeError"]
     else:
-        assert first == [f"heading\n{NOTICE}", "<module>", "TypeError", "a note"]
-        assert again[:3] == ["heading", "<module>", "kill"] and again[-1] == "a note"
+        assert first == [f"heading\n{NOTICE}", "<module>", "TypeError"]
+        assert again[:3] == ["heading", "<module>", "kill"]

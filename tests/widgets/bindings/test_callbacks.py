@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit.runtime.notebook import kernels
-from tests.front_end import KEEPS_CELLS, front_end, other_ipykernel, with_packages
+from tests.front_end import front_end, other_ipykernel, with_packages
 
 pytestmark = pytest.mark.slow
 
@@ -113,8 +113,8 @@ def test_callback_failure_is_shown_below_the_widgets_cell(front, action, text):
     cell = start_waiting_cell(front)
     front.click(id)
     front.wait_text(home, text)
-    assert release(front, cell) == "waiting" or not KEEPS_CELLS
-    assert front.text_of_tasks(home).count("has failed") == 1
+    assert release(front, cell) == "waiting"
+    assert front.text(home).count("has failed") == 1
 
 
 def test_callback_failure_is_not_shown_if_it_is_handled(front):
@@ -123,7 +123,7 @@ def test_callback_failure_is_not_shown_if_it_is_handled(front):
     home, id = button(front, f"({handled}, group.feed(ONE))")
     front.click(id)
     front.wait_text(home, "feed()")
-    assert "execute()" not in front.text_of_tasks(home)
+    assert "execute()" not in front.text(home)
 
 
 def test_stop_button_ends_a_running_callback_and_the_awaiting_cell(front):
@@ -153,8 +153,8 @@ def test_bound_widget_keeps_updating_after_clearing_an_output_that_did_not_displ
     assert front.run(code) == "1"
 
 
-@pytest.mark.parametrize("name", [{"cellId": "lab"}, {"colab": {"cell_id": "colab"}}], ids=["lab", "colab"])
-def test_rerunning_an_edited_cell_closes_its_previous_cluster_and_bindings(front, name):
+def test_rerunning_an_edited_cell_closes_its_previous_cluster_and_bindings(front):
+    name = {"cellId": "lab"}
     front.run("former = Cluster(1); bind(Label(), cluster)", **name)
     front.run("first, second = Cluster(1), Cluster(1)", **name)
     ended = "[one.view()['ended'] for one in (former, first, second)], len(WidgetUpdater.active)"
@@ -220,9 +220,7 @@ def test_cell_can_finish_while_a_callback_is_in_run_sync(front):  # must come la
     _, id = button(front, "print(go.set(), run_sync(cluster.clock.sleep(4)), run_sync(group.execute(ONE)).result)")
     cell = start_waiting_cell(front, f"{WAIT}; 42")
     texts = front.text(front.finish(front.click(id))), front.text(front.finish(cell))
-    if KEEPS_CELLS:
-        assert texts == ("None None 1", "waiting\n42")
-    assert "None None 1" in "".join(texts) and "42" in texts[1]
+    assert texts == ("None None 1", "waiting\n42")
 
 
 CONFIRMS_ITSELF = """
@@ -259,8 +257,8 @@ def test_ipympl_figure_of_an_awaiting_cell_stays_in_that_cell_when_a_callback_dr
         assert [len(front.answers(request, "display_data")) for request in (click, cell)] == [1, 1]
 
 
-@pytest.mark.further(main=4)
-@pytest.mark.parametrize("version", [(5, 5), (6, 0), (7, 2), (8, 0)])
+@pytest.mark.further(main=2)
+@pytest.mark.parametrize("version", [(7, 2), (8, 0)])
 def test_kernel_is_not_patched_if_its_ipykernel_version_is_unsupported(monkeypatch, version):
     monkeypatch.setitem(sys.modules, "ipykernel", SimpleNamespace(version_info=version))
     comms = SimpleNamespace(comms={}, register_comm=print)

@@ -188,7 +188,7 @@ class Outside:
                     # descriptors such as methods.
                     if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
                         self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
-                    # Skip this function, which Python 3.14 adds. It refers to the class's dict, which Python itself
+                    # Skip this function, which Python adds. It refers to the class's dict, which Python itself
                     # changes.
                     if name != "__annotate_func__":
                         self._visit(value)
