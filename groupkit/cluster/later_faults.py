@@ -59,6 +59,9 @@ def later_fault(
     if verb == "restart" and named and not arguments and "peer" not in named:
         raise TypeError(f'restart takes a peer, as in {call}(2, "restart", "a", wipe=True)')
 
+    if "place" in named:
+        raise TypeError(f"{verb} has no keyword place=: pass {named['place']!r} where you would pass a peer")
+
     between = None
     if named or verb == "set_loss" or (verb == "set_latency" and len(arguments) > 1):
         method = getattr(network, verb)

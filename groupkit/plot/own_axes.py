@@ -58,6 +58,23 @@ def _check_panel(ax: Axes) -> None:
             "the x axis must be in virtual seconds, not timedeltas, dates or strings: convert timedeltas with "
             "data.set_axis(data.index.total_seconds()).plot()"
         )
+    if any(map(_has_named_positions, sharing)):
+        raise ValueError(
+            "the x axis must be in virtual seconds, but this chart places its points by row number: use numbers as the "
+            "index, for example with data.groupby(data.submitted // 4 * 4) instead of pd.cut"
+        )
+
+
+def _has_named_positions(ax: Axes) -> bool:
+    """Whether the ticks name the rows of a line chart, as for an index of strings or intervals, or name boxes."""
+    if not isinstance(ax.xaxis.get_major_locator(), FixedLocator):
+        return False
+    ticks = list(ax.xaxis.get_majorticklocs())
+    positions = [np.asarray(line.get_xdata()) for line in ax.lines]
+    has_rows = any(x.dtype.kind == "i" and np.array_equal(x, np.arange(len(x))) for x in positions)
+    has_boxes = ticks == list(range(1, len(ticks) + 1)) and ax.get_xlim() == (0.5, len(ticks) + 0.5)
+    labels = ax.xaxis.get_major_formatter().format_ticks(ticks)
+    return (has_rows or has_boxes) and any(label not in ("", f"{tick:g}") for tick, label in zip(ticks, labels))
 
 
 def _is_bar_chart_of_rows(ax: Axes) -> bool:

@@ -180,6 +180,7 @@ async def test_at_passes_keywords_to_faults_methods_and_functions():
     ("error", "text", "call"),
     [
         (UnknownPeer, "the places are: east, west, eu", lambda cluster: cluster.kill("east", "wset")),
+        (TypeError, "where you would pass a peer", lambda cluster: cluster.at(1, "set_loss", 0.1, place="east")),
         (ValueError, "overlap, because both include 'b'", lambda cluster: cluster.cut("east", "b")),
         (ValueError, "overlap", lambda cluster: cluster.heal("east", "east")),
         (ValueError, "'a' appears on two sides", lambda cluster: cluster.partition("east", ["a"])),

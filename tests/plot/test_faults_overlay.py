@@ -327,6 +327,10 @@ def with_timedeltas(frame):
 
 
 REFUSED = {
+    "intervals": (lambda data: data.groupby(pd.cut(data.index, 4)).max().plot(), "instead of pd.cut"),
+    "strings": (lambda data: data.rename(lambda time: f"{4 * time} s").plot(), "instead of pd.cut"),
+    "categories": (lambda data: data.set_axis(pd.CategoricalIndex(data.index * 4 + 1)).plot(), "instead of pd.cut"),
+    "boxes": (lambda data: data.plot.box(), "by row number"),
     "bars": (lambda frame: frame.plot.bar(), r"ax\.bar\(series\.index"),
     "horizontal bars": (lambda frame: frame.plot.barh(), "steps-post"),
     "twin of bars": (lambda frame: frame.plot.bar().twinx(), "steps-post"),
@@ -364,6 +368,13 @@ def test_charts_in_seconds_are_accepted(chart):
     run = restarts(1)
     ax = plot.faults(run, chart(run.committed(every=1)))
     assert_at(bars(ax), [(5, 9)], ax)
+
+
+def test_time_axis_with_named_ticks_is_accepted():
+    run = restarts(1)
+    ax = run.committed(every=1).plot()
+    ax.set_xticks([1, 2], ["kill", "restart"])
+    assert plot.faults(run, ax) is ax
 
 
 def test_other_arguments_are_refused():

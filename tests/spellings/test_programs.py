@@ -19,7 +19,7 @@ from groupkit.edits.used_files import look_at_files, used_files
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.plain.states import States
 from groupkit_widgets.dashboard.forms.field_text import parse
-from tests.helpers import virtual
+from tests.helpers import unwrapped, virtual
 from tests.user_modules import user_modules, variables_of
 
 # -- commands and forms
@@ -161,6 +161,17 @@ def test_storm_passes_an_adapter_that_reads_the_date_only_if_that_date_is_simula
     assert bool(result) is is_simulated and ("date.today()" in str(result)) is not is_simulated
 
 
+@pytest.mark.further
+def test_advice_for_an_app_that_reads_the_real_date_returns_a_date():
+    def setup(cluster):
+        @cluster.on_leader
+        async def job(group):
+            datetime.date.today()
+
+    with warnings.catch_warnings(action="ignore"):
+        assert "call date.fromtimestamp(time.time())" in unwrapped(storm(1, setup=setup, seconds=4, peers=3))
+
+
 def test_lazily_imported_clock_is_simulated_in_an_adapter():
     source = """
         lazy from time import monotonic
@@ -213,9 +224,10 @@ def test_storm_command_finds_lazily_imported_names_and_leaves_other_modules_alon
 
 @pytest.mark.further
 def test_storm_command_asks_for_the_class_if_a_lazy_import_may_hide_it(tmp_path, capsys):
-    with user_modules(tmp_path, lazy_bank=BANK, lazy_apps="lazy from lazy_bank import Bank\ndef setup(cluster): pass"):
+    apps = "lazy from lazy_bank import Bank as KV\nlazy from decimal import Decimal\ndef setup(cluster): pass"
+    with user_modules(tmp_path, lazy_bank=BANK, lazy_apps=apps):
         assert main(["storm", str(tmp_path / "lazy_apps.py"), "--seeds", "1", "--workers", "1"]) == 2
-        assert "imports Bank lazily" in capsys.readouterr().err and "lazy_bank" not in sys.modules
+        assert "imports KV lazily" in capsys.readouterr().err and "lazy_bank" not in sys.modules
 
 
 def test_lecturers_file_can_import_its_neighbour_lazily(tmp_path):
