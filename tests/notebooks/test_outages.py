@@ -11,6 +11,7 @@ from groupkit import Counter, Timeline
 from groupkit_lessons import base, checks, real_outages
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
+from tests.notebooks.reading import captured_output
 from tests.notebooks.student import says
 
 pytestmark = pytest.mark.further
@@ -153,3 +154,58 @@ async def test_lesson_15_dashboard_plays_the_recorded_run_from_just_before_its_f
 async def test_lesson_15_refuses_to_play_an_unknown_case_or_an_invalid_setting(case, cure, message):
     with pytest.raises(ValueError, match=message):
         await real_outages.Lesson().play(case, **cure)
+
+
+@pytest.mark.parametrize(
+    "case, cure, verdict",
+    [
+        ("etcd", {"election_timeout": 1.0}, "election_timeout was already 1"),
+        ("etcd", {"election_timeout": 0.4}, "must be from 0.5 to 10 s"),
+        ("etcd", {"election_timeout": 0.5}, "Not yet. Outages"),
+        ("etcd", {"election_timeout": 10}, "Right"),
+        ("etcd", {"election_timeout": 10.5}, "must be from 0.5 to 10 s"),
+        ("etcd", {"sync_delay": 20}, "Not yet. Outages"),
+        ("etcd", {"sync_delay": -1}, "sync_delay must be finite and must not be negative, not -1"),
+        ("nats", {"sync_delay": 120}, "sync_delay was already 120"),
+        ("nats", {"sync_delay": 0.2}, "just after an acknowledgement"),
+        ("nats", {"sync_delay": 0}, "Right"),
+    ],
+)
+@virtual
+async def test_lesson_15_judges_a_setting_at_each_limit(case, cure, verdict, monkeypatch):
+    monkeypatch.setattr(real_outages, "plot_overview", lambda run: None)
+    with captured_output() as printed:
+        await real_outages.Lesson().check_cure(case, cure)
+    assert verdict in printed.getvalue()
+
+
+@pytest.mark.parametrize(
+    "steps, verdict",
+    [
+        ("isolate b; write; kill c; heal; isolate a; restart c", "Right"),
+        ("isolate b; write; kill a; heal; isolate c; restart a", "Right"),
+        ("isolate b; write", "no peer loses power"),
+        ("isolate b; write; kill a; kill c", "only once, not 2 times"),
+        ("write; kill c; isolate a; restart c", "no committed write is lost"),
+        ("isolate b; write; kill c; heal; isolate a; wipe c", "even with fsync"),
+        ("isolate d", "Not yet: .*'d'"),
+        ("wait", "still waiting after 300 simulated seconds"),
+    ],
+)
+@virtual
+async def test_lesson_15_accepts_only_a_write_that_one_power_cut_has_lost(steps, verdict, monkeypatch):
+    async def story(cluster):
+        for verb, *peers in map(str.split, steps.split("; ")):
+            if verb == "write":
+                await cluster["a"].group.execute(Counter.Increment(100))
+            elif verb == "wait":
+                await cluster.clock.sleep(301)
+            elif verb == "wipe":
+                cluster.restart(*peers, wipe=True)
+            else:
+                getattr(cluster, verb)(*peers)
+
+    monkeypatch.setattr(base, "show_dashboard", lambda cluster, **options: None)
+    with captured_output() as printed:
+        await real_outages.Lesson().check_loss(story)
+    assert re.search(verdict, printed.getvalue())

@@ -16,8 +16,7 @@ AUTOMATIC: Final = frozenset({"__dict__", "__weakref__", "_abc_impl", "__annotat
 
 def same_definition(old: type, new: type) -> bool:
     """Whether two classes, and each of their bases, have equal attributes and methods."""
-    if len(old.__mro__) != len(new.__mro__):
-        return False
+    # If one class has more bases, ``object`` is compared with one of them, and differs.
     return all(one is other or _same_attributes(one, other) for one, other in zip(old.__mro__, new.__mro__))
 
 

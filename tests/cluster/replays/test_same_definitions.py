@@ -54,7 +54,8 @@ def test_class_is_the_same_after_an_unchanged_cell_has_run_again():
     ],
 )
 def test_class_differs_after_an_edit(old, new):
-    assert not same_definition(define(), define(CELL.replace(old, new)))
+    original, edited = define(), define(CELL.replace(old, new))
+    assert not same_definition(original, edited) and not same_definition(edited, original)
 
 
 @pytest.mark.parametrize("change", [{"LIMIT": 11}, {"FEE": 2}, {"TAX": 2}, {"file": "edited cell"}])
@@ -67,6 +68,8 @@ def test_methods_with_closures_differ_because_they_may_hold_other_values():
         return type("Shop", (), {"apply": lambda self, order: order + amount})
 
     assert not same_definition(adding(1), adding(2))
+    shared = {"apply": adding(1).apply}
+    assert same_definition(type("Shop", (), shared), type("Shop", (), shared))
 
 
 @pytest.mark.further
