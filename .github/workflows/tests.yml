@@ -24,6 +24,9 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6 # Pyodide's version, for tests/platforms/test_pyodide_versions.py
+        with:
+          python-version: "3.14"
       - uses: actions/setup-python@v6
         with:
           python-version-file: .python-version

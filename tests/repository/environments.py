@@ -21,9 +21,9 @@ def uv(*words: object) -> subprocess.CompletedProcess[str]:
 class Environment:
     """A new, empty virtual environment in ``folder``."""
 
-    def __init__(self, folder: Path):
+    def __init__(self, folder: Path, python: str = sys.executable):
         self.folder, self.python = folder, folder / ("Scripts/python.exe" if os.name == "nt" else "bin/python")
-        made = uv("venv", "--python", sys.executable, folder)
+        made = uv("venv", "--python", python, folder)
         assert made.returncode == 0, made.stderr
 
     def install(self, *what: object) -> str:
