@@ -1,11 +1,12 @@
 """Tests the masking that storms and ``explore`` share: secrets are hidden, and ordinary text is left alone."""
 
+import re
 from random import Random
 
 import pytest
 
 from groupkit import Node, check, explore, storm
-from groupkit.internal.secrets import hide, masked, secret_strings
+from groupkit.internal.secrets import SECRET, hide, is_secret, masked, secret_strings
 
 pytestmark = pytest.mark.further
 
@@ -199,3 +200,10 @@ def test_secret_in_a_message_to_oneself_is_masked_in_later_messages():
 
     report = report_of(storm(1, node=Relays, peers=1, invariants=[lambda nodes: not nodes[0].is_done], shrink=False))
     assert "store(text='***')" in report and "hunter2" not in report
+
+
+def test_quick_look_for_secret_names_agrees_with_the_pattern():
+    words = [*SECRET_NAMES, *PUBLIC_NAMES, *re.findall(r"[a-z]{3,}", SECRET), "authorization", "signin", "ssh-key"]
+    for word in words:
+        for name in (word, word.upper(), word.replace("i", "İ"), word.replace("i", "ı"), word.replace("s", "ſ")):
+            assert is_secret(name) == bool(re.search(SECRET, name, re.IGNORECASE)), name
