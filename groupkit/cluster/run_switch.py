@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
 from groupkit.cluster.errors import GroupTerminated
-from groupkit.cluster.groups.group import member_of
+from groupkit.cluster.handle_access import member_of
 from groupkit.cluster.notebook.client_replacement import keep_origin
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.runtime import asyncio_internals

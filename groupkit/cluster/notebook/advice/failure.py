@@ -6,12 +6,15 @@ import ast
 import linecache
 import traceback
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.network import Network, run_of
+from groupkit.cluster.handle_access import BaseNetwork, run_of
 from groupkit.cluster.notebook.advice.inference import Inferred, infer
 from groupkit.internal.given_advice import Advice, advice_in
 from groupkit.runtime.notebook.tracebacks import entries_of, users_innermost
+
+if TYPE_CHECKING:
+    from groupkit.cluster.network import Network
 
 
 @dataclass(frozen=True)
@@ -83,7 +86,7 @@ class Failure:
         """Returns the variables that hold a network or a cluster, starting with those in the failed expression."""
         used = [node.id for node in ast.walk(self.node) if isinstance(node, ast.Name)]
         names = [name for name in [*used, *self.variables] if not name.startswith("_")]
-        return {name: self.variables[name] for name in names if issubclass(type(self.variables.get(name)), Network)}
+        return {name: self.variables[name] for name in names if issubclass(type(self.variables.get(name)), BaseNetwork)}
 
     def machines(self) -> list[Inferred]:
         """Returns the state machine classes of the ``networks``."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from difflib import get_close_matches
 from typing import Final
 
-from groupkit.cluster.network import NO_PEER
+from groupkit.cluster.handle_access import NO_PEER
 from groupkit.cluster.notebook.advice.inference import Inferred
 from groupkit.internal.wrong_names import MIN_SIMILARITY
 from groupkit.runtime.futures import Wait
