@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.cluster.run import VERBS
+from groupkit.cluster.recorded_calls import VERBS
 from groupkit.internal.annotations import signature_of
 from groupkit.internal.arguments import check_function
 from groupkit.sim import faults

@@ -5,7 +5,7 @@ from itertools import permutations
 
 from groupkit.cluster.actions import do
 from groupkit.cluster.network import run_of
-from groupkit.cluster.run import VERBS
+from groupkit.cluster.recorded_calls import VERBS
 from groupkit.timeline.verbs import undo
 
 # An example value for each parameter name. A new verb needs no entry here if it uses only these names.

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from groupkit.plain import short_repr
 
 if TYPE_CHECKING:
-    from groupkit.cluster.replays.playback import Call
+    from groupkit.cluster.recorded_calls import Call
     from groupkit.cluster.run import Run
     from groupkit.raft.log import Entry
     from groupkit.sim.recorder import Row

@@ -16,7 +16,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, GroupTerminated, Node, textbook
 from groupkit.cluster import status
 from groupkit.cluster.actions import do
-from groupkit.cluster.run import VERBS
+from groupkit.cluster.recorded_calls import VERBS
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, led, others, virtual
 from tests.seeds import seeds

@@ -24,7 +24,7 @@ from groupkit.cluster.notebook.advice.wording import (
     similar,
     usage,
 )
-from groupkit.cluster.run import VERBS
+from groupkit.cluster.recorded_calls import VERBS
 from groupkit.internal.annotations import annotations_of, signature_of
 from groupkit.internal.given_advice import Advice
 from groupkit.plain.user_code import is_library, module_of

@@ -1,0 +1,99 @@
+"""The external calls that a run records: their verbs, and whether they can be repeated.
+
+``run.py`` records the calls, and ``replays/playback.py`` repeats them.
+"""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.raft.faults import VERBS as RAFT_VERBS
+from groupkit.sim import faults
+
+if TYPE_CHECKING:
+    from groupkit.nodes.host import NodeHost
+    from groupkit.raft.host import RaftHost
+    from groupkit.sim.faults import Verb
+    from groupkit.sim.recorder import Recorder
+
+VERBS: Final[Mapping[str, Verb]] = {**faults.VERBS, **RAFT_VERBS}
+REQUEST_VERBS: Final = frozenset({"submit", "query", "administer", "request"})  # requests from a client to a peer
+TIMEOUT_VERBS: Final = frozenset({"withdraw", "give_up"})  # recorded when a request times out
+FORK_VERBS: Final = frozenset({"reseed", "skip_random_faults", "stop_random_faults"})
+OTHER_VERBS: Final = frozenset({"add_peer", "leave", "at", "offline", "undrop", "wake", "client", "stop_client"})
+KNOWN_VERBS: Final = frozenset({*VERBS, *REQUEST_VERBS, *TIMEOUT_VERBS, *FORK_VERBS, *OTHER_VERBS})
+# For each recording, the number of calls that are already known to be repeatable.
+_repeatable_calls: Final[weakref.WeakKeyDictionary[Recorder, int]] = weakref.WeakKeyDictionary()
+
+
+class CallAction(NamedTuple):
+    """The action that a recorded call performs, as a verb and its arguments."""
+
+    verb: str
+    arguments: tuple[Any, ...]
+
+
+class Call(NamedTuple):
+    """A recorded call, which was made at ``time`` after ``events`` events had run.
+
+    docs/contributing/file-format.md lists the verbs.
+    """
+
+    events: int
+    time: float
+    verb: str
+    arguments: tuple[Any, ...]
+
+    @property
+    def action(self) -> CallAction:
+        """The verb and arguments that take effect. For an ``at`` call, these are those of the scheduled fault."""
+        if self.verb == "at":
+            _, verb, *arguments = self.arguments
+            return CallAction(verb, tuple(arguments))
+        return CallAction(self.verb, self.arguments)
+
+    @property
+    def due(self) -> float:
+        """The virtual time at which the call takes effect."""
+        if self.verb == "at":
+            delay, *_ = self.arguments
+            return float(self.time + delay)
+        return self.time
+
+
+def check_repeatable(calls: Iterable[Call]) -> None:
+    """Raises ``ValueError`` if any of the calls cannot be repeated."""
+    for call in calls:
+        if call.verb not in KNOWN_VERBS:
+            raise ValueError(
+                f"the recording contains the input {call.verb!r}, which this version of groupkit does not support: use "
+                "the version that wrote the recording"
+            )
+        if call.verb in ("drop", "at") and call.action.verb == "drop":
+            raise ValueError(
+                "this run had a drop rule, whose predicate is code and therefore was not recorded. Run the original "
+                "code again, or leave the rule out with fork(timeline, without=...)"
+            )
+
+
+def has_repeatable_calls(recording: Recorder) -> bool:
+    """Whether ``check_repeatable`` accepts the recorded calls. Widgets ask often, so only new calls are read."""
+    for position in range(_repeatable_calls.get(recording, 0), len(recording.inputs)):
+        events, time, verb, *arguments = recording.inputs[position]
+        try:
+            check_repeatable([Call(events, time, verb, tuple(arguments))])
+        except ValueError:
+            return False
+        _repeatable_calls[recording] = position + 1
+    return True
+
+
+def record_offline(host: RaftHost | NodeHost, commands: Sequence[Any]) -> None:
+    """Record a request to a peer that is down or has left its group.
+
+    The request is given the number 0, so that it does not shift the numbers of later requests.
+    """
+    host.record("call", 0, "submitted", (len(commands), commands))
+    host.record("call", 0, "offline", ("left_group",) if host.process.alive else ("is_down", host.id))
