@@ -29,9 +29,9 @@ from functools import partial
 from typing import Any, Final
 
 from groupkit.cluster.errors import CommandError, GroupTerminated, QueryError
-from groupkit.cluster.notebook.widget_callbacks import GRACE
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.futures import GRACE
 from groupkit.runtime.notebook import cells
 
 # A fault or closing a cluster can cause these errors in a correct program, which often retrieves them in a later cell.
