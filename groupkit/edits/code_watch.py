@@ -7,11 +7,14 @@ the few variables on which it depends is assigned.
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Collection
-from typing import Any
+from typing import Any, Final
 
 from groupkit.edits.used_modules import UsedModule
 from groupkit.edits.used_names import UsedNames
+
+notebook_watches: Final[weakref.WeakSet[CodeWatch]] = weakref.WeakSet()  # those of a notebook's clusters
 
 
 class CodeWatch:
@@ -58,3 +61,9 @@ class CodeWatch:
         if not files and any(module.may_be_patched for module in self._modules):
             # No single variable shows that ``%autoreload`` has acted, so this entry never matches.
             self._deciding.append(({}, "", NotImplemented))
+
+
+def on_cell_boundary() -> None:
+    """Tells the ``CodeWatch`` of each cluster that a cell begins or ends."""
+    for watch in list(notebook_watches):
+        watch.on_cell_boundary()
