@@ -40,8 +40,9 @@ def stale_definitions(code: Sequence[Any], ignored: Iterable[Any]) -> tuple[str,
     if not leftovers:
         return "", []
 
-    classes: list[Any] = [value for _, value, _ in used if issubclass(type(value), type)]
-    named |= {kind.__qualname__: kind for kind in classes if kind is variables.get(kind.__qualname__)}
+    for _, value, _ in used:  # The machine's own class is not looked up by its name.
+        if issubclass(type(value), type) and variables.get(name := value.__qualname__) is value:
+            named[name] = value
     named = {name: value for name, value in named.items() if not any(value is one for one in ignored)}
     held = {name: _held_by(value, [*ignored, *named.values()], variables) for name, value in named.items()}
     return leftovers[0].__qualname__, _in_order_of_rerun(named, held, leftovers)

@@ -79,6 +79,15 @@ async def test_resumed_run_continues_as_if_undisturbed_and_only_a_change_gets_th
     assert digests[0] == digests[1]
 
 
+@pytest.mark.further
+@virtual
+async def test_cluster_that_was_paused_before_it_had_settled_resumes_from_its_settled_state():
+    lesson, cluster = BaseLesson(), Cluster(3, seed=7)
+    lesson.checkpoint(1, cluster)
+    cluster.clock.pause()
+    assert (await lesson.resume(1)).leader() == "a"
+
+
 @virtual
 async def test_checkpoint_between_two_events_with_the_same_time_is_restored_between_them():
     lesson, cluster = BaseLesson(), Cluster(3, seed=7)

@@ -205,7 +205,9 @@ async def test_lesson_15_accepts_only_a_write_that_one_power_cut_has_lost(steps,
             else:
                 getattr(cluster, verb)(*peers)
 
-    monkeypatch.setattr(base, "show_dashboard", lambda cluster, **options: None)
+    shown = []
+    monkeypatch.setattr(base, "show_dashboard", lambda cluster, **options: shown.append(cluster))
     with captured_output() as printed:
         await real_outages.Lesson().check_loss(story)
     assert re.search(verdict, printed.getvalue())
+    assert all(peer.group.is_online() for cluster in shown for peer in cluster), "the check repairs all faults"
