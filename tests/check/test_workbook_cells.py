@@ -370,6 +370,56 @@ def test_calls_of_an_own_model_in_another_sheet_are_refused(path):
     assert "sheet 'more', cell B1: 'lock b' seems to be a call" in refusal(path)
 
 
+COUNTS = [["client", "call", "count"], ["ann", "put x 1", 1], ["bob", "get x", 1]]
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [["Write latency", 12.5, "ms"]],
+        [["Read rate", 800, "ops/s", 99, "%"]],
+        COUNTS,
+        [["Calls per client"], [], *COUNTS],
+        [["node", "fault", "from", "until"], ["ann", "partition", 1.2, 1.8]],
+    ],
+)
+def test_sheet_with_statistics_or_faults_is_accepted(rows, path):
+    assert len(read_history(save_workbook(path, calls=[HEADER, PUT], summary=rows))) == 1
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [["put x 2", 1, 2, "ok"]],
+        [["get x", "ms", 2]],
+        [*COUNTS, GET],
+        [*COUNTS, [], ["bob", "get x", 2]],
+        [["client", "call", "start", "count"], ["bob", "get x", 2, 1]],
+        [["count", "get x", 2]],
+    ],
+    ids=["no client", "client like a unit", "wider row", "after a gap", "header with a time", "client like a header"],
+)
+def test_call_that_resembles_or_follows_a_summary_is_refused(rows, path):
+    assert "seems to be a call" in refusal(save_workbook(path, calls=[HEADER, PUT], summary=rows))
+
+
+@pytest.mark.parametrize("value, result", [("ann", "ann\r"), ("ann", "ann\r\n"), ("_x0041_", "_x0041_")])
+def test_result_with_an_escaped_character_has_the_verdict_of_the_dataframe(value, result, path):
+    rows = [HEADER, ["p", f"put x {value}", 0, 1, "ok"], ["q", "get x", 2, 3, result]]
+    from_workbook, expected = (
+        read_history(with_xlsxwriter(path, rows)),
+        read_history(pd.DataFrame(rows[1:], columns=HEADER)),
+    )
+    assert from_workbook[1].output == expected[1].output == value
+
+
+def test_strict_workbook_is_refused_with_the_name_of_its_format(path):
+    with_openpyxl(path, [HEADER, PUT])
+    for part in (SHEET, "xl/workbook.xml"):
+        rewrite(path, part, "schemas.openxmlformats.org/spreadsheetml/2006", "purl.oclc.org/ooxml/spreadsheetml")
+    assert "is a Strict Open XML spreadsheet: save it as" in refusal(path)
+
+
 def test_notes_summaries_and_cells_beside_the_table_do_not_matter(path, capsys):
     notes = [["Run", 7, "of March"], ["get x", "reads a key", "and returns it"], ["read", 120, 0.5], ["bob", "get x"]]
     notes += [["Mean", "latency(in ms)", 0.5], [" ", " ", 3]]

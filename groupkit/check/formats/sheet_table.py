@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
 from openpyxl.cell.read_only import EMPTY_CELL
 from openpyxl.worksheet.cell_range import CellRange
 
 from groupkit.check.formats.xlsx import Cell, Workbook, column_location
+
+# XML cannot hold most control characters, so a workbook stores a carriage return as ``_x000D_``. openpyxl keeps that.
+ESCAPED_CONTROL: Final = re.compile(r"_x(00[01][0-9A-F])_")
 
 
 def text_of_cell(cell: Cell) -> str:
@@ -16,7 +21,9 @@ def text_of_cell(cell: Cell) -> str:
     value = cell.value
     if value is None:
         return ""
-    return str(value).removesuffix(".0") if type(value) is float else str(value).strip()
+    if type(value) is str:
+        return ESCAPED_CONTROL.sub(lambda match: chr(int(match[1], 16)), value).strip()
+    return str(value).removesuffix(".0")
 
 
 def is_number(cell: Cell) -> bool:

@@ -30,6 +30,7 @@ from groupkit.check.monitor import WorkMonitor
 
 CHUNK_BYTES: Final = 1 << 20
 ROWS_PER_BATCH: Final = 64  # Entering ``_openpyxl_errors`` for each row would be slow.
+STRICT_NAMESPACE: Final = b"purl.oclc.org/ooxml/spreadsheetml/main"  # openpyxl finds no cells in such a file.
 Cell = Any  # openpyxl's ``ReadOnlyCell``, or its ``EmptyCell``, which has no address
 
 
@@ -44,7 +45,7 @@ def column_location(title: str, column: int) -> str:
 
 
 def check_archive(data: bytes, name: str, max_bytes: int) -> None:
-    """Raises ``ValueError`` unless the zip archive is a workbook that is small enough once it is unpacked."""
+    """Raises ``ValueError`` unless the zip archive is an ordinary workbook, and small enough once it is unpacked."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             sizes = {member.filename: member.file_size for member in archive.infolist()}
@@ -54,6 +55,10 @@ def check_archive(data: bytes, name: str, max_bytes: int) -> None:
         raise ValueError(f"{name} is a zip archive or a spreadsheet, but not .xlsx: unpack it, or save it as .xlsx")
     if sum(sizes.values()) > max_bytes:
         raise too_large(f"{name}, once it is unpacked,", max_bytes)
+    with _openpyxl_errors(), zipfile.ZipFile(io.BytesIO(data)) as archive, archive.open(ARC_WORKBOOK) as part:
+        is_strict = STRICT_NAMESPACE in part.read(CHUNK_BYTES)
+    if is_strict:
+        raise ValueError(f"{name} is a Strict Open XML spreadsheet: save it as an ordinary Excel Workbook (.xlsx)")
 
 
 class Workbook:
