@@ -269,6 +269,7 @@ def no_deadlock_as_advised(nodes):
 def test_invariant_that_seems_unable_to_fail_gets_a_verdict_with_return_true(test):
     text = " ".join(str(test(no_deadlock)).split())
     assert "no_deadlock seems unable to fail" in text and "`return True`" in text
+    assert text.index("return that call's result") < text.index("`return True`"), "which would hide a failed helper"
     assert test(no_deadlock_as_advised) and test(asserts_and_returns_none) and test(returning_true(no_deadlock))
     assert "seems unable to fail" in " ".join(str(test(lambda nodes: True)).split())
 
