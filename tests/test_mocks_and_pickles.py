@@ -8,7 +8,7 @@ from functools import partial
 import cloudpickle
 import pytest
 
-from groupkit import Cluster, ConsensusConfig, MachineWarning, Node, SqliteLog, StateMachine, explore, run
+from groupkit import ApplyFailed, Cluster, ConsensusConfig, Node, SqliteLog, StateMachine, explore, run
 from tests.helpers import virtual
 
 UNDER_A_MOCK = """
@@ -89,14 +89,18 @@ async def test_snapshot_restores_exceptions_that_have_custom_constructors(disk, 
 
 
 @virtual
-async def test_peer_stays_down_with_a_warning_if_restore_raises_at_a_restart():
+async def test_peer_stays_down_and_the_error_is_logged_if_restore_raises_at_a_restart(caplog):
     class Broken(Remembers):
         def restore(self, data):
             if data:
                 raise KeyError("errors")
 
-    with pytest.warns(MachineWarning, match=r"a is down: .*KeyError\('errors'\).*Check snapshot\(\) and restore\(\)"):
-        assert not (await restarted(Broken))["a"].alive
+    cluster = await restarted(Broken)
+    await cluster.clock.advance(1)
+    assert not cluster["a"].alive
+    assert "a has stopped: its Broken raised KeyError('errors') in restore()" in caplog.text
+    with pytest.raises(ApplyFailed):
+        await cluster["a"].group.execute("x")
 
 
 @pytest.mark.parametrize("most", [1, 2])

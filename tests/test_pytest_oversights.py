@@ -32,6 +32,19 @@ class Broken(StateMachine):
     def apply(self, command, ctx):
         return 1 / command
 
+class BrokenRestore(Counter):
+    def restore(self, data):
+        if data:
+            raise KeyError("total")
+
+async def with_broken_restore():
+    cluster = Cluster(1, machine=BrokenRestore, config=ConsensusConfig(snapshot_every=1))
+    await cluster["a"].group.execute(Counter.Increment(1))
+    await cluster.clock.advance(1)
+    cluster.kill("a")
+    cluster.restart("a")
+    return cluster
+
 def even(nodes):
     return nodes[0].n % 2 == 0
 
@@ -91,6 +104,7 @@ WRONG = {
     ),
     IN_CLUSTER + "asyncio.create_task(writer(cluster)); await cluster.clock.sleep(5); await cluster['a'].group.leave()"
     "\n    await cluster.clock.sleep(1)": "has left the group",
+    "await with_broken_restore()": "if restore() is meant to fail, await a command on a while it is down, inside",
     "assert not stormed(False)\nstormed(False)": "assert not storm(...) if it is meant to fail",
     "assert [stormed(False) for _ in range(2)]": "write assert storm(...)",
     "for holds in False, True:\n    result = stormed(holds)\nassert result": "write assert storm(...)",
@@ -112,6 +126,8 @@ RIGHT = [
     "task = asyncio.create_task(fails()); await asyncio.sleep(0); assert not task.cancel()\n"
     "with pytest.raises(KeyError):\n    await task",
     "c = Cluster(1, machine=Broken)\nwith pytest.raises(ApplyFailed):\n    await c['a'].group.execute(0)",
+    "c = await with_broken_restore()\nwith pytest.raises(ApplyFailed):\n"
+    "    await c['a'].group.execute(Counter.Increment(1))",
     "assert not all([explore(Counts, peers=1, timers=9, invariants=[one]) for one in (even, small)])",
     "assert (await violated()).timeline.between(0, 2).violations",
     "assert (await violated()).timeline.last(1).violations",
@@ -139,9 +155,9 @@ for body, is_right in generated_lists(Random(1)):
         WRONG[body] = "write assert storm(...)"
 
 
-def failures_in(folder, source):
+def failures_in(folder, source, header=HEADER):
     """Runs pytest on ``source``, and returns the text of each test's failures and errors by the name of the test."""
-    (folder / "test_own.py").write_text(HEADER + source, encoding="utf-8")
+    (folder / "test_own.py").write_text(header + source, encoding="utf-8")
     command = [sys.executable, "-m", "pytest", "-p", "groupkit.pytest_plugin", "--junitxml", "report.xml"]
     environment = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     subprocess.run(command, cwd=folder, env=environment, capture_output=True)
@@ -168,6 +184,49 @@ def test_each_oversight_fails_the_test_with_advice(failure_of):
 
 def test_correct_tests_pass(failure_of):
     assert {body: failure_of[body] for body in RIGHT if failure_of[body]} == {}
+
+
+UNMARKED = """
+async def with_careless_app():
+    async with Cluster(3) as cluster:
+        cluster.on_each_peer(careless_app)
+        await cluster.clock.advance(1)
+
+def test_restore():
+    run(with_broken_restore)
+
+def test_app():
+    run(with_careless_app)
+
+async def test_async():
+    pass
+
+@pytest.fixture
+async def cluster():
+    return Cluster(3)
+
+async def test_async_fixture(cluster):
+    pass
+
+def test_other_failure():
+    assert False
+"""
+
+
+def test_unmarked_test_fails_for_a_crash_and_gets_advice_if_it_is_async(tmp_path):
+    failures = failures_in(tmp_path, UNMARKED)
+    assert "raised KeyError('total') in restore()" in failures["test_restore"]
+    assert "a task of careless_app on a raised KeyError" in failures["test_app"]
+    for name in ("test_async", "test_async_fixture"):
+        assert f"mark {name} with @pytest.mark.seeds(1)" in failures[name]
+    assert "mark.seeds" not in failures["test_other_failure"]
+
+
+@pytest.mark.parametrize("imports", ["import asyncio", "import groupkit", "lazy from groupkit import Cluster"])
+def test_advice_for_an_async_test_mentions_the_mark_only_if_its_module_uses_groupkit(imports, tmp_path):
+    failure = failures_in(tmp_path, "\nasync def test_async():\n    pass\n", header=imports)["test_async"]
+    assert "not natively supported" in failure
+    assert ("@pytest.mark.seeds" in failure) is ("groupkit" in imports)
 
 
 RUNS_TWICE = """

@@ -129,7 +129,6 @@ async def test_exception_in_a_query_fails_only_that_request() -> None:
     assert await cluster[leader].group.query(Counter.Value()) == 1
 
 
-@pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
 async def test_exception_in_restore_stops_only_the_peer_that_installs_the_snapshot() -> None:
     class Stiff(Counter):
@@ -149,6 +148,8 @@ async def test_exception_in_restore_stops_only_the_peer_that_installs_the_snapsh
     cluster.heal()
     await cluster.clock.advance(20.0)
     assert not cluster[victim].alive, "its machine is not what was agreed on"
+    with pytest.raises(ApplyFailed, match=r"in restore\(\)"):
+        await cluster[victim].group.execute(INC())
     assert await cluster[leader].group.execute(INC()) == 11 and not cluster.violations
     Stiff.broken = False
     cluster.restart(victim)
@@ -156,7 +157,6 @@ async def test_exception_in_restore_stops_only_the_peer_that_installs_the_snapsh
     assert await cluster[victim].group.query(Counter.Value(), "weak") == 11
 
 
-@pytest.mark.filterwarnings("ignore:b is down:groupkit.MachineWarning")
 @virtual
 async def test_exception_in_restore_at_a_restart_is_reported_as_apply_failed() -> None:
     class Stiff(Counter):

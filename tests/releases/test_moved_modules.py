@@ -29,7 +29,15 @@ def test_pickled_exception_loads_from_the_module_that_defined_it_in_0_4_0(module
 
 
 @pytest.mark.parametrize(
-    "name", ["AppReplacedWarning", "ReadingWarning", "NotAwaitedWarning", "OversightWarning", "PredicateWarning"]
+    "name",
+    [
+        "AppFailureWarning",
+        "AppReplacedWarning",
+        "ReadingWarning",
+        "NotAwaitedWarning",
+        "OversightWarning",
+        "PredicateWarning",
+    ],
 )
 def test_pickled_warning_loads_although_its_class_is_no_longer_public(name):
     warning = pickle.loads(f"cgroupkit.internal.warning_types\n{name}\n(Vtext\ntR.".encode())

@@ -62,7 +62,6 @@ async def test_disk_of_2_1_is_never_ambiguous_because_that_version_required_pyth
     assert await continued(old_python.Banks, VERSION_2_1, tmp_path, 2) == 100
 
 
-@pytest.mark.filterwarnings("ignore::groupkit.MachineWarning")
 @virtual
 async def test_ambiguous_lambda_is_refused_and_the_advice_opens_the_disk(tmp_path):
     with pytest.raises(GroupkitError, match=r"if Python 3\.11 wrote it, .* as list\(.*\), else as for loops"):

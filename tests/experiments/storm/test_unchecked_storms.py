@@ -317,6 +317,31 @@ def test_error_explains_an_attribute_that_is_missing_from_an_old_snapshot(tmp_pa
     assert run(use, Mended, "query") == 1
 
 
+def test_error_names_the_attribute_that_an_old_snapshot_has_instead_of_a_renamed_one(tmp_path: Path) -> None:
+    class Old(StateMachine):
+        signature = "Tickets"
+
+        def apply(self, command: Any, ctx: Any) -> None:
+            self.issued = 7
+
+    class Converted(Tickets):
+        signature = "Tickets"
+
+        def restore(self, data: Any) -> None:
+            self.sold = data.get("issued", data.get("sold"))
+
+    async def use(machine: Any, verb: str) -> Any:
+        config, path = ConsensusConfig(snapshot_every=1), tmp_path / "a.db"
+        async with Cluster(1, machine=machine, config=config, storage=lambda peer: SqliteLog(path)) as cluster:
+            return (await getattr(cluster["a"].group, verb)(1)).result
+
+    run(use, Old, "execute")
+    with pytest.raises(QueryError, match=r"__init__ sets sold, .* has issued instead.* converts the older") as raised:
+        run(use, Tickets, "query")
+    assert "vars(self).update" not in str(raised.value), "that advice would lose the value"
+    assert run(use, Converted, "query") == 7
+
+
 def with_a_check(cluster: Cluster) -> Any:
     @cluster.on_each_peer
     async def app(group: Any) -> None:

@@ -15,7 +15,8 @@ import sys
 import warnings
 from random import Random
 
-from groupkit import AppFailed, AppFailureWarning, Cluster, run
+from groupkit import AppFailed, Cluster, run
+from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 
 END = 200  # seconds; by then, only infinite waits remain
 FOR_EVER = "asyncio.sleep(1e6)"
@@ -241,11 +242,12 @@ def unretrieved_errors(text, end=END):
 
 
 def verdict(text, end="return", kill=END):
-    """Run the program in groupkit, and return "fails", "warns" or "passes".
+    """Run the program in groupkit, and return "fails", "fails a test" or "passes".
 
     ``end`` selects how the run ends, and must be "return", "close", "stop" or "strict".
     """
     program = load(text)
+    oversights.reset(in_test=True)
 
     async def main():
         asyncio.get_running_loop().set_exception_handler(lambda *_: None)
@@ -264,14 +266,15 @@ def verdict(text, end="return", kill=END):
         if end == "close":
             await cluster.close()
 
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("ignore")  # about coroutines that a cancelled program never awaits
-        warnings.simplefilter("always", AppFailureWarning)
+    with warnings.catch_warnings(action="ignore"):  # about coroutines that a cancelled program never awaits
         try:
             run(main)
         except AppFailed:
             return "fails"
-    return "warns" if caught else "passes"
+        else:
+            return "fails a test" if list(oversights.report()) else "passes"
+        finally:
+            oversights.reset(in_test=True)
 
 
 def judge(seed, killed=False):

@@ -9,7 +9,6 @@ import gc
 import logging
 import subprocess
 import sys
-import warnings
 from collections import Counter
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
@@ -18,7 +17,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from groupkit import AppFailed, AppFailureWarning, Cluster, SafetyViolated, run
+from groupkit import AppFailed, Cluster, SafetyViolated, run
+from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from groupkit.timeline.unread_violations import UnreadViolations
 from tests.front_end import front_end
 from tests.helpers import virtual
@@ -281,16 +281,57 @@ def kill(cluster):
     cluster.kill("a")
 
 
-def test_unretrieved_exception_of_an_app_task_warns_at_the_end_of_a_script():
-    with pytest.warns(AppFailureWarning, match=r"a task of app on a raised KeyError: .* at 1\.000 s"):
-        with_app(partial(waits_and_cancels, KeyError))
-    with warnings.catch_warnings(action="error"), pytest.raises(AppFailureWarning):
-        with_app(partial(waits_and_cancels, KeyError))
+def take_oversights():
+    """Returns the texts with which the plugin would fail the running test, and lets that test pass."""
+    texts = list(oversights.report())
+    oversights.reset(in_test=True)
+    return texts
 
 
-def test_unretrieved_task_exception_in_a_peer_app_does_not_warn_if_the_peer_is_killed():
-    with warnings.catch_warnings(action="error"):
-        with_app(partial(waits_and_cancels, KeyError), kill)
+def test_unretrieved_exception_of_an_app_task_is_logged_at_the_end_and_fails_a_test(caplog):
+    with_app(partial(waits_and_cancels, KeyError))
+    (text,) = take_oversights()
+    assert text.startswith("a task of app on a raised KeyError: ") and "at 1.000 s" in text
+    assert caplog.messages == [text]
+
+
+@pytest.mark.parametrize(
+    "error, fails_test",
+    [
+        (TimeoutError(), False),
+        (ExceptionGroup("", [TimeoutError()]), False),
+        (ExceptionGroup("", [TimeoutError(), KeyError()]), True),
+    ],
+)
+def test_unretrieved_failure_of_a_request_is_only_logged(error, fails_test, caplog):
+    with_app(partial(waits_and_cancels, error))
+    assert bool(take_oversights()) is fails_test
+    assert "the app had not read it" in caplog.text
+
+
+def test_crashed_task_fails_a_test_although_an_older_unretrieved_exception_is_a_timeout():
+    async def body(cluster):
+        return [await waits_and_cancels(error, cluster) for error in (TimeoutError, KeyError)]
+
+    with_app(body)
+    (text,) = take_oversights()
+    assert "KeyError" in text
+
+
+def test_exception_of_an_app_task_that_the_test_itself_retrieves_later_does_not_fail_it():
+    tasks = []
+
+    async def body(cluster):
+        tasks.append(await waits_and_cancels(KeyError, cluster))
+
+    with_app(body)
+    assert isinstance(tasks[0].exception(), KeyError)
+    assert take_oversights() == []
+
+
+def test_unretrieved_task_exception_in_a_peer_app_is_ignored_if_the_peer_is_killed(caplog):
+    with_app(partial(waits_and_cancels, KeyError), kill)
+    assert take_oversights() == caplog.messages == []
 
 
 def test_unretrieved_failed_assert_of_an_app_task_fails_the_run_even_if_its_peer_is_killed():
@@ -359,7 +400,7 @@ def test_unawaited_task_that_times_out_fails_its_peer_app_immediately():
 
 
 @pytest.mark.parametrize("collects", [False, True])
-def test_unretrieved_exception_in_a_reference_cycle_warns_with_or_without_garbage_collection(collects):
+def test_unretrieved_exception_in_a_reference_cycle_fails_a_test_with_or_without_garbage_collection(collects):
     async def body(cluster):
         cycle = [asyncio.create_task(fails(cluster, KeyError))]
         cycle.append(cycle)
@@ -368,8 +409,8 @@ def test_unretrieved_exception_in_a_reference_cycle_warns_with_or_without_garbag
         if collects:
             gc.collect()
 
-    with pytest.warns(AppFailureWarning):
-        with_app(body)
+    with_app(body)
+    assert len(take_oversights()) == 1
 
 
 async def exits():
