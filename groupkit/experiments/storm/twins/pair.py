@@ -95,6 +95,10 @@ class Outcome:
             return f"raises {short_repr(self.error)}"
         return f"returns {value_line(self.value)}"
 
+    def answers_like(self, other: Outcome, tolerance: float = 0.0) -> bool:
+        """Whether two queries have returned equal answers (see ``equal_answers``), or raised the same type of error."""
+        return type(self.error) is type(other.error) and equal_answers(self.value, other.value, tolerance)
+
 
 def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] = value_line) -> str:
     """Returns a sentence that says where two values differ, referring to them as ``name``.
@@ -160,7 +164,7 @@ class Pair:
         self._term = 1
         self._twin_lags = False
 
-        self._clock = _Clock(trial, Random(attempt))
+        self._clock = Clock(trial, Random(attempt))
         self._delay = trial.clock_skew + TWIN_DELAY_SECONDS
         self._original = Replica(self._clock.call(make), make)
         self._twin = Replica(self._clock.call(make, delay=self._delay), make)
@@ -235,17 +239,17 @@ class Pair:
         theirs = self._clock.call(answer_query, self._twin.machine, query)
         tolerance += self._clock.seconds_spent
 
-        same_error = type(ours.error) is type(theirs.error)
-        if same_error and ours.error is not None:
+        if not ours.answers_like(theirs, tolerance):
+            have_values = ours.error is None and theirs.error is None
+            closer = closer_look(ours.value, theirs.value, "answer") if have_values else ""
+            difference = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error, closer_look=closer)
+            self._played.answers[place] = difference
+        elif ours.error is not None:
             self._played.failed_queries += 1
-        elif same_error and equal_answers(ours.value, theirs.value, tolerance):
+        else:
             self._played.equal_answers += 1
             if not equal_answers(ours.value, theirs.value, tolerance, in_order=True):
                 self._played.reordered_answers += 1
-        else:
-            closer = closer_look(ours.value, theirs.value, "answer") if same_error else ""
-            difference = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error, closer_look=closer)
-            self._played.answers[place] = difference
 
     def _compare_snapshots(self, place: int) -> Difference | None:
         if self._clock.call(machines_equal, self._original, self._twin):
@@ -284,7 +288,7 @@ class Pair:
                 set_state(twin, {name: deepcopy(state[name], memo)})
 
 
-class _Clock:
+class Clock:
     """The simulated ``time`` and ``random`` of a ``Pair``. A call does not affect the time that later calls see."""
 
     def __init__(self, trial: Trial, random: Random) -> None:

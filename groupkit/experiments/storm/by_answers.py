@@ -1,0 +1,134 @@
+"""Judges a state machine by its answers, if a storm (a test with random faults) has ``queries=``.
+
+``replicas.py`` guesses from the names in ``query`` whether state is lost or shared. Answers that differ find what that
+guess has missed, and equal answers can refute it. They are compared as in a deep storm (see ``twins/``). An answer
+counts only if it is *stable*, which a timestamp or a random sample is not.
+
+Only the storm's own queries are asked. A command is never passed to ``query``, because some machines would execute it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from copy import deepcopy
+from typing import Any, Final
+
+from groupkit.experiments.storm.twins.pair import Clock, Kind, MakeMachine, Outcome, Pair, answer_query, apply_command
+from groupkit.experiments.storm.twins.trials import Trial, draw_trials, restart_after_each
+from groupkit.experiments.storm.twins.verdict import ATTEMPTS, find_failure
+from groupkit.experiments.storm.twins.workload import Workload
+from groupkit.plain import full_repr, short_repr
+from groupkit.plain.objects import set_state
+from groupkit.raft.machine import StateMachine
+from groupkit.sim.world import Seeds
+
+MAX_QUERIES: Final = 20  # Each is asked after each command.
+
+
+def distinct_queries(queries: Iterable[Any]) -> list[Any]:
+    """Returns the first ``MAX_QUERIES`` queries that differ from each other."""
+    return list({full_repr(query): query for query in queries}.values())[:MAX_QUERIES]
+
+
+# -- state that a restart loses
+
+
+def lost_answer(make: MakeMachine, name: str, commands: Sequence[Any], queries: Sequence[Any]) -> str:
+    """Describes an answer that a restart changes, or returns "". ``name`` is that of the machine's class."""
+    finding = find_failure(make, restart_after_each(commands, queries))
+    if finding is None or finding.difference.kind is not Kind.ANSWER:
+        return ""
+    query, difference = finding.trial.steps[-1].value, finding.difference
+    return (
+        f"{name}.query({short_repr(query)}) {difference.original}, but {difference.twin} after a restart: snapshot() "
+        "and restore() must keep all state"
+    )
+
+
+def are_only_caches(attributes: Iterable[str], make: MakeMachine, workload: Workload, seed: int) -> bool:
+    """Whether the queries use these attributes, which a restart resets, and yet no restart changes an answer.
+
+    This runs the trials of a deep storm, because the few commands of an ordinary one would prove too little.
+    """
+    if not all(_is_used_by_queries(attribute, make, workload) for attribute in attributes):
+        return False
+    trials = draw_trials(workload.turns, Seeds(seed).stream("twins"))
+    return not any(Pair(make, trial).play().differences for trial in trials)
+
+
+def _is_used_by_queries(attribute: str, make: MakeMachine, workload: Workload) -> bool:
+    """Whether some answer changes if the attribute holds a meaningless value.
+
+    Otherwise, equal answers say nothing about the attribute, since only queries that the storm lacks may read it.
+    """
+    clock = _stopped_clock()
+    intact, damaged = clock.call(make), clock.call(make)
+    for index, turn in enumerate(workload.turns, 1):
+        for machine in (intact, damaged):
+            clock.call(apply_command, machine, turn.command, index)
+        value = getattr(damaged, attribute, None)
+        set_state(damaged, {attribute: object()})
+        for query in turn.queries:
+            if not _answer(clock, intact, query).answers_like(_answer(clock, damaged, query)):
+                return True
+        set_state(damaged, {attribute: value})
+    return False
+
+
+# -- state that the peers share
+
+
+def shared_answer(make: MakeMachine, commands: Sequence[Any], queries: Sequence[Any]) -> str:
+    """Describes an answer of an idle machine that changes whenever another machine gets the commands, or returns ""."""
+    clock = _stopped_clock()
+    suspects = dict(enumerate(queries))
+    for _ in range(ATTEMPTS):  # A random answer can look stable once, but not in every attempt.
+        changes = clock.call(_changed_answers, clock, make, commands, suspects)
+        if not changes:
+            return ""
+        suspects = {number: suspects[number] for number in changes}
+    return (
+        f"all peers share some state: in a machine that has applied no command, {changes[min(changes)]} after a "
+        "command on another machine. Keep all state in new objects that __init__ sets on self"
+    )
+
+
+def _changed_answers(
+    clock: Clock, make: MakeMachine, commands: Sequence[Any], queries: dict[int, Any]
+) -> dict[int, str]:
+    """Describes each answer of an idle machine that changes during a command, but never between two commands.
+
+    The result has the same keys as ``queries``.
+    """
+    idle, busy = make(), make()
+
+    def answers_of(machine: StateMachine) -> dict[int, Outcome]:
+        return {number: _answer(clock, machine, query) for number, query in queries.items()}
+
+    changes: dict[int, str] = {}
+    unstable = set()
+    before = answers_of(idle)
+    for index, command in enumerate(commands, 1):
+        apply_command(busy, command, index)
+        answers_of(busy)  # This fills any shared cache.
+        after, again = answers_of(idle), answers_of(idle)
+        for number, query in queries.items():
+            if not after[number].answers_like(again[number]):
+                unstable.add(number)
+            elif number not in changes and not before[number].answers_like(after[number]):
+                changes[number] = f"query({short_repr(query)}) {before[number]}, but {after[number]}"
+        before = again
+    return {number: text for number, text in changes.items() if number not in unstable}
+
+
+def _stopped_clock() -> Clock:
+    """Returns a clock that shows the same time in each call, so that the time cannot change an answer."""
+    return Clock(Trial(()), Seeds(0).stream("answers"))
+
+
+def _answer(clock: Clock, machine: StateMachine, query: Any) -> Outcome:
+    outcome: Outcome = clock.call(answer_query, machine, query)
+    with suppress(Exception):  # An answer can be the shared object itself, which the next command would change.
+        outcome.value = deepcopy(outcome.value)
+    return outcome

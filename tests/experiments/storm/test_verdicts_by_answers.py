@@ -1,0 +1,249 @@
+"""Tests that the answers to ``queries=`` decide whether a state machine loses state, or shares it between peers.
+
+Each machine was written to be correct, or to have one bug. The generated ones are correct exactly if their query does
+not depend on the part of the state that is lost or shared.
+"""
+
+import random
+import time
+from collections import Counter
+from functools import partial
+from unittest.mock import Mock
+
+import pytest
+
+from groupkit import StateMachine, storm
+from groupkit.experiments.storm import by_answers
+from tests.seeds import seeds
+
+STATS = Counter()
+SEEN = []
+database = []
+
+
+@pytest.fixture(autouse=True)
+def _empty_globals():
+    for shared in (STATS, SEEN, database):
+        shared.clear()
+
+
+def stormed(machine, queries=lambda random: "a", seed=0):
+    options = {"peers": 1, "seconds": 2, "faults": [], "shrink": False}
+    return storm(seed, machine=machine, commands=lambda random: random.choice("ab"), queries=queries, **options)
+
+
+class Store(StateMachine):
+    def __init__(self):
+        self.items = {}
+
+    def apply(self, key, ctx):
+        self.items[key] = ctx.index
+
+    def get(self, key):
+        return self.items.get(key)
+
+    def query(self, key):
+        return self.get(key)
+
+    def snapshot(self):
+        return sorted(self.items.items())
+
+    def restore(self, data):
+        self.items = dict(data)
+
+
+class Measured(Store):
+    def query(self, key):
+        STATS["reads"] += 1
+        return self.get(key)
+
+
+class Audited(Store):
+    def __init__(self, database):
+        super().__init__()
+        self.database = database
+
+    def query(self, key):
+        self.database.append(key)
+        return self.get(key)
+
+
+class Cached(Store):
+    def __init__(self):
+        super().__init__()
+        self.latest = None
+
+    def apply(self, key, ctx):
+        super().apply(key, ctx)
+        self.latest = key, ctx.index
+
+    def query(self, key):
+        return self.latest[1] if self.latest and self.latest[0] == key else self.get(key)
+
+    def restore(self, data):
+        self.items, self.latest = dict(data), None
+
+
+class Reordered(Measured):
+    def get(self, key):
+        return list(self.items)
+
+
+class Stamped(Measured):
+    def get(self, key):
+        return self.items.get(key), time.time()
+
+
+class Samples(Measured):
+    def get(self, key):
+        return random.random() < 0.5
+
+
+class Numbered(Store):
+    def get(self, key):
+        SEEN.append(key)
+        return len(SEEN)
+
+
+@pytest.mark.parametrize("machine", [Measured, lambda: Audited(database), Cached, Reordered, Stamped])
+def test_metric_log_cache_or_order_does_not_prevent_a_pass(machine):
+    result = stormed(machine)
+    assert result, result.harm
+
+
+@pytest.mark.filterwarnings("ignore::groupkit.StormWarning")
+@pytest.mark.parametrize("machine", [Samples, Numbered])
+def test_answers_that_vary_anyway_are_not_compared(machine):
+    result = stormed(machine)
+    assert result, result.harm
+
+
+class LosesItems(Store):
+    def snapshot(self):
+        return None
+
+    def restore(self, data):
+        pass
+
+
+class LosesItemsAndRaises(LosesItems):
+    def get(self, key):
+        return self.items[key]
+
+
+class CachedWithoutFallback(Cached):
+    def query(self, key):
+        return self.latest
+
+
+class LosesWhatAnotherQueryReads(Cached):
+    def query(self, key):
+        return self.latest if key == "latest" else self.get(key)
+
+
+class SharesBehindHelper(Store):
+    def apply(self, key, ctx):
+        super().apply(key, ctx)
+        SEEN.append(key)
+
+    def get(self, key):
+        return SEEN
+
+
+class SharesWhatAnotherQueryReads(SharesBehindHelper):
+    def query(self, key):
+        return len(SEEN) if key == "size" else None
+
+
+class SharesInLambda(SharesBehindHelper):
+    query = lambda self, key: len(SEEN) if key == "size" else None  # noqa: E731
+
+
+WITHOUT_SOURCE = {"__name__": __name__, "Parent": SharesBehindHelper, "SEEN": SEEN}
+exec("class Shares(Parent):\n    def query(self, key): return key == 'size' and len(SEEN)", WITHOUT_SOURCE)
+
+
+@pytest.mark.parametrize(
+    "machine, text",
+    [
+        (LosesItems, "but returns None after a restart: snapshot() and restore() must keep all state"),
+        (LosesItemsAndRaises, "but raises KeyError('a') after a restart"),
+        (CachedWithoutFallback, "reads latest, which a restart resets"),
+        (LosesWhatAnotherQueryReads, "reads latest, which a restart resets"),
+        (SharesBehindHelper, "all peers share some state: in a machine that has applied no command, query('a')"),
+        (SharesWhatAnotherQueryReads, "all peers share SEEN"),
+        (SharesInLambda, "all peers share SEEN"),
+        (WITHOUT_SOURCE["Shares"], "all peers share SEEN"),
+    ],
+)
+def test_lost_or_shared_state_leaves_no_verdict(machine, text):
+    result = stormed(machine)
+    assert result.unknown and text in result.harm
+
+
+@pytest.mark.parametrize("machine, text", [(Measured, "all peers share STATS"), (Cached, "reads latest")])
+def test_names_decide_without_queries(machine, text):
+    class Counts(machine):
+        def apply(self, key, ctx):
+            STATS["writes"] += 1
+            super().apply(key, ctx)
+
+    result = stormed(Counts, queries=None)
+    assert result.unknown and text in result.harm
+
+
+@pytest.mark.parametrize("queries", [None, lambda random: "read"])
+def test_command_is_never_passed_to_query(queries):
+    class Strict(Store):
+        def query(self, key):
+            SEEN.append(key)
+
+    assert stormed(Strict, queries)
+    assert set(SEEN) == ({"read"} if queries else set())
+
+
+def test_cache_is_not_tested_with_further_commands_if_the_machine_may_use_a_service():
+    class WithService(Cached):
+        def __init__(self, service):
+            super().__init__()
+
+    assert stormed(partial(WithService, "setting"))
+    for machine in (partial(WithService, print), lambda: WithService("setting")):
+        assert "reads latest" in stormed(machine).harm
+
+
+def test_storm_has_no_verdict_if_it_cannot_create_the_machines_that_answer(monkeypatch):
+    monkeypatch.setattr(by_answers, "find_failure", Mock(side_effect=OSError("too many connections")))
+    result = stormed(Store)
+    assert result.unknown and "answers were not compared" in result.harm and "too many connections" in result.harm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(12))
+def test_generated_machine_passes_exactly_if_no_answer_depends_on_lost_or_shared_state(seed):
+    choices = random.Random(seed)
+    home, is_answered = choices.choice(["snapshot", "lost", "shared"]), choices.random() < 0.6
+
+    class Generated(Store):
+        def __init__(self):
+            super().__init__()
+            self.notes = []
+
+        def part(self):
+            return SEEN if home == "shared" else self.notes
+
+        def apply(self, key, ctx):
+            super().apply(key, ctx)
+            self.part().append(key)
+
+        def get(self, key):
+            return self.items.get(key), is_answered and len(self.part())
+
+        def snapshot(self):
+            return super().snapshot(), list(self.notes) if home == "snapshot" else []
+
+        def restore(self, data):
+            super().restore(data[0])
+            self.notes = list(data[1])
+
+    assert bool(stormed(Generated, seed=seed)) is (home == "snapshot" or not is_answered)
