@@ -56,6 +56,20 @@ class Study:
         return runs["value"].tolist()
 
 
+class RunLog:
+    """A file to which a scenario that contains ``statement`` appends its seed, each time that it is executed."""
+
+    def __init__(self, folder):
+        self._path = folder / "runs.txt"
+        self.statement = f"with open({str(self._path)!r}, 'a', encoding='utf-8') as log: print(seed, file=log)"
+
+    def take(self):
+        """Returns the sorted seeds, and empties the file."""
+        seeds = sorted(map(int, self._path.read_text(encoding="utf-8").split()))
+        self._path.unlink()
+        return seeds
+
+
 def forget_studies():
     for name in [name for name in sys.modules if name.startswith("swept_config_")]:
         del sys.modules[name]

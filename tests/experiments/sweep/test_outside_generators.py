@@ -7,10 +7,13 @@ give the rows of one core. Otherwise, the sweep must be refused, or else all of 
 import itertools
 from random import Random
 from typing import NamedTuple
+from unittest.mock import Mock
 
 import pytest
 
-from tests.experiments.sweep.studies import SimulatedWorkers, Study, real_workers
+from groupkit import SweepWarning, sweep
+from groupkit.experiments.sweep import executors
+from tests.experiments.sweep.studies import RunLog, SimulatedWorkers, Study, real_workers
 
 
 class Kind(NamedTuple):
@@ -114,10 +117,54 @@ def test_single_worker_continues_the_sequence_of_a_module(folders):
     assert study.values(None) == study.values(SimulatedWorkers(folders[1], 1))
 
 
-def test_run_is_repeated_only_once_and_only_if_it_changes_a_generator(folders):
-    for seeding, calls in [("pass", ["0", "2", "3"]), ("random.seed(seed)", ["0", "3", "4"])]:
-        study = Study(folders, "CALLS = []", f"{seeding}\nconfig.CALLS.append(seed)\nseed and len(config.CALLS)")
-        assert study.values(SimulatedWorkers(folders[1], 1)) == calls
+@pytest.mark.parametrize("seeding", ["pass", "rng.seed(seed)"])
+@pytest.mark.parametrize("kind", ["Random", "global", "numpy global"])
+def test_no_run_is_repeated_if_each_process_has_its_own_state(kind, seeding, workers, folders, tmp_path):
+    log = RunLog(tmp_path)
+    study, _ = study_with(folders, kind, "module", None, f"{log.statement}\n{seeding}\nrng.random()")
+    for _ in range(3):
+        study.values(workers, seeds=4)
+        assert log.take() == [0, 1, 2, 3]
+
+
+def test_only_the_first_run_of_a_worker_is_repeated_if_it_has_the_state_of_the_main_process(workers, folders, tmp_path):
+    log = RunLog(tmp_path)
+    study, _ = study_with(folders, "Random", "module", 42, f"{log.statement}\nrng.seed(seed)\nrng.random()")
+    study.values(workers, seeds=4)
+    assert log.take() == [0, 0, 1, 1, 2, 3]
+
+
+def shared_only_by_workers(folders, body):
+    study, _ = study_with(folders, "Random", "module", 42, body)
+    study.run("config.rng.random()")
+    return study
+
+
+def test_one_run_is_repeated_at_the_end_if_only_two_workers_share_a_state(workers, folders, tmp_path):
+    log = RunLog(tmp_path)
+    study = shared_only_by_workers(folders, f"{log.statement}\nrng.seed(seed)\nrng.random()")
+    assert study.values(workers, seeds=4) == [repr(Random(seed).random()) for seed in range(4)]
+    assert log.take() == [0, 0, 0, 1, 2, 3]
+
+
+def test_state_that_only_workers_share_is_refused_if_a_run_draws_before_it_seeds(folders):
+    study = shared_only_by_workers(folders, "first = rng.random()\nrng.seed(0)\nfirst")
+    with pytest.raises(RuntimeError, match=REFUSAL.format(r"\S*rng")):
+        study.values(SimulatedWorkers(folders[1], 3))
+
+
+def test_sweep_is_refused_if_the_run_that_checks_a_shared_state_fails(workers, folders, monkeypatch):
+    monkeypatch.setattr(executors, "repeat_run", Mock(side_effect=OSError("the worker is gone")))
+    with pytest.raises(RuntimeError, match=r"same state of a random generator.*the worker is gone"):
+        shared_only_by_workers(folders, "rng.random()").values(workers)
+
+
+def test_interrupted_sweep_warns_about_a_shared_state_that_it_has_not_checked(workers, folders, monkeypatch):
+    monkeypatch.setattr(executors, "repeat_run", Mock(side_effect=KeyboardInterrupt))
+    study = shared_only_by_workers(folders, "rng.random()")
+    with pytest.warns(SweepWarning) as warned:
+        sweep(study.variables["scenario"], {}, 3, workers, progress=False)
+    assert any("interrupted before it could check" in str(warning.message) for warning in warned)
 
 
 @pytest.mark.further

@@ -4,11 +4,13 @@ Each case runs with the scenario in a module and in a cell. It runs on new modul
 has filled their caches.
 """
 
+import linecache
 from typing import NamedTuple
 
 import pytest
 
-from tests.experiments.sweep.studies import PLACES, SimulatedWorkers, Study, real_workers
+from groupkit import SweepWarning, sweep
+from tests.experiments.sweep.studies import PLACES, RunLog, SimulatedWorkers, Study, real_workers
 
 
 class Case(NamedTuple):
@@ -28,6 +30,18 @@ def db():
     if not IS_OPEN:
         IS_OPEN, DB, CALLS = True, {CONNECT}, 1
     return DB
+"""
+GUARDED = f"""STATE, DB = {{closed}}, None
+def connect():
+    global STATE, DB
+    if STATE == {{closed}}:
+        DB, STATE = {CONNECT}, {{opened}}
+"""
+COUNTED = f"""USES, _db = 0, None
+def db():
+    global USES, _db
+    USES, _db = USES + 1, _db or {CONNECT}
+    return _db
 """
 DECORATED = """def taxed(of): return lambda f: functools.wraps(f)(lambda: f() + of.tax)
 @taxed(OPTIONS)
@@ -123,10 +137,19 @@ SAME = {
     ),
     "setting beside a lock": Case("LOCK, N = threading.Lock(), 1", "with config.LOCK: pass\nconfig.N", "config.N = 5"),
     "lazy connection": Case(LAZY, f"config.db(){SELECT}"),
-    "lazy connection with a flag": Case(
-        LAZY_WITH_FLAG,
-        f"config.db(){SELECT}, config.CALLS",
-        "config.db()\nconfig.CALLS = 5",
+    "lazy connection with a flag": Case(LAZY_WITH_FLAG, f"config.db(){SELECT}", "config.db()\nconfig.CALLS = 5"),
+    "lazy connection that sets a variable": Case(LAZY_WITH_FLAG, f"config.db(){SELECT}, config.CALLS"),
+    **{
+        f"lazy connection with {closed} as its flag": Case(
+            GUARDED.format(closed=closed, opened=opened), f"config.connect()\nconfig.DB{SELECT}"
+        )
+        for closed, opened in [("0", "1"), ("'closed'", "'open'"), ("None", "True")]
+    },
+    "lazy connection that counts its uses": Case(COUNTED, f"config.db(){SELECT}, config.USES > 0"),
+    "lazy connection behind a parameter": Case(LAZY, f"point['db'](){SELECT}", over="{'db': [config.db]}"),
+    "scenario loads what is missing": Case(LOADED, "config.TRACE is None and config.load()\nconfig.TRACE[seed]"),
+    "helper replaces a large value in each run": Case(
+        "T = None\ndef load(n):\n    global T\n    T = bytes([n]) * 2_000_000", "config.load(seed)\nconfig.T[0]"
     ),
     "lazy connection in a dict": Case(
         f"POOL = {{}}\ndef db(): return POOL.setdefault(0, {CONNECT})", f"config.db(){SELECT}"
@@ -166,6 +189,16 @@ REFUSED = {
         Case(LOADED, "seed == 2 and bool(config.TRACE)", "config.load()"),
         "TRACE",
         "config.load()",
+    ),
+    "reached through getattr": (
+        Case(LOADED, "try: n = len(getattr(config, 'TRACE'))\nexcept Exception: n = 0\nn", "config.load()"),
+        "TRACE",
+        "config.load()",
+    ),
+    "connection behind a flag": (
+        Case(LAZY_WITH_FLAG, f"config.DB and config.DB{SELECT}", "config.db()"),
+        "DB",
+        "config.db()",
     ),
     "connection": (
         Case("DB = None", f"config.DB and config.DB{SELECT}", f"config.DB = {CONNECT}"),
@@ -224,6 +257,50 @@ def test_setting_that_cannot_be_sent_is_refused_and_the_advice_works(name, worke
             study.values(workers)
         fixed = study_of(case._replace(body=f"{fix}\n{case.body}"), place, folders)
         assert fixed.values(workers) == fixed.values(None) == fixed.values(workers) == study.values(None)
+
+
+def test_variable_that_opening_a_connection_would_overwrite_is_refused_and_the_advice_works(workers, folders):
+    case = Case(LAZY_WITH_FLAG, f"config.db(){SELECT}, config.CALLS", "config.db()\nconfig.CALLS = 5")
+    study = study_of(case, "module", folders)
+    with pytest.raises(RuntimeError, match=r"CALLS gets another value in a worker.*Assign it inside the scenario"):
+        study.values(workers)
+    fixed = study_of(case._replace(body=f"config.db()\nconfig.CALLS = 5\n{case.body}"), "module", folders)
+    assert fixed.values(workers) == study.values(None)
+
+
+@pytest.mark.parametrize("name", [name for name in SAME if name.startswith("lazy")])
+def test_no_run_is_repeated_after_a_pilot_run(name, workers, folders, tmp_path):
+    log = RunLog(tmp_path)
+    study = study_of(SAME[name]._replace(body=f"{log.statement}\n{SAME[name].body}"), "module", folders)
+    for executor in (None, workers):
+        study.values(executor, SAME[name].over)
+        assert log.take() == [0, 1, 2]
+
+
+def test_worker_executes_no_further_run_once_it_has_refused_the_sweep(folders, tmp_path):
+    log = RunLog(tmp_path)
+    study = study_of(Case(LOADED, f"{log.statement}\nconfig.TRACE", "config.load()"), "module", folders)
+    with pytest.raises(RuntimeError, match="TRACE has another value"):
+        study.values(SimulatedWorkers(folders[1], 1))
+    assert log.take() == [0]
+
+
+WITHOUT_RETURN = """from groupkit import Cluster
+def small(nodes):
+    len(nodes) < 3
+async def scenario(seed):
+    Cluster(3, invariants=[lambda nodes: small(nodes)])
+    return {}
+"""
+
+
+def test_worker_refuses_an_invariant_without_return_from_a_cell(workers, monkeypatch):
+    file, variables = f"<cell for {type(workers).__name__}>", {"__name__": "__main__"}
+    monkeypatch.setitem(linecache.cache, file, (0, None, WITHOUT_RETURN.splitlines(keepends=True), file))  # as IPython
+    exec(compile(WITHOUT_RETURN, file, "exec"), variables)
+    with pytest.warns(SweepWarning):
+        errors = [sweep(variables["scenario"], {}, 1, one, progress=False)["error"][0] for one in (workers, None)]
+    assert errors[0] == errors[1] and "small ignores the result of `len(nodes) < 3`" in errors[0]
 
 
 def test_large_value_that_a_cell_holds_itself_is_sent(workers, folders):

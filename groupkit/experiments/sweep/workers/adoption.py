@@ -1,9 +1,12 @@
 """Gives a worker the settings of the main process, until the next sweep begins.
 
 A group of settings that differs cannot be sent if it is too large, or holds something like a connection. Often that is
-harmless: the scenario does not use it, or fills it on first use, as a module does that opens its connection lazily. To
-find out, the worker puts placeholders into these settings. If a run uses one, the worker takes its own values back, and
-executes that run once only to fill them. If they still differ after that, it refuses the sweep.
+harmless: the scenario does not use it, or fills it on first use, as a module does that opens its connection lazily. The
+worker must find this out without repeating a run, because a run may write to a file or a database:
+
+- If the scenario mentions such a setting, the worker keeps its own value. It refuses the sweep if that value still
+  differs after the next run.
+- Otherwise, the worker puts a placeholder into the setting. It refuses the sweep if a run uses that placeholder.
 """
 
 from __future__ import annotations
@@ -13,16 +16,17 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Any, Final, NamedTuple, NoReturn
 
-from groupkit.edits.user_files import user_imports
 from groupkit.experiments.sweep.runs import RunOutcome
 from groupkit.experiments.sweep.workers import SweepRefused
 from groupkit.experiments.sweep.workers.digests import Digests
+from groupkit.experiments.sweep.workers.mentions import Mentions, companions_of
 from groupkit.experiments.sweep.workers.placeholder import Placeholder
 from groupkit.experiments.sweep.workers.settings import Key, attributes_of, owners_in, settings_of
-from groupkit.internal.bytecode import globals_set
 
 ABSENT: Final = object()
-_undo: Final = ExitStack()  # Closing it gives this worker its own settings back.
+DEFAULTS: Final = ("__defaults__", "__kwdefaults__")  # Python accepts only a tuple or a dict there, and no placeholder.
+# ``Adoption._set`` registers each replacement here, so closing it gives this worker its own settings back.
+_undo: Final = ExitStack()
 
 
 class Group(NamedTuple):
@@ -40,17 +44,28 @@ def restore_own_settings() -> None:
 class Adoption:
     """Replaces each setting of ``modules`` that differs from ``groups``. ``load`` opens the pickle of a group.
 
+    Call ``prepare_for`` with the scenario and the parameters before they run, and execute each run in ``checked_run``.
     ``generators`` lists the random generators in the worker's own settings, each with the setting that holds it.
     """
 
     def __init__(self, modules: list[str], groups: list[Group], load: Callable[[bytes], dict[Key, Any]]) -> None:
         self._modules = modules
         self._owners = owners_in(modules)
+        # The worker's values from before this sweep, and the main process's digests. Neither dict ever changes.
         self._own = settings_of(self._owners)
         self._expected = {key: digest for group in groups for key, digest in group.digests.items()}
-        self._unsent: dict[Key, list[Key]] = {}  # The group of each setting that has a placeholder.
-        self._used: set[Key] = set()  # The settings whose placeholders the latest run has used.
-        self._unconfirmed: list[Key] = []  # The settings that have the worker's own values again, and may differ.
+        # The settings that have never been in ``_unsent``. This only decides how a refusal is explained.
+        self._sendable = set(self._expected)
+
+        # The settings that could not be sent and that no code has mentioned so far, each with its whole group. They
+        # hold placeholders, unless a run has assigned them or they are ``DEFAULTS``. So they must not be read or
+        # compared. Keys only leave this dict, a whole group at a time, to become ``_unconfirmed``.
+        self._unsent: dict[Key, list[Key]] = {}
+        # The settings that must equal the main process's after the next run. None of them is in ``_unsent``. It is
+        # empty after each run, so later runs may change these settings, as they can on one core.
+        self._unconfirmed: set[Key] = set()
+        # The first setting that has made a run invalid. Once it is set, it stays, and no run starts or is returned.
+        self._refused: Key | None = None
 
         own_digests = self._current_digests()
         self.generators = own_digests.generators
@@ -60,14 +75,52 @@ class Adoption:
                 self._adopt(keys, group.data, load)
         self._delete_extra_settings()
 
+    def prepare_for(self, roots: list[Any]) -> None:
+        """Removes the placeholders of the settings that these objects mention, so that a run can fill them."""
+        if not (self._unsent and roots):
+            return
+        mentions = self._mentions_of(roots)
+        mentioned = [key for key in self._unsent if key.attribute in DEFAULTS or mentions.needs(key.name)]
+        keys = {member for key in mentioned for member in self._unsent[key]}
+
+        for key, is_read in list(companions_of(keys, self._modules)):
+            if key in self._unsent:
+                keys.update(self._unsent[key])
+            elif key not in self._expected:
+                continue
+            elif is_read and not _is_count(self._get(key)):
+                keys.add(key)  # With the main process's value of a flag, the function would not fill the setting.
+            elif not is_read and mentions.reads_without_assigning(key.attribute):
+                self._unconfirmed.add(key)  # Filling the setting overwrites it, which would not happen on one core.
+
+        for key in sorted(keys):
+            self._unsent.pop(key, None)
+            self._unconfirmed.add(key)
+            self._set(key, self._own.get(key, ABSENT))
+
     def checked_run(self, run: Callable[[], RunOutcome]) -> RunOutcome:
-        """Returns the outcome of a run that has used no placeholder. Raises ``SweepRefused`` if there is none."""
-        while not self._unconfirmed:
-            outcome = run()
-            if not self._used:
-                return outcome
-            self._fill_used_settings(run)
-        raise _refusal(self._unconfirmed[0])
+        """Calls ``run`` once, and returns its outcome. Raises ``SweepRefused`` if it may have used a wrong value."""
+        self._raise_if_refused()
+        outcome = run()
+        if self._unconfirmed:
+            differing = self._differing(sorted(self._unconfirmed), self._current_digests())
+            self._unconfirmed.clear()
+            # A flag can only differ because of the setting that it guards, so the error names that setting.
+            differing.sort(key=lambda key: key in self._sendable)
+            self._refused = self._refused or next(iter(differing), None)
+        self._raise_if_refused()
+        return outcome
+
+    def _raise_if_refused(self) -> None:
+        if self._refused is None:
+            return
+        if self._refused in self._sendable:
+            raise SweepRefused(
+                f"{self._refused} gets another value in a worker than it has here, because it is assigned together "
+                "with a setting that cannot be sent, such as a connection or a large cache. Assign it inside the "
+                "scenario, after that setting has been filled. Or omit executor="
+            )
+        raise _refusal(self._refused)
 
     # -- at the start of the sweep
 
@@ -84,13 +137,12 @@ class Adoption:
 
     def _set_placeholder(self, key: Key, group: list[Key]) -> None:
         self._unsent[key] = group
-        if key.attribute in ("__defaults__", "__kwdefaults__"):  # Python accepts only a tuple or a dict there.
-            self._used.add(key)
-        else:
+        self._sendable.discard(key)
+        if key.attribute not in DEFAULTS:
             self._set(key, Placeholder(partial(self._on_use, key)))
 
     def _on_use(self, key: Key) -> NoReturn:
-        self._used.add(key)  # The scenario may catch the exception.
+        self._refused = self._refused or key  # The scenario may catch the exception.
         raise _refusal(key)
 
     def _delete_extra_settings(self) -> None:
@@ -99,49 +151,16 @@ class Adoption:
             if key.owner in known_owners:
                 self._set(key, ABSENT)
 
-    # -- after a run has used a placeholder
-
-    def _fill_used_settings(self, run: Callable[[], RunOutcome]) -> None:
-        adopted_values: dict[Key, Any] = {}
-        while self._used:  # Filling one setting may need another.
-            self._take_back_own_values(adopted_values)
-            run()
-        for key, value in adopted_values.items():
-            self._set(key, value)
-        self._unconfirmed = self._differing(self._unconfirmed, self._current_digests())
-
-    def _take_back_own_values(self, adopted_values: dict[Key, Any]) -> None:
-        """Removes the placeholders that a run has used. Saves other values that it replaces in ``adopted_values``."""
-        keys = set()
-        for key in sorted(self._used):
-            if key not in self._unsent:  # The placeholder was removed earlier, but the scenario itself holds it.
-                raise _refusal(key)
-            keys.update(self._unsent[key])
-        self._used.clear()
-
-        for key in sorted(keys | self._assigned_together_with(keys)):
-            if self._unsent.pop(key, None):
-                self._unconfirmed.append(key)
-            elif key not in self._unconfirmed:
-                adopted_values.setdefault(key, self._get(key))
-            self._set(key, self._own.get(key, ABSENT))
-
-    def _assigned_together_with(self, keys: set[Key]) -> set[Key]:
-        """Returns the variables of each function that assigns one of ``keys``, as in ``global IS_OPEN, connection``.
-
-        With the main process's value of such a flag, the function would not fill the other variable. These variables
-        have the worker's own values only during the run that is discarded.
-        """
-        companions: set[Key] = set()
-        imports = user_imports()
-        for module in self._modules:
-            for function in imports[module].definitions.functions:
-                assigned = {Key(module, name) for name in globals_set(function.__code__)}
-                if assigned & keys:
-                    companions |= assigned
-        return companions
-
     # -- reading and writing settings
+
+    def _mentions_of(self, roots: list[Any]) -> Mentions:
+        """The search for code inspects variables, so this takes the placeholders away until it has finished."""
+        with ExitStack() as placeholders:
+            for key in self._unsent:
+                owner = self._owners[key.owner]
+                placeholders.callback(_write, owner, key.attribute, self._get(key))
+                _write(owner, key.attribute, self._own.get(key, ABSENT))
+            return Mentions(roots)
 
     def _current_digests(self) -> Digests:
         settings = settings_of(self._owners)
@@ -162,6 +181,11 @@ class Adoption:
         except (AttributeError, TypeError) as error:  # For example, an enum's members cannot be replaced.
             raise _refusal(key) from error
         _undo.callback(_write, owner, key.attribute, earlier)
+
+
+def _is_count(value: Any) -> bool:
+    """Whether ``value`` is a number that is unlikely to be a flag, such as a count of calls or the ID of a process."""
+    return type(value) in (int, float) and value not in (0, 1)
 
 
 def _read(owner: Any, attribute: str) -> Any:

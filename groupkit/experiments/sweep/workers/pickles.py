@@ -2,11 +2,16 @@
 
 After ``from config import US``, a cell's scenario must find the very object that the worker's ``config`` holds, and not
 a copy. So such an object is written as a *reference*, which names its variable.
+
+A function from a cell or a script is pickled together with its source, which a worker may be unable to read itself.
+Some checks need it, such as the one that refuses an invariant without ``return``.
 """
 
 from __future__ import annotations
 
 import io
+import linecache
+import os
 import pickle
 import sys
 from collections.abc import Callable, Mapping
@@ -17,6 +22,7 @@ from groupkit.edits.user_files import user_imports
 from groupkit.experiments import by_value
 from groupkit.experiments.sweep.workers.generators import is_generator
 from groupkit.experiments.sweep.workers.settings import Key, is_importable
+from groupkit.plain.user_code import MAIN_MODULES
 
 ATOMS: Final = frozenset({type(None), bool, int, float, str, bytes})
 # The objects in these modules belong to one process. For example, ``random.uniform`` is a method of the process's own
@@ -70,6 +76,9 @@ def loads(data: bytes, look_up: Callable[[Key], Any]) -> Unpickled:
     """Opens one of this module's pickles. ``look_up`` returns the value of a variable that it refers to."""
     unpickler = _Unpickler(data, look_up)
     value = unpickler.load()
+    for file, lines in unpickler.load().items():
+        if not os.path.exists(file):
+            linecache.cache[file] = (sum(map(len, lines)), None, lines, file)  # Without a time, it never expires.
     return Unpickled(value, generators=unpickler.load())
 
 
@@ -80,9 +89,11 @@ class _Pickler(by_value.Pickler):
         self._references = references
         self._variables: set[Key] = set()
         self._generators: list[Any] = []
+        self._source_files: set[str] = set()
 
     def pickled(self, value: Any) -> Pickled:
         self.dump(value)
+        self.dump({file: lines for file in sorted(self._source_files) if (lines := linecache.getlines(file))})
         self.dump(self._generators)  # The pickler remembers what it has written, so this creates no second copies.
         return Pickled(self._file.getvalue(), self._variables, self._generators)
 
@@ -95,6 +106,13 @@ class _Pickler(by_value.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if is_generator(value):
             self._generators.append(value)
+        elif type(value) is FunctionType:
+            module = value.__globals__.get("__name__")
+            if module in MAIN_MODULES or (module in user_imports() and not is_importable(value)):
+                self._source_files.add(value.__code__.co_filename)
+        elif type(value) is CodeType:  # cloudpickle omits the name of the file, by which the source is found.
+            make, arguments = self.dispatch_table[CodeType](value)
+            return _make_code, (make, arguments, value.co_filename)
         return super().reducer_override(value)
 
 
@@ -108,6 +126,10 @@ class _SettingsPickler(_Pickler):
                 attributes = {name: getattr(value, name) for name in FUNCTION_ATTRIBUTES}
                 return _make_function, (value.__code__, module, value.__closure__), (vars(value), attributes)
         return super().reducer_override(value)
+
+
+def _make_code(make: Callable[..., CodeType], arguments: tuple[Any, ...], file: str) -> CodeType:
+    return make(*arguments).replace(co_filename=file)
 
 
 def _make_function(code: CodeType, module: str, closure: tuple[CellType, ...] | None) -> FunctionType:

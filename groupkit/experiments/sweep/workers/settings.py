@@ -22,6 +22,11 @@ class Key(NamedTuple):
     owner: str
     attribute: str
 
+    @property
+    def name(self) -> str:
+        """The name by which code refers to the setting, such as "LEASE"."""
+        return str(self).rpartition(".")[2]
+
     def __str__(self) -> str:
         return self.owner if self.attribute == "cell_contents" else f"{self.owner}.{self.attribute}"
 

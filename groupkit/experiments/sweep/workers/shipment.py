@@ -12,7 +12,13 @@ from groupkit.experiments.edited_code import used_modules
 from groupkit.experiments.sweep.runs import SweepPlan, error_text, name_of, one_line_repr
 from groupkit.experiments.sweep.workers.adoption import Group
 from groupkit.experiments.sweep.workers.digests import Digests, has_identity
-from groupkit.experiments.sweep.workers.generators import COPY_NAME, Generator, global_generators, is_generator
+from groupkit.experiments.sweep.workers.generators import (
+    COPY_NAME,
+    Generator,
+    digest_of,
+    global_generators,
+    is_generator,
+)
 from groupkit.experiments.sweep.workers.pickles import (
     Pickled,
     References,
@@ -34,6 +40,7 @@ class Shipment(NamedTuple):
     parameters: tuple[str, ...]
     versions: dict[str, Version]
     groups: list[Group]
+    generator_states: frozenset[bytes]  # The digests of the states that the main process's generators have.
 
 
 class PackedSweep(NamedTuple):
@@ -69,7 +76,8 @@ def pack(plan: SweepPlan) -> PackedSweep:
         *_named_copies([*scenario.generators, *points.generators], plan, references),
     ]
     versions = {module: version_of(module) for module in modules}
-    return PackedSweep(Shipment(scenario.data, plan.names, versions, groups), references, generators)
+    states = frozenset(digest_of(generator.state()) for generator in generators)
+    return PackedSweep(Shipment(scenario.data, plan.names, versions, groups, states), references, generators)
 
 
 def _pickled_scenario(plan: SweepPlan, references: References) -> Pickled:
