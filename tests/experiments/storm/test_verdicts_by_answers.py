@@ -155,6 +155,12 @@ class SharesWhatAnotherQueryReads(SharesBehindHelper):
         return len(SEEN) if key == "size" else None
 
 
+class SharesThroughVariable(SharesBehindHelper):
+    def query(self, key):
+        size = len(SEEN)
+        return size if key == "size" else None
+
+
 class SharesInLambda(SharesBehindHelper):
     query = lambda self, key: len(SEEN) if key == "size" else None  # noqa: E731
 
@@ -172,6 +178,7 @@ exec("class Shares(Parent):\n    def query(self, key): return key == 'size' and 
         (LosesWhatAnotherQueryReads, "reads latest, which a restart resets"),
         (SharesBehindHelper, "all peers share some state: in a machine that has applied no command, query('a')"),
         (SharesWhatAnotherQueryReads, "all peers share SEEN"),
+        (SharesThroughVariable, "all peers share SEEN"),
         (SharesInLambda, "all peers share SEEN"),
         (WITHOUT_SOURCE["Shares"], "all peers share SEEN"),
     ],

@@ -117,6 +117,7 @@ def test_single_worker_continues_the_sequence_of_a_module(folders):
     assert study.values(None) == study.values(SimulatedWorkers(folders[1], 1))
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seeding", ["pass", "rng.seed(seed)"])
 @pytest.mark.parametrize("kind", ["Random", "global", "numpy global"])
 def test_no_run_is_repeated_if_each_process_has_its_own_state(kind, seeding, workers, folders, tmp_path):

@@ -4,12 +4,15 @@ Each case runs with the scenario in a module and in a cell. It runs on new modul
 has filled their caches.
 """
 
+import inspect
 import linecache
 from typing import NamedTuple
 
 import pytest
 
 from groupkit import SweepWarning, sweep
+from groupkit.experiments.sweep import executors
+from groupkit.experiments.sweep.workers import pickles
 from tests.experiments.sweep.studies import PLACES, RunLog, SimulatedWorkers, Study, real_workers
 
 
@@ -268,6 +271,7 @@ def test_variable_that_opening_a_connection_would_overwrite_is_refused_and_the_a
     assert fixed.values(workers) == study.values(None)
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("name", [name for name in SAME if name.startswith("lazy")])
 def test_no_run_is_repeated_after_a_pilot_run(name, workers, folders, tmp_path):
     log = RunLog(tmp_path)
@@ -283,6 +287,27 @@ def test_worker_executes_no_further_run_once_it_has_refused_the_sweep(folders, t
     with pytest.raises(RuntimeError, match="TRACE has another value"):
         study.values(SimulatedWorkers(folders[1], 1))
     assert log.take() == [0]
+
+
+def test_cache_that_only_a_later_parameter_of_a_chunk_fills_is_accepted(folders, monkeypatch):
+    monkeypatch.setattr(executors, "TARGET_CHUNK_COUNT", 1)
+    study, over = Study(folders, LAZY, "bool(point['source']())"), "{'source': [int, config.db]}"
+    assert study.values(None, over) == study.values(SimulatedWorkers(folders[1], 1), over)
+
+
+def test_scenario_in_a_partial_may_replace_a_large_value(folders):
+    study = Study(folders, "T = None", "config.T = bytes([seed]) * 2_000_000\nconfig.T[0]")
+    study.run("scenario = functools.partial(scenario)")
+    assert study.values(None) == study.values(SimulatedWorkers(folders[1], 1))
+
+
+def test_function_of_a_cell_arrives_with_its_source(monkeypatch):
+    source, variables = "def f():\n    return 1\n", {"__name__": "__main__"}
+    monkeypatch.setitem(linecache.cache, "<a cell>", (0, None, source.splitlines(keepends=True), "<a cell>"))
+    exec(compile(source, "<a cell>", "exec"), variables)
+    data = pickles.dumps(variables["f"], {}).data
+    del linecache.cache["<a cell>"]
+    assert inspect.getsource(pickles.loads(data, look_up=None).value) == source
 
 
 WITHOUT_RETURN = """from groupkit import Cluster

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from functools import partial
 from typing import Any, Final
@@ -97,10 +97,17 @@ class WorkerSweep:
     def _load_jobs(self, pickled_jobs: bytes) -> tuple[list[Job], list[Generator]]:
         """Returns the jobs of a chunk, and the generators among their parameters."""
         jobs, sources = loads(pickled_jobs, self._look_up)
-        if self._adoption is not None:
-            values = [value for _, parameters, _ in jobs for value in parameters.values()]
-            self._adoption.prepare_for([value for value in values if type(value) not in ATOMS])
         return jobs, [Generator(COPY_NAME, source) for source in sources]
+
+    def _prepared(self, jobs: list[Job]) -> Iterator[Job]:
+        """Yields each job once the settings that its parameters mention are ready. An earlier run may not fill them."""
+        previous = None
+        for job in jobs:
+            _, parameters, _ = job
+            if self._adoption is not None and parameters is not previous:
+                self._adoption.prepare_for([value for value in parameters.values() if type(value) not in ATOMS])
+            previous = parameters
+            yield job
 
     def _run(self, jobs: list[Job], report: Callable[[RunOutcome], None], checks: list[Check]) -> None:
         if self._adoption is not None:  # This check is the innermost, so that it also covers a repeated run.
@@ -112,7 +119,7 @@ class WorkerSweep:
             return run()
 
         with received_in_main() if self._is_other_process else nullcontext():
-            run_jobs(self._scenario, jobs, self._shipment.parameters, report, around=checked_run)
+            run_jobs(self._scenario, self._prepared(jobs), self._shipment.parameters, report, around=checked_run)
 
     def _load(self, data: bytes) -> Any:
         value, generators = loads(data, self._look_up)
