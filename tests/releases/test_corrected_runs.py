@@ -28,6 +28,9 @@ async def test_run_recorded_with_a_since_fixed_bug_still_replays_and_forks_uncha
     assert replay(replay(timeline).timeline).timeline.digest() == timeline.digest()
     links = [[], *(row[3] for row in whole_run(timeline.last(1))["rows"] if row[1] == "wires")][-1]
     cut = [[a, b] for a, b, why, *_ in links if why]
+    for fault in facts["faults"]:
+        if fault[0] == "link":  # A link's setting had no duration when the facts were stored. These are never undone.
+            fault[2:] = [pytest.approx(timeline.end), True]
     assert {**await facts_of(timeline), "cut": cut} == facts
 
 
