@@ -14,13 +14,12 @@ from __future__ import annotations
 from asyncio import Future
 from collections.abc import Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.apps import apps_of
 from groupkit.cluster.errors import ApplyFailed, apply_failed
+from groupkit.cluster.stopped_peers import Stop, raft_hosts, stops_in
 from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority
-from groupkit.raft.host import RaftHost
-from groupkit.raft.machine import ApplyError
 from groupkit.runtime.notebook.background_work import user_code_may_run
 from groupkit.runtime.notebook.cells import waits_of_cell
 
@@ -31,13 +30,6 @@ if TYPE_CHECKING:
     from groupkit.sim.world import World
 
 CHECK_INTERVAL: Final = 0.25  # In virtual seconds.
-
-
-class Stop(NamedTuple):
-    """A peer that is down because its state machine raised an exception."""
-
-    host: RaftHost
-    failure: ApplyError
 
 
 class StrandedWrites:
@@ -92,16 +84,11 @@ class StrandedWrites:
         return user_code_may_run(pump.loop, stranded)
 
 
-def stops_in(world: World) -> list[Stop]:
-    """Returns the peers that are down because their state machines raised an exception."""
-    return [Stop(host, host.failed) for host in _raft_hosts(world) if isinstance(host.failed, ApplyError)]
-
-
 def stranded_writes(world: World) -> dict[Execute, Stop]:
     """Returns each waiting write that is in the log of a stopped peer, if that peer's group has no majority."""
     stranded = {}
     for stop in stops_in(world):
-        group = [host for host in _raft_hosts(world) if host.group == stop.host.group]
+        group = [host for host in raft_hosts(world) if host.group == stop.host.group]
         if not no_majority(group, NO_COMMIT):
             continue
         # A peer that has survived the commit may still announce it, even without a majority.
@@ -119,16 +106,11 @@ def error_if_stranded(world: World, wait: object) -> ApplyFailed | None:
     return next((apply_failed(*stop) for stop in stops), None)
 
 
-def _raft_hosts(world: World) -> Iterator[RaftHost]:
-    for process in world.processes.values():
-        yield from (host for host in process.hosts.values() if isinstance(host, RaftHost))
-
-
 def _waiting_writes(world: World) -> Iterator[Execute]:
     """Yields the calls of ``execute`` and ``execute_many`` whose futures are not done."""
     from groupkit.cluster.groups.commands import Execute  # imported here to avoid a circular import
 
-    for host in _raft_hosts(world):
+    for host in raft_hosts(world):
         for submission in (*host.requests.pending, *host.requests.appended, *host.requests.in_doubt):
             if isinstance(submission, Execute) and not Future.done(submission.wait):
                 yield submission

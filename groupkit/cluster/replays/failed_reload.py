@@ -10,8 +10,8 @@ import math
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.cluster.notebook.stranded_writes import stops_in
 from groupkit.cluster.replays.changed_values import quoted_command
+from groupkit.cluster.stopped_peers import stops_in
 
 if TYPE_CHECKING:
     from groupkit.cluster.replays.outcomes import OutcomeCheck

@@ -1,4 +1,4 @@
-"""Chooses the default seed and pace of a new network, and detects whether code is running as a script."""
+"""Chooses the default seed and pace of a new network, and detects whether code runs as a script or in a notebook."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import math
 from contextvars import ContextVar
 from typing import Any
 
+from groupkit.internal.printing import silenced
 from groupkit.runtime.diagnostics import seed_run
 from groupkit.runtime.notebook import interrupts
 
@@ -21,6 +22,11 @@ def in_script() -> bool:
     This is true outside notebooks, inside ``groupkit.run``, and in a test that has the ``seeds`` mark.
     """
     return run_seed.get() is not None or seed_run.running is not None or not interrupts.in_notebook()
+
+
+def is_interactive() -> bool:
+    """Whether the caller runs in a notebook, and not in a storm, a sweep, a search, a check or ``groupkit.run``."""
+    return interrupts.jupyter_shell() is not None and not (in_script() or silenced() or seed_run.in_storm.get())
 
 
 def default_seed() -> int:
