@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.apps import apps_of
 from groupkit.cluster.errors import ApplyFailed, apply_failed
+from groupkit.cluster.groups.commands import Execute
 from groupkit.cluster.stopped_peers import Stop, raft_hosts, stops_in
 from groupkit.cluster.waits.obstacles import NO_COMMIT, no_majority
 from groupkit.runtime.notebook.background_work import user_code_may_run
 from groupkit.runtime.notebook.cells import waits_of_cell
 
 if TYPE_CHECKING:
-    from groupkit.cluster.groups.commands import Execute
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
     from groupkit.sim.world import World
@@ -108,8 +108,6 @@ def error_if_stranded(world: World, wait: object) -> ApplyFailed | None:
 
 def _waiting_writes(world: World) -> Iterator[Execute]:
     """Yields the calls of ``execute`` and ``execute_many`` whose futures are not done."""
-    from groupkit.cluster.groups.commands import Execute  # imported here to avoid a circular import
-
     for host in raft_hosts(world):
         for submission in (*host.requests.pending, *host.requests.appended, *host.requests.in_doubt):
             if isinstance(submission, Execute) and not Future.done(submission.wait):

@@ -46,7 +46,7 @@ def notebook(monkeypatch):
     monkeypatch.setattr(earlier_clusters, "jupyter_shell", lambda: SimpleNamespace(user_ns=notebook.variables))
     monkeypatch.setattr(machine_errors, "in_script", lambda: False)
     monkeypatch.setattr(machine_errors, "is_interactive", lambda: True)
-    monkeypatch.setattr(machine_errors, "show_bug", notebook.bugs.append)
+    monkeypatch.setattr("groupkit.cluster.network.show_bug", notebook.bugs.append)
     monkeypatch.setattr(machine_errors.oversights, "check_last", lambda check: None)
     return notebook
 
