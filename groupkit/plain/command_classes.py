@@ -2,7 +2,8 @@
 
 A state machine looks up ``Pay`` by its global name. Once a cell or an import has replaced that class,
 ``isinstance(command, Pay)`` is false for each earlier command, so the machine would silently skip it.
-``cluster/replaced_commands.py`` therefore refuses such a command, and stops a cluster that already holds one.
+``cluster/code_changes/replaced_commands.py`` therefore refuses such a command, and stops a cluster that already holds
+one.
 """
 
 from __future__ import annotations

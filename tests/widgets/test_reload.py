@@ -14,7 +14,7 @@ import groupkit_widgets
 from groupkit import Cluster, Register
 from groupkit_widgets import Dashboard, LivePlot, TimelinePlot, bind
 from groupkit_widgets.dashboard.reload_notice import FAILED, NOTHING_TO_REPORT
-from tests.cluster.replays.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug
+from tests.cluster.code_changes.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug
 from tests.helpers import virtual
 from tests.widgets.dashboard.wire import Wire, click, last_full
 

@@ -7,7 +7,7 @@ import pickle
 
 import pytest
 
-from tests.cluster.notebook.rerun_cells import notebook_as_main
+from tests.cluster.code_changes.rerun_cells import notebook_as_main
 
 PAY = """
 from dataclasses import dataclass

@@ -7,8 +7,8 @@ import pytest
 from groupkit import Cluster, Counter, Node
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.reload_notice import FAILED
-from tests.cluster.notebook.rerun_cells import notebook_as_main
-from tests.cluster.replays.shares import FixedShares, Shares
+from tests.cluster.code_changes.rerun_cells import notebook_as_main
+from tests.cluster.code_changes.shares import FixedShares, Shares
 from tests.helpers import virtual
 from tests.seeds import seeds
 from tests.widgets.dashboard.wire import Wire, click, last_full

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.notebook.rerun_cells import ADVANCE, START, definitions, notebook_as_main, notes_of
+from tests.cluster.code_changes.rerun_cells import ADVANCE, START, definitions, notebook_as_main, notes_of
 from tests.front_end import front_end
 
 pytestmark = pytest.mark.further

@@ -13,7 +13,7 @@ from unittest.mock import patch
 from IPython.extensions.autoreload import AutoreloadMagics
 
 from groupkit.edits import user_files
-from tests.cluster.notebook.rerun_cells import notebook_as_main, remaining_notes
+from tests.cluster.code_changes.rerun_cells import notebook_as_main, remaining_notes
 from tests.simulated_notebook import forget_earlier_notebooks
 
 EDITS = {"none": 1, "comment": 1, "method": 10, "constant": 3, "field": 100, "member": 1}  # with the resulting factor

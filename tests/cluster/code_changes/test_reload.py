@@ -31,7 +31,7 @@ from groupkit import (
     textbook,
 )
 from groupkit.internal import progress
-from tests.cluster.replays.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug, totals
+from tests.cluster.code_changes.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug, totals
 from tests.helpers import virtual
 from tests.seeds import seeds
 

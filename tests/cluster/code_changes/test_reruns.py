@@ -14,7 +14,7 @@ import pytest
 from groupkit import ApplyFailed, GroupTerminated, ReplayDiverged
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.reload_notice import HOW_TO_RELOAD
-from tests.cluster.notebook.rerun_cells import (
+from tests.cluster.code_changes.rerun_cells import (
     ADVANCE,
     CONVERTIBLE_EDITS,
     DISPATCHES,

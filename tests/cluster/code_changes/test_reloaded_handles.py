@@ -12,7 +12,7 @@ import pytest
 
 import groupkit
 from groupkit import GroupTerminated, replay
-from tests.cluster.replays.shares import FATAL, FixedShares, after_a_failover, hit_the_bug
+from tests.cluster.code_changes.shares import FATAL, FixedShares, after_a_failover, hit_the_bug
 from tests.helpers import virtual
 from tests.repository import tree
 

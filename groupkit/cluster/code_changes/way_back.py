@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.cluster.code_changes.outdated import classes_of_peers, code_change, is_outdated, outdated_class
+from groupkit.cluster.code_changes.reloadable import has_storage, latest_definition, why_no_reload
 from groupkit.cluster.errors import MAKE_A_NEW_CLUSTER, GroupTerminated
 from groupkit.cluster.notebook.earlier_clusters import variable_of
-from groupkit.cluster.notebook.outdated import classes_of_peers, code_change, is_outdated, outdated_class
-from groupkit.cluster.replays.reloadable import has_storage, latest_definition, why_no_reload
 from groupkit.cluster.stopped_peers import stops_in
 from groupkit.edits.stale_definitions import stale_definitions
 from groupkit.internal.wording import listed

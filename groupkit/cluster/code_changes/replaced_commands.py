@@ -12,8 +12,8 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.code_changes.way_back import advice_for_earlier_code, advice_for_earlier_command, halt_error
 from groupkit.cluster.errors import GroupTerminated
-from groupkit.cluster.notebook.way_back import advice_for_earlier_code, advice_for_earlier_command, halt_error
 from groupkit.plain import short_repr
 from groupkit.plain.class_versions import classes_in, has_only_scalars, instances_in
 from groupkit.plain.command_classes import CommandClasses, is_built_in

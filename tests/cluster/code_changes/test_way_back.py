@@ -16,7 +16,7 @@ from groupkit.cluster.notebook.user_bugs import machine_note
 from groupkit.pictures.static import health_of
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.reload_notice import HOW_TO_RELOAD
-from tests.cluster.notebook.rerun_cells import code_in
+from tests.cluster.code_changes.rerun_cells import code_in
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.seeds import seeds

@@ -12,18 +12,28 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.cluster.code_changes.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
+from groupkit.cluster.code_changes.cell_invariants import latest_from_cells
+from groupkit.cluster.code_changes.failed_reload import describe_failure
+from groupkit.cluster.code_changes.fatal_request import FatalRequest, fatal_request
+from groupkit.cluster.code_changes.followed_requests import RepeatedRequests
+from groupkit.cluster.code_changes.outdated import classes_of_peers, code_change
+from groupkit.cluster.code_changes.reload_files import NO_EDITS, describe_imports
+from groupkit.cluster.code_changes.reload_refusals import (
+    UnusedCommands,
+    check_arguments,
+    check_command_classes,
+    check_peers,
+)
+from groupkit.cluster.code_changes.reloadable import has_storage, latest_definition, why_no_reload
+from groupkit.cluster.code_changes.reruns import ignore_use
+from groupkit.cluster.code_changes.run_switch import switch_run
+from groupkit.cluster.code_changes.same_definitions import same_definition
+from groupkit.cluster.code_changes.undone_functions import restore_functions
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
-from groupkit.cluster.notebook.outdated import classes_of_peers, code_change
-from groupkit.cluster.notebook.reload_files import NO_EDITS, describe_imports
-from groupkit.cluster.notebook.reruns import ignore_use
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.recorded_calls import Call
-from groupkit.cluster.replays.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
-from groupkit.cluster.replays.cell_invariants import latest_from_cells
-from groupkit.cluster.replays.failed_reload import describe_failure
-from groupkit.cluster.replays.fatal_request import FatalRequest, fatal_request
-from groupkit.cluster.replays.followed_requests import RepeatedRequests
 from groupkit.cluster.replays.outcomes import OutcomeCheck
 from groupkit.cluster.replays.playback import (
     ConvertedCall,
@@ -35,8 +45,6 @@ from groupkit.cluster.replays.playback import (
     is_query,
     note_messages,
 )
-from groupkit.cluster.replays.reload_refusals import UnusedCommands, check_arguments, check_command_classes, check_peers
-from groupkit.cluster.replays.reloadable import has_storage, latest_definition, why_no_reload
 from groupkit.cluster.replays.replay import (
     closed_after_error,
     continue_recording,
@@ -44,10 +52,7 @@ from groupkit.cluster.replays.replay import (
     rebuild_cluster,
     rebuild_same_group,
 )
-from groupkit.cluster.replays.same_definitions import same_definition
-from groupkit.cluster.replays.undone_functions import restore_functions
 from groupkit.cluster.run import Position, Run
-from groupkit.cluster.run_switch import switch_run
 from groupkit.cluster.stopped_peers import stops_in
 from groupkit.edits.reimport.steps import NOTHING_IMPORTED, Reimport, import_again
 from groupkit.edits.user_files import latest_age

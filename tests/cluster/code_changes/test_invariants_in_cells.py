@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.notebook.rerun_cells import notebook_as_main, notes_of
+from tests.cluster.code_changes.rerun_cells import notebook_as_main, notes_of
 
 START = """
 import functools

@@ -13,7 +13,7 @@ import groupkit
 from groupkit import Cluster, CommandError, ConsensusConfig, Node, fork, textbook
 from groupkit.cluster.network import run_of
 from groupkit.pictures.page.outage_data import outages_as_json
-from tests.cluster.replays.shares import FATAL, FixedShares, Shares, after_a_failover
+from tests.cluster.code_changes.shares import FATAL, FixedShares, Shares, after_a_failover
 from tests.helpers import virtual
 from tests.seeds import seeds
 

@@ -1,6 +1,6 @@
 """Follows the code of a cluster, and shows one note if a cell uses the cluster after that code has changed.
 
-If old and new code would be mixed, the cluster stops (see ``../replaced_commands.py``). After any other change, such as
+If old and new code would be mixed, the cluster stops (see ``replaced_commands.py``). After any other change, such as
 saving a file, it continues with its earlier code. In both cases, the note waits until a cell uses the cluster, because
 most people make a new cluster after an edit, and need no advice.
 
@@ -14,11 +14,11 @@ import weakref
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.cluster.code_changes.cell_invariants import note_lambdas
+from groupkit.cluster.code_changes.outdated import classes_of_peers, is_outdated
+from groupkit.cluster.code_changes.replaced_commands import follow_commands, stop_after_changes
+from groupkit.cluster.code_changes.way_back import earlier_code_note
 from groupkit.cluster.errors import GroupTerminated
-from groupkit.cluster.notebook.outdated import classes_of_peers, is_outdated
-from groupkit.cluster.notebook.way_back import earlier_code_note
-from groupkit.cluster.replaced_commands import follow_commands, stop_after_changes
-from groupkit.cluster.replays.cell_invariants import note_lambdas
 from groupkit.edits.code_watch import CodeWatch, notebook_watches, on_cell_boundary
 from groupkit.edits.used_files import used_files
 from groupkit.edits.used_modules import modules_of

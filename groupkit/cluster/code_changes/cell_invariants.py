@@ -15,7 +15,7 @@ from types import FunctionType, MethodType
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from groupkit.cluster.replays.reloadable import latest_definition
+from groupkit.cluster.code_changes.reloadable import latest_definition
 from groupkit.edits.used_code import code_within
 from groupkit.plain.class_versions import is_definition
 from groupkit.plain.used_classes import CELL_OUTPUT
