@@ -196,7 +196,7 @@ class Lesson(BaseLesson):
         if problem := problem_with_setting(setting, value):
             return f"Not yet: {problem}"
         if setting == "election_timeout" and not 0.5 <= value <= 10:
-            return "Not yet: the timeout must be from 0.5 to 10 s. A longer one delays every failover"
+            return "Not yet: the timeout must be from 0.5 to 10 s, which is usual for real servers"
         if value == original[setting]:
             return f"Not yet: {setting} was already {original[setting]} during the failure, so this changes nothing"
         if (case, setting) == ("nats", "sync_delay") and 0 < value < 0.5:  # The run may be lucky.
@@ -227,7 +227,7 @@ class Lesson(BaseLesson):
         if not count_lost(cluster.timeline):
             return (
                 "Not yet: no committed write is lost.\n"
-                "Two peers that lack the write must elect a leader, while the third is cut off"
+                "Two running peers that lack the write must elect a leader. It helps to cut off the third"
             )
         async with await self._run_story(story, sync_delay=0) as synced:
             if count_lost(synced.timeline):

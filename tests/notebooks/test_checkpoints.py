@@ -126,7 +126,9 @@ async def test_step_can_resume_only_after_the_previous_one_has_finished_since_th
         lesson.checkpoint(4, cluster, saved)
         await lesson.resume(4, last_possible)
         for section, step in (4, last_possible + 1), (5, 1):
-            with pytest.raises(CannotResume, match=rf"not finished\.\nRerun from the first cell of section {section}"):
+            with pytest.raises(
+                CannotResume, match=rf"or to run again\.\nRerun from the first cell of section {section}"
+            ):
                 await lesson.resume(section, step)
 
 
@@ -182,7 +184,7 @@ def test_kernel_shows_the_advice_without_a_traceback(tmp_path):
         cell = page.finish(page.start("await BaseLesson().resume(4)"))
         (error,) = page.answers(cell, "error")
     assert error["traceback"] == [
-        "This cell did not run, because it continues a cell that has not finished.",
+        "This cell did not run, because it continues a step that has yet to run, or to run again.",
         "Rerun from the first cell of section 4.",
     ]
 

@@ -18,7 +18,7 @@ from groupkit.codegen.source_writer import written
 from groupkit.edits.used_files import look_at_files, used_files
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.plain.states import States
-from groupkit_widgets.dashboard.forms.field_text import parse
+from groupkit_widgets.dashboard.forms.field_text import choices_of, parse
 from tests.helpers import unwrapped, virtual
 from tests.user_modules import user_modules, variables_of
 
@@ -262,3 +262,10 @@ def test_invariant_without_return_gets_a_verdict_only_if_it_can_fail(source, ver
     with user_modules(tmp_path, lazy_checks="def is_up(nodes): return True\ndef assert_up(nodes): assert nodes"):
         check = variables_of(source)["check"]
         assert explore(Asked, invariants=[check], requests={"a": 1}, progress=False).verdict == verdict
+
+
+def test_form_offers_the_members_of_an_enum_that_was_defined_again(monkeypatch):
+    source = "import enum\nclass Colour(enum.Enum):\n    RED = 1\n    {} = 2"
+    earlier, current = (variables_of(source.format(name))["Colour"] for name in ("BLUE", "GREEN"))
+    monkeypatch.setattr(sys.modules["__main__"], "Colour", current, raising=False)
+    assert choices_of(earlier) == ["RED", "GREEN"] and parse("RED", earlier) is current.RED

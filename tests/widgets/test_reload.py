@@ -120,7 +120,7 @@ async def test_failed_click_is_explained_even_if_the_notice_has_no_button(monkey
     wire = await opened(Dashboard(cluster))
     monkeypatch.setattr(Shares, "apply", lambda self, people, ctx: {}["tea"])
     assert (await click(wire, "reload"))["k"] == "done"
-    assert (await page_of(wire))["advice"]["text"] == f"{FAILED}\nKeyError: 'tea'."
+    assert (await page_of(wire))["advice"]["text"] == f"{FAILED}\nThe cluster is unchanged. KeyError: 'tea'."
 
 
 @pytest.mark.parametrize("is_paused", [True, False])

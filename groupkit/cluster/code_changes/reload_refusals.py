@@ -60,8 +60,8 @@ class UnusedCommands:
             name = self._unused
             raise ValueError(
                 f"the new code no longer uses {name}, the class of recorded commands, so it could ignore them: if you "
-                f"have renamed the class, write `{name} = NewName` after its definition. Otherwise, name {name} in the "
-                "new code, for example in `commands`, or make a new cluster"
+                f"have renamed the class, write `{name} = NewName` after its definition, and rerun the cells that "
+                f"use it. Otherwise, name {name} in the new code, for example in `commands`, or make a new cluster"
             )
 
 

@@ -1031,4 +1031,4 @@ def test_failed_click_names_the_command_in_complete_sentences(workspace):
     assert button_is_offered(workspace, {"do": "reload"})
     *_, advice = [message["advice"] for message in workspace.value("wire.sent") if "advice" in message]
     reason = r"KeyError: 'tea'\. The new code failed at \S+ s, on “7”\."
-    assert re.fullmatch(rf"The reload failed\. The cluster is unchanged\.\n{reason}", advice["failure"])
+    assert re.fullmatch(rf"The reload failed\.\nThe cluster is unchanged\. {reason}", advice["failure"])

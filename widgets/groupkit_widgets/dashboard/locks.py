@@ -13,7 +13,7 @@ from weakref import WeakSet
 from groupkit import Network
 from groupkit.runtime.notebook.cells import running_cell
 
-REFUSAL: Final = "This click was ignored, because a cell was running an experiment. Try again once it has ended."
+REFUSAL: Final = "This click was ignored, because a cell was running an experiment. Clicks work between cells."
 
 _locked: Final[WeakSet[Network]] = WeakSet()
 
