@@ -13,6 +13,7 @@ import pytest
 
 from groupkit import SweepWarning, sweep
 from groupkit.experiments.sweep import executors
+from groupkit.experiments.sweep.workers.generators import Start, StartingStates
 from tests.experiments.sweep.studies import RunLog, SimulatedWorkers, Study, real_workers
 
 
@@ -152,6 +153,13 @@ def test_state_that_only_workers_share_is_refused_if_a_run_draws_before_it_seeds
     study = shared_only_by_workers(folders, "first = rng.random()\nrng.seed(0)\nfirst")
     with pytest.raises(RuntimeError, match=REFUSAL.format(r"\S*rng")):
         study.values(SimulatedWorkers(folders[1], 3))
+
+
+def test_state_that_is_known_to_matter_is_refused_without_a_further_repeat():
+    states = StartingStates([])
+    states.add("first worker", [Start(b"state", "rng")])
+    with pytest.raises(RuntimeError, match=REFUSAL.format("rng")):
+        states.add("second worker", [Start(b"state", "rng")])
 
 
 def test_sweep_is_refused_if_the_run_that_checks_a_shared_state_fails(workers, folders, monkeypatch):

@@ -150,6 +150,7 @@ SAME = {
     },
     "lazy connection that counts its uses": Case(COUNTED, f"config.db(){SELECT}, config.USES > 0"),
     "lazy connection behind a parameter": Case(LAZY, f"point['db'](){SELECT}", over="{'db': [config.db]}"),
+    "local variable with the name of a cache": Case(LAZY, f"_db = 1\nconfig.db(){SELECT}, _db"),
     "scenario loads what is missing": Case(LOADED, "config.TRACE is None and config.load()\nconfig.TRACE[seed]"),
     "helper replaces a large value in each run": Case(
         "T = None\ndef load(n):\n    global T\n    T = bytes([n]) * 2_000_000", "config.load(seed)\nconfig.T[0]"
