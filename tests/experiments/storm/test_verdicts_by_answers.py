@@ -27,8 +27,8 @@ def _empty_globals():
         shared.clear()
 
 
-def stormed(machine, queries=lambda random: "a", seed=0):
-    options = {"peers": 1, "seconds": 2, "faults": [], "shrink": False}
+def stormed(machine, queries=lambda random: "a", seed=0, deep=False):
+    options = {"peers": 1, "seconds": 2, "faults": [], "shrink": False, "deep": deep}
     return storm(seed, machine=machine, commands=lambda random: random.choice("ab"), queries=queries, **options)
 
 
@@ -197,6 +197,12 @@ def test_names_decide_without_queries(machine, text):
 
     result = stormed(Counts, queries=None)
     assert result.unknown and text in result.harm
+
+
+def test_deep_storm_leaves_lost_attributes_to_its_twins_only_if_they_get_queries():
+    assert "reads latest" in stormed(Cached, queries=None, seed=1, deep=True).harm
+    failed = stormed(CachedWithoutFallback, seed=1, deep=True)
+    assert not failed and not failed.unknown
 
 
 @pytest.mark.parametrize("queries", [None, lambda random: "read"])
