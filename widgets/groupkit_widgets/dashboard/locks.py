@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 from weakref import WeakSet
 
-from groupkit import Network
+from groupkit import GroupkitError, Network
 from groupkit.runtime.notebook.cells import running_cell
 
 REFUSAL: Final = "This click was ignored, because a cell was running an experiment. Clicks work between cells."
@@ -18,7 +18,7 @@ REFUSAL: Final = "This click was ignored, because a cell was running an experime
 _locked: Final[WeakSet[Network]] = WeakSet()
 
 
-class ClickRefused(Exception):
+class ClickRefused(GroupkitError):
     """A click would have changed a locked cluster. The widget shows the message."""
 
 
