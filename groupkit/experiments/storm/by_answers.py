@@ -9,7 +9,7 @@ Only the storm's own queries are asked. A command is never passed to ``query``, 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from typing import Any, Final
@@ -24,6 +24,8 @@ from groupkit.raft.machine import StateMachine
 from groupkit.sim.world import Seeds
 
 MAX_QUERIES: Final = 20  # Each is asked after each command.
+
+type Substitute = Callable[[StateMachine, int], dict[str, Any]]  # other values for attributes, after an index
 
 
 def distinct_queries(queries: Iterable[Any]) -> list[Any]:
@@ -46,33 +48,53 @@ def lost_answer(make: MakeMachine, name: str, commands: Sequence[Any], queries: 
     )
 
 
-def are_only_caches(attributes: Iterable[str], make: MakeMachine, workload: Workload, seed: int) -> bool:
+def are_only_caches(attributes: Sequence[str], make: MakeMachine, workload: Workload, seed: int) -> bool:
     """Whether the queries use these attributes, which a restart resets, and yet no restart changes an answer.
 
-    This runs the trials of a deep storm, because the few commands of an ordinary one would prove too little.
+    An outdated value of each attribute must change some answer. Otherwise, equal answers say nothing about it, because
+    the queries may never ask for what it holds. The test then includes the trials of a deep storm, because the few
+    commands of an ordinary one would prove too little.
     """
-    if not all(_is_used_by_queries(attribute, make, workload) for attribute in attributes):
+    if not all(_changes_an_answer(_outdated(attribute), make, workload) for attribute in attributes):
+        return False
+    if _changes_an_answer(_reset(attributes, make), make, workload):
         return False
     trials = draw_trials(workload.turns, Seeds(seed).stream("twins"))
     return not any(Pair(make, trial).play().differences for trial in trials)
 
 
-def _is_used_by_queries(attribute: str, make: MakeMachine, workload: Workload) -> bool:
-    """Whether some answer changes if the attribute holds a meaningless value.
+def _outdated(attribute: str) -> Substitute:
+    """Substitutes the value that the attribute had at an earlier index."""
+    earlier: dict[str, Any] = {}
 
-    Otherwise, equal answers say nothing about the attribute, since only queries that the storm lacks may read it.
-    """
+    def substitute(machine: StateMachine, index: int) -> dict[str, Any]:
+        if index.bit_count() == 1:  # Copying only at powers of two keeps the cost linear.
+            earlier[attribute] = deepcopy(getattr(machine, attribute, None))
+        return earlier
+
+    return substitute
+
+
+def _reset(attributes: Sequence[str], make: MakeMachine) -> Substitute:
+    """Substitutes the values that the attributes have in a new machine."""
+    new = _stopped_clock().call(make)
+    return lambda machine, index: {name: deepcopy(getattr(new, name, None)) for name in attributes}
+
+
+def _changes_an_answer(substitute: Substitute, make: MakeMachine, workload: Workload) -> bool:
+    """Whether some answer changes if the queries see substitutes for attributes. The commands see the real values."""
     clock = _stopped_clock()
     intact, damaged = clock.call(make), clock.call(make)
     for index, turn in enumerate(workload.turns, 1):
         for machine in (intact, damaged):
             clock.call(apply_command, machine, turn.command, index)
-        value = getattr(damaged, attribute, None)
-        set_state(damaged, {attribute: object()})
+        substitutes = substitute(damaged, index)
+        real = {name: getattr(damaged, name, None) for name in substitutes}
+        set_state(damaged, substitutes)
         for query in turn.queries:
             if not _answer(clock, intact, query).answers_like(_answer(clock, damaged, query)):
                 return True
-        set_state(damaged, {attribute: value})
+        set_state(damaged, real)
     return False
 
 

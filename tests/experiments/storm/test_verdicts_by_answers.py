@@ -260,3 +260,21 @@ def test_generated_machine_passes_exactly_if_no_answer_depends_on_lost_or_shared
             self.notes = list(data[1])
 
     assert bool(stormed(Generated, seed=seed)) is (home == "snapshot" or not is_answered)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("keys", [3, 1000, 10**6, 10**12])
+@pytest.mark.parametrize("seed", seeds(3))
+def test_lost_items_are_not_taken_for_a_cache_if_few_queries_find_an_item(keys, seed):
+    class Loses(LosesItems):
+        def query(self, key):
+            return self.items.get(key)
+
+        def restore(self, data):
+            self.items = {}
+
+    def draw_key(random):
+        return random.randrange(keys)
+
+    result = storm(seed, machine=Loses, commands=draw_key, queries=draw_key, peers=1, seconds=2, faults=[])
+    assert result.unknown and "reads items, which a restart resets" in result.harm
