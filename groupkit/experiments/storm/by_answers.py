@@ -14,6 +14,7 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any, Final
 
+from groupkit.experiments.storm.only_written import is_only_written
 from groupkit.experiments.storm.twins.pair import Clock, Kind, MakeMachine, Outcome, Pair, answer_query, apply_command
 from groupkit.experiments.storm.twins.trials import Trial, draw_trials, restart_after_each
 from groupkit.experiments.storm.twins.verdict import ATTEMPTS, find_failure
@@ -49,13 +50,15 @@ def lost_answer(make: MakeMachine, name: str, commands: Sequence[Any], queries: 
 
 
 def are_only_caches(attributes: Sequence[str], make: MakeMachine, workload: Workload, seed: int) -> bool:
-    """Whether the queries use these attributes, which a restart resets, and yet no restart changes an answer.
+    """Whether these attributes, which a restart resets, are only caches or metrics, so that no answer changes.
 
-    An outdated value of each attribute must change some answer. Otherwise, equal answers say nothing about it, because
-    the queries may never ask for what it holds. The test then includes the trials of a deep storm, because the few
-    commands of an ordinary one would prove too little.
+    If the machine reads an attribute, an outdated value must change some answer. Otherwise, equal answers say nothing
+    about it, because the queries may never ask for what it holds. The test then includes the trials of a deep storm,
+    because the few commands of an ordinary one would prove too little.
     """
-    if not all(_changes_an_answer(_outdated(attribute), make, workload) for attribute in attributes):
+    machine_class = type(_stopped_clock().call(make))
+    read = [attribute for attribute in attributes if not is_only_written(attribute, machine_class)]
+    if not all(_changes_an_answer(_outdated(attribute), make, workload) for attribute in read):
         return False
     if _changes_an_answer(_reset(attributes, make), make, workload):
         return False

@@ -84,6 +84,20 @@ class Cached(Store):
         self.items, self.latest = dict(data), None
 
 
+class OwnMetric(Store):
+    def __init__(self):
+        super().__init__()
+        self.stats = Counter()
+
+    def apply(self, key, ctx):
+        super().apply(key, ctx)
+        self.stats["writes"] += 1
+
+    def query(self, key):
+        self.stats["reads"] += 1
+        return self.get(key)
+
+
 class Reordered(Measured):
     def get(self, key):
         return list(self.items)
@@ -105,7 +119,7 @@ class Numbered(Store):
         return len(SEEN)
 
 
-@pytest.mark.parametrize("machine", [Measured, lambda: Audited(database), Cached, Reordered, Stamped])
+@pytest.mark.parametrize("machine", [Measured, lambda: Audited(database), Cached, OwnMetric, Reordered, Stamped])
 def test_metric_log_cache_or_order_does_not_prevent_a_pass(machine):
     result = stormed(machine)
     assert result, result.harm

@@ -204,5 +204,5 @@ def _refusal(key: Key) -> SweepRefused:
     return SweepRefused(
         f"{key} has another value here than in a worker, and cannot be sent, because it takes more than 1 MB or holds "
         "something like a connection. Create its value inside the scenario, and assign it there. If it is a cache, "
-        "empty it before the sweep. Or omit executor="
+        "reset it to its initial value before the sweep. Or omit executor="
     )
