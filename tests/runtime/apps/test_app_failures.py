@@ -291,7 +291,7 @@ def take_oversights():
 def test_unretrieved_exception_of_an_app_task_is_logged_at_the_end_and_fails_a_test(caplog):
     with_app(partial(waits_and_cancels, KeyError))
     (text,) = take_oversights()
-    assert text.startswith("a task of app on a raised KeyError: ") and "at 1.000 s" in text
+    assert text.startswith("a task of app on a raised KeyError at 1.000 s")
     assert caplog.messages == [text]
 
 
