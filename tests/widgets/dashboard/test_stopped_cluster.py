@@ -71,7 +71,9 @@ def test_reason_of_a_failed_reload_stays_beside_the_button_until_the_next_attemp
         assert wait(click(wire, "reload"))["k"] == "done"
         notebook.read(60)
         advice = wait(page_of(wire))["advice"]
-        assert advice["has_button"] and advice["failure"].startswith(f"{FAILED}\nValueError: ")
+        assert advice["has_button"] and advice["failure"].startswith(
+            f"{FAILED}\nThe cluster is unchanged. ValueError: "
+        )
         assert field in advice["failure"] and ".." not in advice["failure"] and "reload()" not in advice["failure"]
 
     notebook.run(CAFE.format("size: str = 'small'"))
@@ -86,7 +88,8 @@ def test_reason_of_a_failed_reload_names_the_command_on_which_the_new_code_fails
     notebook.run(CAFE.format("").replace("+= order.price", "+= {}[0]"))
     wait(click(wire, "reload"))
     failure = wait(page_of(wire))["advice"]["failure"]
-    assert failure.startswith(f"{FAILED}\nKeyError: 0. The new code failed at 5.") and "Order 3" in failure
+    assert failure.startswith(f"{FAILED}\nThe cluster is unchanged. KeyError: 0. The new code failed at 5.")
+    assert "Order 3" in failure
 
 
 @pytest.mark.further(main=1)
