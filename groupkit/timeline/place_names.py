@@ -113,7 +113,8 @@ class Places:
     def peers_text(self, peers: Collection[str], mark: Mark = str) -> str:
         """Like ``names``, but returns a text such as "c and all peers in east", which is plural for several peers."""
         places, others = self._divided(peers, mark)
-        return listed([*others, f"all peers in {listed(places)}"] if places else others) if places or others else ""
+        parts = [*others, f"all peers in {listed(places)}"] if places else others
+        return listed(parts) if parts else ""
 
     def _divided(self, peers: Collection[str], mark: Mark) -> tuple[list[str], list[str]]:
         """Returns the whole places that have several peers, and the names of the other ``peers``."""

@@ -26,8 +26,8 @@ from groupkit.experiments.sweep.workers.shipment import Shipment
 from groupkit.experiments.sweep.workers.versions import import_modules
 
 # The starts of earlier sweeps count too, because two workers that have begun at the same state still repeat each other
-# after they have drawn different amounts of numbers. Of a generator's untested starts, only the first is kept. The
-# later ones are often what a run with ``random.seed(seed)`` has left behind, and would cause needless repeats.
+# after one has drawn more numbers. Only the first untested start of each generator is kept. A later start is often the
+# state after a run with ``random.seed(seed)``, and would cause needless repeats.
 _earlier_starts: Final[set[Start]] = set()
 
 Check = Callable[[Callable[[], RunOutcome]], RunOutcome]  # Executes a run, and returns its outcome.
