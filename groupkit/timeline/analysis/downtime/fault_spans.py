@@ -75,19 +75,19 @@ class FaultSpans:
     def take(self, row: Row) -> None:
         """Applies the next row."""
         before = self._history.lasting
-        self._history.take(row)
+        ended = self._history.take(row)
         new = self._faults.newest
         if row[KIND] == "stall" or new is None:
             return
 
         span = self._spans[new.number] = _span_of(new)
         span.is_benign = span.kind == "latency" and max(span.size, default=0) <= self._usual_latency(span)
-        remaining = {fault.number for fault in self._history.lasting}
-        for fault in before:
+        ended_numbers = {fault.number for fault in ended}
+        for fault in ended if new.verb == "link" else before:  # A link's setting changes no fault that continues.
             span = self._spans[fault.number]
             span.places = fault.places
             is_overwritten = span.kind == "latency" and new.verb == "set_latency"
-            if fault.number not in remaining or is_overwritten:
+            if fault.number in ended_numbers or is_overwritten:
                 span.end = min(span.end, row[TIME])
                 span.healed_at = {pair: time for pair, time in span.healed_at.items() if time < span.end}
             elif span.kind in CUTTING:

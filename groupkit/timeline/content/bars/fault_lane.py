@@ -10,12 +10,12 @@ from typing import Final
 
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.content.bars.bar import DOWN, FAULT, Bar
-from groupkit.timeline.content.bars.run_bars import RunBars
+from groupkit.timeline.content.bars.run_bars import RunBars, with_ends_of_settings
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND
 
 _KINDS: Final = frozenset({"state", "fault", "changed", "leave"})
-_BARS: Final = ReaderCache(RunBars, lambda rows, _: [row for row in rows if row[KIND] in _KINDS])
+_BARS: Final = ReaderCache(RunBars, lambda rows, _: with_ends_of_settings(row for row in rows if row[KIND] in _KINDS))
 
 
 def all_fault_bars(run: Recording) -> list[Bar]:

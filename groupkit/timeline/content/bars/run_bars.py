@@ -10,6 +10,7 @@ therefore has its own ``Periods`` object, which writes to the same log as the bo
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from groupkit.sim.places import Latencies
@@ -63,10 +64,13 @@ class RunBars:
         return self._leaders.first_served
 
     def take(self, row: Row) -> None:
-        """Applies the next row."""
-        self.periods.take(row)  # This must come first, because it advances the log to the row's time.
-
+        """Applies the next row. The rows must come from ``with_ends_of_settings``."""
         kind = row[KIND]
+        if kind == "links_set":
+            self._faults.change(self._state, self.periods.past.removed, row[TIME], by_fault=True)
+            return
+
+        self.periods.take(row)  # This must come first, because it advances the log to the row's time.
         if kind in self._state_kinds:
             self._change_state(row)
         elif kind == "discard":
@@ -81,6 +85,8 @@ class RunBars:
     def _change_state(self, row: Row) -> None:
         self._state.take(row)
         self._leaders.change(self._state, row[TIME])
+        if _setting_of(row):
+            return
 
         # A "changed" row commits a new set of voters. This can also end bars, since the faults of former voters are not
         # shown.
@@ -88,7 +94,36 @@ class RunBars:
         self._faults.change(self._state, self.periods.past.removed, row[TIME], by_fault=by_fault)
 
 
-_RUN_BARS: Final = ReaderCache(RunBars, with_derived)
+def with_ends_of_settings(rows: Iterable[Row]) -> Iterator[Row]:
+    """Yields ``rows``, with a "links_set" row after each series of simultaneous settings of different links.
+
+    A call such as ``set_loss`` records a row for each direction of each link. Listing all current faults after each of
+    these rows would take minutes for 100 peers, so the fault bars are updated only at the end of the series.
+    """
+    series: set[tuple[str, ...]] = set()
+    time = 0.0
+    for row in rows:
+        setting = _setting_of(row)
+        if series and (setting is None or setting in series or row[TIME] != time):
+            yield time, "links_set", None
+            series.clear()
+        if setting:
+            series.add(setting)
+            time = row[TIME]
+        yield row
+    if series:
+        yield time, "links_set", None
+
+
+def _setting_of(row: Row) -> tuple[str, ...] | None:
+    """Returns the source, the destination and the name of the setting if a row sets one link, and otherwise None."""
+    if row[KIND] != "fault":
+        return None
+    _, _, source, verb, args = row
+    return (source, *args[:2]) if verb == "link" else None
+
+
+_RUN_BARS: Final = ReaderCache(RunBars, lambda rows, recorder: with_ends_of_settings(with_derived(rows, recorder)))
 
 
 def run_bars_of(recorder: Recorder) -> RunBars:
