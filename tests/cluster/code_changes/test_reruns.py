@@ -434,6 +434,36 @@ def test_reload_is_refused_after_renaming_the_class_of_a_command_until_the_advic
 
 
 @pytest.mark.further
+@pytest.mark.parametrize("factor", [1, 2])
+@pytest.mark.parametrize(
+    ("definition", "command", "amount"),
+    [
+        ("@dataclass(frozen=True)\nclass Pay:\n    amount: int", "Pay(1)", "command.amount"),
+        ("class Pay(NamedTuple):\n    amount: int", "Pay(1)", "command.amount"),
+        ("class Pay(Enum):\n    CENT = 1", "Pay.CENT", "command.value"),
+    ],
+)
+def test_renaming_the_class_of_a_command_changes_the_past_only_if_a_result_changes_too(
+    notebook, definition, command, amount, factor
+):
+    def cell(times):
+        return f"""
+from dataclasses import dataclass
+from enum import Enum
+from typing import NamedTuple
+{definition}
+class Bank(StateMachine):
+    def apply(self, command, ctx): return {times} * {amount} if isinstance(command, Pay) else 0
+"""
+
+    write = f"await cluster['a'].group.execute({command})"
+    notes_of(notebook, cell(1), f"cluster = Cluster(1, machine=Bank, pace=math.inf); {write}")
+    notebook.run(cell(factor).replace("Pay", "Payment") + "Pay = Payment")
+    notes = notes_of(notebook, "cluster.reload()")
+    assert any("The past has changed" in note for note in notes) == (factor != 1)
+
+
+@pytest.mark.further
 @pytest.mark.parametrize(
     ("test", "is_refused"), [("True", False), ("Fraction(1)", False), ("type(command) is int", True)]
 )
