@@ -123,4 +123,4 @@ def test_demo_command_prints_into_a_pipe_on_windows():
 def test_lesson_copied_to_a_non_ascii_folder_runs_in_a_kernel_on_windows():
     run_module("groupkit", "lessons", "Łukasz")
     run_module("nbconvert", "--execute", "--to=notebook", "--output=done", "Łukasz/01_first_group.ipynb")
-    assert "Index(1, result=3)" in Path("Łukasz/done.ipynb").read_text(encoding="utf-8")
+    assert "Index(2, result=7)" in Path("Łukasz/done.ipynb").read_text(encoding="utf-8")
