@@ -21,6 +21,11 @@ FRACTIONS = {"loss": "packet loss", "duplicate": "duplicate", "reorder": "reorde
 PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
 
 
+def peers_in(place):
+    """Returns the peers of a place, including the one that ``Ledger`` may add to north."""
+    return {*PLACES[place], *("f" if place == "north" else "")}
+
+
 class Look(NamedTuple):
     """The state of the cluster after the last event at one point in time."""
 
@@ -129,6 +134,10 @@ class Ledger:
         if pairs == self.links.keys():
             yield ""
         yield from (f" at {name}" for name in self.names if all(pair in pairs for pair in self.links if name in pair))
+        for place in PLACES:
+            own = peers_in(place).intersection(self.names)
+            if all(pair in pairs for pair in self.links if len(own.intersection(pair)) == 1):
+                yield f" at {place}"
         yield from (f" on link {src}→{dst}" for src, dst in pairs)
         yield from (f" on link {src}–{dst}" for src, dst in pairs if (dst, src) in pairs)
 

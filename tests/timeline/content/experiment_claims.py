@@ -8,17 +8,26 @@ import re
 from itertools import groupby
 
 from groupkit.timeline.content.findings import Window, findings_of
-from tests.timeline.content.summary_claims import ELAPSED, HELD, TIME, Reader, names_in, rounds_to
-from tests.timeline.headline_ledger import PLACES
+from tests.timeline.content.summary_claims import (
+    ELAPSED,
+    HELD,
+    PLACE,
+    TIME,
+    Reader,
+    names_in,
+    rounds_to,
+    without_place_labels,
+)
+from tests.timeline.headline_ledger import peers_in
 
 NAMES = r"((?:[a-f](?:, | and ))*[a-f]|\d peers)"
 WHO = (
-    r"(leader \w(?: and peer \w| and \d others)?|peer \w|peers (?:\w, )*\w and \w"
-    r"|(?:all \d|both|\d) peers|all peers in \w+)"
+    rf"((?:peers? (?:\w, )*\w and )?all peers in (?:{PLACE}(?:, | and ))*{PLACE}"
+    r"|leader \w(?: and peer \w| and \d others)?|peer \w|peers (?:\w, )*\w and \w|(?:all \d|both|\d) peers)"
 )
 PEER_FAULT = r"((?:slow|failing|unsynced) disk|drifting clock)s?"
 LINKS = r"(link \w[–→]\w|\d+ links)"
-SETTING = r"([\d–]+ (?:% (?:packet loss|duplicate|reorder)|ms latency))( at \w| on link \w.\w| on \d+ links)?"
+SETTING = r"([\d–]+ (?:% (?:packet loss|duplicate|reorder)|ms latency))( at \w+| on link \w.\w| on \d+ links)?"
 FOR = rf"(?: for {TIME})?"
 REASONS = {
     "of a split vote": "split_vote",
@@ -65,8 +74,9 @@ class ExperimentReader(Reader):
     # -- actions
 
     def read_actions(self, text):
+        rest = without_place_labels(text)
         # Beside another action, "end of X" is written as "X repaired" or "X ended".
-        rest = re.sub(rf"({PEER_FAULT} on {WHO}|rule that drops messages) repaired", r"end of \1", text)
+        rest = re.sub(rf"({PEER_FAULT} on {WHO}|rule that drops messages) repaired", r"end of \1", rest)
         rest = re.sub(rf"({SETTING}) ended", r"end of \1", rest)
         for pattern, check in (
             (r"leader killed (twice|three times)", self.leaders_were_killed),
@@ -107,8 +117,8 @@ class ExperimentReader(Reader):
                 yield value_of(look), look.time, end
 
     def peers_of(self, who):
-        if who.startswith("all peers in"):
-            return set(PLACES[who.split()[-1]])
+        if places := re.findall(PLACE, who):
+            return names_in(who).union(*map(peers_in, places)).intersection(self.ledger.names)
         if who.startswith(("all", "both")):
             assert who == ("both peers" if len(self.ledger.names) == 2 else f"all {len(self.ledger.names)} peers")
             return set(self.ledger.names)

@@ -7,12 +7,14 @@ from statistics import fmean
 
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.headline.service import NUMBERS
-from tests.timeline.headline_ledger import PLACES
+from tests.timeline.headline_ledger import PLACES, peers_in
 
 TRIED = "tried several peers, and its first peer"
 TIME = r"([\d.]+ m?s)"
 ELAPSED = r"((?:about |under )?[\d.]+ m?s)"
 HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
+PLACE = f"(?:{'|'.join(PLACES)})"
+PLACE_LABEL = re.compile(rf"\b([a-f]) \(({PLACE})\)")
 COUNTS = {word: number for number, word in NUMBERS.items()}
 
 
@@ -25,6 +27,13 @@ def rounds_to(text, value):
 
 def names_in(text):
     return set(re.findall(r"\b[a-f]\b", text))
+
+
+def without_place_labels(text):
+    """Shortens "e (north)" to "e", after checking that the peer is the first and only one in that place."""
+    for peer, place in PLACE_LABEL.findall(text):
+        assert PLACES[place] == [peer], text
+    return PLACE_LABEL.sub(r"\1", text)
 
 
 @lru_cache(maxsize=1)
@@ -63,7 +72,7 @@ class Reader:
         return [(first, last) for first, last in periods if first <= self.end and last >= self.start]
 
     def read(self, text):
-        rest = text
+        rest = without_place_labels(text)
         for pattern, check in (
             (r"(later|earlier), ", self.is_separate),
             (rf"From {TIME}, ", lambda time: any(rounds_to(time, first) for first, _ in self.waits)),
@@ -235,8 +244,10 @@ class Reader:
         if what.startswith("had no majority"):
             return any(name in look.leaders - look.serving for look in looks)
         states = {"was down": "down", "was frozen": "frozen"}
-        if what in states:
-            return any(name in getattr(look, states[what]) for look in looks)
+        state, _, place = what.partition(" with the rest of ")
+        if state in states:
+            peers = peers_in(place) if place else {name}
+            return name in peers and any(peers <= getattr(look, states[state]) for look in looks)
         return what == "was isolated" and any(
             sum(name == src for src, _ in look.cut) == len(self.ledger.names) - 1 for look in looks
         )
@@ -281,7 +292,7 @@ class Reader:
             for number, (start, end, _) in [] if values else zip(numbers, (found.usual, found.slow)):
                 assert rounds_to(number, self.mean_wait(start, end)), text
             assert not (faults and values) or self.had(faults, looks), text
-            for setting in re.findall(r"\d+ (?:% packet loss|ms latency)(?: at (?:the leader|\w))?", faults or ""):
+            for setting in re.findall(r"\d+ (?:% packet loss|ms latency)(?: at (?:the leader|\w+))?", faults or ""):
                 assert any(setting.replace("the leader", "".join(look.leaders)) in look.settings for look in looks), (
                     text
                 )
