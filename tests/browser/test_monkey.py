@@ -173,6 +173,7 @@ def test_randomly_used_dashboard_controls_send_only_the_request_that_their_label
         assert re.fullmatch(expected, sent, re.IGNORECASE), (sent, done[-5:])
         if sent:  # the label of the next control must be the one after the kernel's answer
             nb.page.evaluate(ANSWERED)
+            nb.locator(".gk:not([data-state=forking])").wait_for()  # The kernel answers while it builds a fork.
             nb.page.evaluate(DRAWN)
         if root.locator(".gk-controls[data-shows=replay]").count():  # A replay would end at an arbitrary step.
             root.locator("[data-do=live]").click()

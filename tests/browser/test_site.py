@@ -137,7 +137,8 @@ def check_disks_in_jupyterlite(page, address, site):
     lessons = sorted(path.name for path in (site / "lite" / "files").glob("0[23]*.ipynb"))
     for name, totals in zip(lessons, ["[1, 2]", "[3, 4]"], strict=True):
         run_in_jupyterlite(page, address, site, name, [DISK_CELL])
-        output = page.locator(".jp-OutputArea-output:visible").first
+        # JupyterLab adds the element before it draws the text.
+        output = page.locator(".jp-OutputArea-output:visible", has_text=re.compile(r"\S")).first
         assert output.inner_text(timeout=LOADING).strip() == totals
 
 
