@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.faults import faults
+from groupkit.timeline.analysis.outages import fault_history_of
 from groupkit.timeline.content.bars.run_bars import periods_with_bars
 from groupkit.timeline.verbs import pairs_cut
 from tests.helpers import led, virtual
@@ -96,3 +97,17 @@ async def test_adding_a_peer_does_not_prolong_an_isolation_that_was_healed_link_
     periods = periods_with_bars(timeline.recorder).by_number
     assert {one.end for one in periods if one.kind == "cut" or one.peer == "isolated"} == {healed}
     assert "isolate" not in set(timeline.last(2).faults()["verb"])
+
+
+@virtual
+async def test_new_drift_replaces_the_old_one_and_does_not_begin_a_period_without_faults() -> None:
+    cluster, _ = await led(3)
+    first_fault = cluster.clock.now
+    for rate in 1.2, 1.5:
+        cluster.drift("b", rate)
+        await cluster.clock.advance(1)
+    history = fault_history_of(cluster.timeline)
+    assert [fault.args for fault in history.lasting] == [(1.5,)]
+    assert history.calm_before(cluster.clock.now) == (float("-inf"), first_fault)
+    cluster.drift("b", 1.0)
+    assert fault_history_of(cluster.timeline).lasting == ()
