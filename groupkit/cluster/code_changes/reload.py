@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
+from weakref import WeakKeyDictionary
 
 from groupkit.cluster.code_changes.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
 from groupkit.cluster.code_changes.cell_invariants import latest_from_cells
@@ -65,7 +66,7 @@ from groupkit.internal.printing import silence
 from groupkit.plain.class_versions import classes_in, newer_version
 from groupkit.plain.objects import attributes
 from groupkit.plain.pickles import Packed
-from groupkit.plain.redefined_classes import Renewer, unpacked
+from groupkit.plain.redefined_classes import Rename, Renewer, unpacked
 from groupkit.plain.user_code import module_of
 from groupkit.raft.host import RaftHost
 from groupkit.runtime.event_loop.defaults import in_script, is_interactive, rerun_networks
@@ -78,8 +79,11 @@ from groupkit.timeline.schema import client_name
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
+    from groupkit.sim.recorder import Recorder
 
 UNCHANGED: Final = "reload() could not repeat the run with this code, so the cluster is unchanged."
+
+_renames: Final[WeakKeyDictionary[Recorder, dict[type, Rename]]] = WeakKeyDictionary()  # for the next reload
 
 
 def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]:
@@ -183,7 +187,7 @@ class _Repetition:
 
         # A command can be older than its class even if the machine has not changed since the last reload.
         recorded_code = None if has_converted_calls(self._recording) or latest_age() else self._recording.machine
-        self._renewer = Renewer(self._code, recorded_code, for_reload=True)
+        self._renewer = Renewer(self._code, recorded_code, for_reload=True, renames=_renames.get(self._recording))
         self._calls = self._renewed(calls)
         self._check_commands()
 
@@ -195,6 +199,7 @@ class _Repetition:
         with _unregistered():
             self._repeated = self._rebuild(machine, node, invariants)
         self._new = run_of(self._repeated)
+        _renames[self._repeated.recorder] = self._renewer.renames
         self._playback = Playback(self._repeated, self._recording, self._calls_to_repeat(), other_code=True)
         self._requests = self._playback.requests = RepeatedRequests(self._recording)
         self._calls_kept = len(self._calls)
