@@ -270,7 +270,8 @@ def _guessed_arguments(value: Any) -> Arguments | None:
             if in_order and isinstance(kept, tuple | list):
                 arguments += _positional(*kept)
         elif parameter.kind is Parameter.VAR_KEYWORD:
-            if isinstance(kept, DICTS) and all(str(key).isidentifier() and key not in dict(arguments) for key in kept):
+            used_names = {name for name, _ in arguments}
+            if isinstance(kept, DICTS) and all(str(key).isidentifier() and key not in used_names for key in kept):
                 arguments += kept.items()
         elif names:
             by_name = parameter.kind is Parameter.KEYWORD_ONLY or not in_order

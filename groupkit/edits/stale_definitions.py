@@ -68,10 +68,10 @@ def _held_by(definition: Any, boundaries: list[Any], variables: Scope) -> list[A
 def _in_order_of_rerun(named: dict[str, Any], held: dict[str, list[Any]], leftovers: list[type]) -> list[str]:
     """Returns the names of the stale definitions. Each comes after the stale definitions that it holds."""
     stale = [name for name, values in held.items() if any(type(value) in leftovers for value in values)]
-    parts = {
-        name: {other for other in named if named[other] is not named[name] and any(v is named[other] for v in values)}
-        for name, values in held.items()
-    }
+    parts: dict[str, set[str]] = {}  # the names of the other definitions that each one holds
+    for name, values in held.items():
+        held_ids = {id(value) for value in values if value is not named[name]}
+        parts[name] = {other for other, definition in named.items() if id(definition) in held_ids}
     for name in stale:  # The list grows during the iteration.
         stale += [holder for holder in named if name in parts[holder] and holder not in stale]
 

@@ -21,6 +21,10 @@ _BARS: Final = ReaderCache(RunBars, lambda rows, _: with_ends_of_settings(row fo
 def all_fault_bars(run: Recording) -> list[Bar]:
     """Returns the bars that the main figure has in its fault lane. An open bar ends at the end of the run."""
     bars = _BARS.of(run.recorder).board.since(run.start)
-    # A peer that was restarted immediately has still lost its memory, so its bar is kept although it has no length.
-    drawn = [bar for bar in bars if bar.style == DOWN or (bar.style == FAULT and bar.end > bar.start)]
-    return [bar._replace(end=run.end) if bar.lasts else bar for bar in drawn]
+    return [bar._replace(end=run.end) if bar.lasts else bar for bar in bars if _is_drawn(bar)]
+
+
+def _is_drawn(bar: Bar) -> bool:
+    if bar.style == DOWN:
+        return True  # A peer that was restarted immediately has still lost its memory, although its bar has no length.
+    return bar.style == FAULT and bar.end > bar.start
