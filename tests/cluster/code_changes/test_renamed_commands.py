@@ -68,3 +68,15 @@ def test_reload_keeps_all_writes_after_the_alias_of_a_renamed_command_is_removed
         notes = notes_of(notebook, "cluster.reload()", write(name))
         assert notebook.peek("cluster['a'].node.machine.total") == number + 1, steps[:number]
         assert not any("past has changed" in note for note in notes), steps[:number]
+
+
+def test_reload_follows_an_alias_that_was_corrected_after_an_earlier_reload(notebook):
+    def cell(*names):
+        definitions = "\n".join(f"class {name}(NamedTuple):\n    amount: int" for name in names)
+        return CELL.format(definition=definitions, declaration=f"commands = {', '.join(names)}", name=names[0])
+
+    notes_of(notebook, cell("Pay"), "cluster = Cluster(1, machine=Bank, pace=math.inf)")
+    notes_of(notebook, "await cluster['a'].group.execute(Pay(1))")
+    for alias, total in ("Charge", 1), ("Refund", 0), ("Charge", 1):
+        notes_of(notebook, f"{cell('Charge', 'Refund')}Pay = {alias}", "cluster.reload()")
+        assert notebook.peek("cluster['a'].node.machine.total") == total
