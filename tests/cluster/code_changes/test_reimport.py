@@ -588,6 +588,13 @@ def test_renamed_class_is_followed_if_its_file_keeps_an_alias(workspace, home):
     assert send(workspace, "Add(1)") == [] and total(workspace) == 2
 
 
+def test_alias_is_followed_in_later_reloads_if_the_new_name_is_not_imported(workspace):
+    text = machine("from shop_commands import Add", "isinstance(command, Add)")
+    start(workspace, {"shop": text, "shop_commands": ADD}, "from shop import Add, Shop", "Add(5)")
+    for edits in {"shop_commands": ADD.replace("Add", "Put") + "Add = Put"}, {"shop": text + "\nTITLE = 'new'"}:
+        assert not has_warning(reload(workspace, edits)) and total(workspace) == 1
+
+
 @pytest.mark.parametrize("is_exported", [True, False])
 def test_renamed_file_of_the_machine_is_followed_if_the_package_imports_it(workspace, is_exported):
     start(workspace, {"shop/__init__": "from .till import Shop", "shop/till": machine("def fee(): return 1", "fee()")})
