@@ -138,6 +138,19 @@ def test_bars_are_those_of_the_main_figure_and_bands_are_the_rows_of_outages(kin
         assert periods == run.outages()[["start", "end"]].to_numpy().tolist()
 
 
+def test_fault_that_is_repaired_immediately_has_a_bar_only_if_a_peer_has_restarted():
+    async def main():
+        async with Cluster(3) as cluster:
+            await cluster.clock.advance(5)
+            cluster.cut("a", "b")
+            cluster.kill("c")
+            cluster.recover()
+            await cluster.clock.advance(1)
+        return cluster.timeline
+
+    assert [(bar.subject, bar.members) for bar in all_fault_bars(groupkit.run(main))] == [("down", ("c",))]
+
+
 def test_harmless_transfer_has_a_band():
     async def main():
         cluster = Cluster(3, seed=7)

@@ -137,6 +137,19 @@ async def test_nodes_that_show_different_attributes_each_have_their_own_number_i
 
 
 @virtual
+async def test_large_ring_does_not_claim_a_value_for_a_peer_that_is_down():
+    cluster = Cluster(12, machine=Counter)
+    leader = await cluster.when().leader_elected()
+    follower = next(peer.id for peer in cluster if peer.id != leader)
+    for expected in "counter: 5 in every peer", "counter: 10 in all running peers":
+        await cluster[leader].group.execute(Counter.Increment(5))
+        await cluster.clock.advance(2)
+        assert Page(frame_of(cluster)).inside["below"][-1] == expected
+        if cluster[follower].alive:
+            cluster.kill(follower)
+
+
+@virtual
 async def test_vote_count_below_the_ring_lists_all_peers_that_have_that_count():
     cluster = Cluster(5, seed=7)
     await cluster.clock.advance(4)
