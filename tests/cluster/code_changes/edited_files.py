@@ -4,6 +4,7 @@ Each version of the shop multiplies the amounts by its own factor, so a total sh
 """
 
 import ast
+import gc
 import itertools
 import os
 import sys
@@ -120,6 +121,7 @@ class SimulatedWorkspace(Workspace):
 
     def enable_autoreload(self, modules=("shop", "shop_commands")):
         """Installs IPython's own hook. Mode 1 works like mode 2, but is faster, as it looks only at ``modules``."""
+        gc.collect()  # The hook of each earlier test holds the source of all modules, about 23 MB, in a cycle.
         magics = AutoreloadMagics()
         magics.autoreload("1")
         magics._reloader.modules.update(dict.fromkeys(modules, True))
