@@ -11,7 +11,7 @@ from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.analysis.links import link_names
-from groupkit.timeline.content.names import short_names
+from groupkit.timeline.content.names import short_names, sides_label
 from groupkit.timeline.verbs import CUTTING, DISABLING, word_of
 
 BAR = 0.018  # the height of a bar on the time axis, as a fraction of the height of the axes
@@ -58,7 +58,7 @@ def _cut_text(cut: Fault) -> str:
     if cut.scope:
         members = cut.scope.label
     elif cut.verb == "partition":
-        members = cut.places.sides_text(cut.args) or " | ".join(short_names(sorted(side)) for side in cut.args)
+        members = sides_label(cut.args, cut.places)
     elif cut.verb in DISABLING:
         members = str(cut.peer)
     else:

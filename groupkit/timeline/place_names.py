@@ -2,7 +2,8 @@
 
 A recording has a row for each peer that ``kill("east")`` has stopped, and for each direction of each link that
 ``set_loss(0.3, "east")`` has changed. ``Places`` recognises the place in such peers and links. It names a place only if
-the text is true of the whole place, so it does not matter which calls the user made.
+the text is true of the whole place, so it does not matter which calls the user made. Otherwise, it names the
+peers, so callers need not know whether a run has places.
 
 A call of ``isolate``, ``cut`` or ``heal`` with a place has a single row, which has the names (see ``scope_of_row``).
 """
@@ -13,12 +14,14 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
-from groupkit.internal.wording import listed
+from groupkit.internal.wording import counted, listed
 from groupkit.sim.places import Latencies
 from groupkit.sim.verbs import Pair, links_between
 
 MAX_NAMES: Final = 4  # The most names listed in a sentence. Longer lists are replaced by a count.
+MAX_NAMES_IN_SPLIT: Final = 9  # For a partition with more peers than this, plots show only the size of each side.
 
+Sides = Sequence[Sequence[str]]  # the peers on each side of a partition
 Mark = Callable[[str], str]  # Formats a name, for example to show it in another font.
 
 
@@ -74,6 +77,22 @@ def scope_of_row(verb: str, peer: str | None, args: Sequence[Any]) -> Scope | No
     return Scope(tuple(names), Extent.ONE_WAY if "one way" in options else Extent.BETWEEN)
 
 
+def named_peers(names: Collection[str]) -> str:
+    """Formats peer names as in ``a, b and c``, or as a count if there are more than ``MAX_NAMES``."""
+    return listed(NO_PLACES.names(names))
+
+
+def sides_text(sides: Sides, space: str = " ") -> str:
+    """Formats the sides of a partition, as in ``a b | c``. ``space`` is used for every space except after a "|"."""
+    return f"{space}| ".join(_side(names, space) for names in sides)
+
+
+def _side(names: Sequence[str], space: str) -> str:
+    """Formats one side of a partition. For a large side, only the first few names and the total are shown."""
+    names = sorted(names)
+    return space.join(names if len(names) <= 2 * MAX_NAMES else [*names[:MAX_NAMES], "…", f"({len(names)})"])
+
+
 class Places:
     """The places of a run at one point in time. ``peers`` are the peers that exist by then.
 
@@ -102,22 +121,31 @@ class Places:
         """Returns the place that consists of exactly these peers, if there is one."""
         return next((place for place, own in self.members.items() if set(own) == set(peers)), None)
 
-    def names(self, peers: Collection[str], mark: Mark = str) -> list[str]:
-        """Returns names such as ``["east", "c"]`` for ``peers``, or [] if they include no whole place.
+    def names(self, peers: Collection[str], mark: Mark = str, most: int = MAX_NAMES) -> list[str]:
+        """Returns the names to list for ``peers``, such as ``["east", "c"]``, ``["a", "c"]`` or ``["7 peers"]``.
 
-        The only peer of a place keeps its name, as in "e (eu)". The result is also [] if it would be too long to list.
+        The only peer of a place keeps its name, as in "e (eu)". If places do not make the list short enough, the peers
+        are listed, or counted if there are more than ``most``.
         """
         places, others = self._divided(peers, mark)
-        return [*places, *others]
+        if places or others:
+            return [*places, *others]
+        return [mark(peer) for peer in sorted(peers)] if len(peers) <= most else [counted(len(peers), "peer")]
 
     def peers_text(self, peers: Collection[str], mark: Mark = str) -> str:
         """Like ``names``, but returns a text such as "c and all peers in east", which is plural for several peers."""
         places, others = self._divided(peers, mark)
-        parts = [*others, f"all peers in {listed(places)}"] if places else others
-        return listed(parts) if parts else ""
+        return listed([*others, f"all peers in {listed(places)}"] if places else self.names(peers, mark))
+
+    def can_name(self, peers: Collection[str]) -> bool:
+        """Whether ``names`` mentions a place for these peers."""
+        return any(self._divided(peers, str))
 
     def _divided(self, peers: Collection[str], mark: Mark) -> tuple[list[str], list[str]]:
-        """Returns the whole places that have several peers, and the names of the other ``peers``."""
+        """Returns the whole places that have several peers, and the names of the other ``peers``.
+
+        Both lists are empty if ``peers`` include no whole place, or if there would be too many names.
+        """
         whole = self.whole(peers)
         if not whole:
             return [], []
@@ -129,8 +157,16 @@ class Places:
                 others.append(f"{mark(peer)} ({mark(place)})" if place in whole else mark(peer))
         return (list(map(mark, places)), others) if len(places) + len(others) <= MAX_NAMES else ([], [])
 
-    def sides_text(self, sides: Sequence[Sequence[str]]) -> str:
-        """Returns a text such as "east | west eu" for a partition, or "" if it divides a place or is too long."""
+    def sides_text(self, sides: Sides) -> str:
+        """Returns the sides of a partition for a sentence, as in "east | west eu" or "a b | c"."""
+        return self._sides_by_place(sides) or sides_text(sides)
+
+    def can_name_sides(self, sides: Sides) -> bool:
+        """Whether ``sides_text`` refers to these sides by their places."""
+        return bool(self._sides_by_place(sides))
+
+    def _sides_by_place(self, sides: Sides) -> str:
+        """Returns a text such as "east | west eu", or "" if the partition divides a place or the text is too long."""
         named = []
         for side in sides:
             whole = self.whole(side)

@@ -20,6 +20,7 @@ from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.findings.actions import experiment_in
 from groupkit.timeline.content.headline.actions import actions_text
 from groupkit.timeline.content.health import HealthReader
+from groupkit.timeline.content.names import sides_label
 from groupkit.timeline.place_names import Places
 from tests.helpers import virtual
 from tests.place_scripts import played, random_script
@@ -315,8 +316,11 @@ async def test_health_line_lists_the_remaining_links_of_a_cut_that_was_partly_he
 def test_too_many_places_are_not_listed():
     peers = "abcdefghi"
     places = Places(checked_latencies(0.01, {peer.upper(): [peer] for peer in peers}, peers), peers)
-    assert places.sides_text(["abcd", "efgh"]) == "A B C D | E F G H" and places.sides_text(["abcd", "efghi"]) == ""
-    assert places.names("abcd") == ["a (A)", "b (B)", "c (C)", "d (D)"] and places.names("abcde") == []
+    assert places.sides_text(["abcd", "efgh"]) == "A B C D | E F G H"
+    assert places.sides_text(["abcd", "efghi"]) == "a b c d | e f g h i"
+    assert sides_label(["abcd", "efghi"], places) == "a–d | e–i"
+    assert places.names("abcd") == ["a (A)", "b (B)", "c (C)", "d (D)"]
+    assert places.names("abcde") == ["5 peers"] and places.names("abcde", most=5) == list("abcde")
 
 
 @virtual
@@ -340,4 +344,4 @@ async def test_labels_of_the_only_peer_of_a_place_keep_its_name():
 def test_links_between_all_places_are_not_named_after_one_of_them():
     places = Places(checked_latencies(0.01, PLACES, "abcde"), "abcde")
     assert places.scope_of({*places.boundary("east"), *places.boundary("west")}).where() == "between east, west and eu"
-    assert places.sides_text(["a", "bcde"]) == ""
+    assert places.sides_text(["a", "bcde"]) == "a | b c d e"

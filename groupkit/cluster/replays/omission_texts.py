@@ -8,7 +8,6 @@ from typing import Final
 
 from groupkit.internal.wording import counted, listed
 from groupkit.timeline.analysis.fault_calls import FaultCall
-from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.verbs import PEER_VERBS, kind_of
 
 MAX_LISTED_FAULTS: Final = 3  # the maximum number of faults to list in one sentence
@@ -24,7 +23,7 @@ def brief_text(rows: Sequence[FaultCall]) -> str:
     noun = NOUNS.get(kind, kind.replace("_", " "))
     if rows[0].verb in PEER_VERBS:
         names = {_places_text(row) or str(row.peer) for row in rows}
-        return f"the {noun} of {listed(rows[-1].parts[0].places.names(names) or [named_peers(names)])}"
+        return f"the {noun} of {listed(rows[-1].parts[0].places.names(names))}"
     links = dict.fromkeys(map(_places_text, rows))
     return f"the {noun} of {listed(links)}" if all(links) and len(links) <= MAX_LISTED_FAULTS else f"the {noun}"
 
@@ -55,6 +54,6 @@ def _places_text(row: FaultCall) -> str:
     fault = row.parts[0]
     if fault.scope:
         return fault.scope.label
-    if fault.verb == "partition":
+    if fault.verb == "partition" and fault.places.can_name_sides(fault.args):
         return fault.places.sides_text(fault.args)
     return "–".join(row.ends) if any(end in fault.places.members for end in row.ends) else ""

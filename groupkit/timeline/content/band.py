@@ -11,10 +11,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from groupkit.timeline.analysis.outage_causes import sides_text, with_large_sides_counted
+from groupkit.timeline.analysis.outage_causes import with_large_sides_counted
 from groupkit.timeline.analysis.outages import Ending
 from groupkit.timeline.content.bars.bar import OUTAGE, STUCK, StartAndEnd
 from groupkit.timeline.content.bars.outage_bars import Grade
+from groupkit.timeline.place_names import sides_text
 
 
 @dataclass(frozen=True)

@@ -24,7 +24,7 @@ from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 from weakref import WeakKeyDictionary
 
-from groupkit.internal.wording import counted, listed
+from groupkit.internal.wording import listed
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outages import attempts_of
@@ -154,8 +154,7 @@ def _begun_together(faults: Sequence[Bar]) -> list[list[Bar]]:
 
 
 def _peers_text(run: Recording, peers: Sequence[str], time: float) -> str:
-    names = places_at(run.recorder, time).names(peers) or peers
-    return counted(len(names), "peer") if len(names) > MAX_NAMES_IN_LABEL else listed(names)
+    return listed(places_at(run.recorder, time).names(peers, most=MAX_NAMES_IN_LABEL))
 
 
 def _repair_text(run: Recording, fault: Bar, repairs: Sequence[Row]) -> str:

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from groupkit.internal.wording import counted
+from groupkit.timeline.place_names import MAX_NAMES_IN_SPLIT, Places, Sides
+
 MAX_NAMES_IN_LABEL: Final = 5  # A label lists at most this many peers or links in full.
 MAX_NAME_CHARS: Final = 12  # A longer name is shortened to this length.
 FEWEST_IN_RANGE: Final = 4  # This many consecutive letters are written as a range, such as "a–d".
@@ -36,6 +39,17 @@ def short_names(names: Sequence[str], most: int = 6) -> str:
     if len(parts) > most:
         parts = [*parts[: most - 1], f"… ({len(names)})"]
     return " ".join(parts)
+
+
+def sides_label(sides: Sides, places: Places) -> str:
+    """Returns the sides of a partition for a plot, as in "east | west", "a–f | g" or "7 peers | 18 peers"."""
+    if places.can_name_sides(sides):
+        return places.sides_text(sides)
+    texts = [short_names([short_name(name) for name in sorted(side)]) for side in sides]
+    is_large = sum(map(len, sides)) > MAX_NAMES_IN_SPLIT
+    if is_large and sum(len(text.split()) for text in texts) > MAX_NAMES_IN_SPLIT:  # A range such as "a–m" is one word.
+        texts = [counted(len(side), "peer") for side in sides]
+    return " | ".join(texts)
 
 
 def _sequences(names: Sequence[str]) -> list[list[str]]:

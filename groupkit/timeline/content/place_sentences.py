@@ -37,8 +37,8 @@ def place_sentences(rows: Sequence[Row], places: Places) -> Iterator[PlaceSenten
     for _, group in groupby(called, lambda row: _change_of(row, places)):
         alike = list(group)
         match alike[0]:
-            case (_, "fault", _, "partition", sides) if named := places.sides_text(sides):
-                yield PlaceSentence(f"the network was split: {named}", alike)
+            case (_, "fault", _, "partition", sides) if places.can_name_sides(sides):
+                yield PlaceSentence(f"the network was split: {places.sides_text(sides)}", alike)
             case (_, "fault", _, "link", _):
                 yield from _of_links(alike, places)
             case (_, "fault", _, verb, () | ("wipe",)) if verb in OF_PEERS:

@@ -98,9 +98,9 @@ def _company(own: FaultSpan, others: set[str]) -> str:
     places = own.places
     place = places.built.places.get(own.peer, "")
     if place not in places.whole({own.peer, *others}) or len(places.members[place]) == 1:
-        return places.peers_text(others, code) or names(others)
+        return places.peers_text(others, code)
     rest, elsewhere = f"the rest of {code(place)}", others.difference(places.members[place])
-    return f"{rest} and {places.peers_text(elsewhere, code) or names(elsewhere)}" if elsewhere else rest
+    return f"{rest} and {places.peers_text(elsewhere, code)}" if elsewhere else rest
 
 
 def _lost_voters(analysis: Analysis, leader: str, new: list[FaultSpan]) -> Account:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from groupkit.timeline.analysis.outage_causes import named_peers
+from groupkit.timeline.place_names import named_peers
 from groupkit.timeline.postmortem.card import Text
 
 MARK: Final = "\0"

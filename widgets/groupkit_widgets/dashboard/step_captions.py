@@ -13,8 +13,8 @@ from groupkit.internal.wording import counted
 from groupkit.plain import cut
 from groupkit.raft import messages as raft
 from groupkit.sim.recorder import Row, Sent
-from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.feed import FeedWriter, is_in_feed
+from groupkit.timeline.place_names import named_peers
 from groupkit.timeline.protocols import kind_of
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import feed_sentence

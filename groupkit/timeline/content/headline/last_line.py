@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from groupkit.internal.wording import counted, listed
-from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.findings import Window
 from groupkit.timeline.content.findings.ending import Ending, Leaders
 from groupkit.timeline.content.headline.faults import remaining_text
 from groupkit.timeline.content.headline.text import edge_text
+from groupkit.timeline.place_names import named_peers
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import is_builtin_raft
 

@@ -8,7 +8,6 @@ from itertools import groupby, product
 from operator import attrgetter
 from typing import Final
 
-from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.content.bars.bar import DOWN, Bar
 from groupkit.timeline.content.bars.fault_bars import OF_LINKS
 from groupkit.timeline.content.findings import Window, mechanisms
@@ -28,6 +27,7 @@ from groupkit.timeline.content.headline.experiment import ever_shorter, nearest_
 from groupkit.timeline.content.headline.requests import request_name
 from groupkit.timeline.content.headline.text import Headline
 from groupkit.timeline.content.rests import last_rest
+from groupkit.timeline.place_names import named_peers
 from groupkit.timeline.recording import Recording
 
 MAX_INCIDENT_ACTIONS: Final = 12  # An incident with more gets a summary, unless they are a procedure.

@@ -15,7 +15,6 @@ from typing import Final
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import is_outdated_copy
-from groupkit.timeline.analysis.outage_causes import named_peers
 from groupkit.timeline.analysis.outages import Outage, outages_since
 from groupkit.timeline.content.changes import WITH_CAUSE_TIMEOUTS
 from groupkit.timeline.content.findings import Findings, Window, findings_of, mechanisms, results
@@ -41,6 +40,7 @@ from groupkit.timeline.content.headline.results import Results
 from groupkit.timeline.content.headline.text import LABEL_LENGTHS
 from groupkit.timeline.content.ranking import worst_of
 from groupkit.timeline.content.times import length_text
+from groupkit.timeline.place_names import named_peers
 from groupkit.timeline.sentences import reason_text
 from groupkit.timeline.short_texts import is_write
 
