@@ -115,6 +115,13 @@ def rate(value: Any) -> float:
     raise wrong(value, "a rate above 0")
 
 
+def share(value: Any) -> float:
+    """Accepts a fraction from 0 to 1."""
+    if (type(value) is float or type(value) is int) and 0 <= value <= 1:
+        return value
+    raise wrong(value, "a share from 0 to 1")
+
+
 def number(value: Any) -> int:
     """Accepts a term or an index in a user's protocol, which may be negative (some protocols start at -1)."""
     if type(value) is int and abs(value) <= LARGEST_USER_NUMBER:

@@ -27,10 +27,10 @@ from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis import outage_causes as causes
 from groupkit.timeline.analysis.contact_loss import Silence
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark, added_peers
+from groupkit.timeline.analysis.first_election import longest_ordinary_election
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
 from groupkit.timeline.analysis.outage_causes import Cause, Election, Leader
 from groupkit.timeline.analysis.state import NOT_LEADING, RunState
-from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.schema import KIND, TIME
 from groupkit.timeline.verbs import DISABLING
 
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
     from groupkit.timeline.recording import Recording
 
-FIRST_ELECTION_TIMEOUTS: Final = 3  # A first election that takes longer than this many timeouts is an outage.
 CHANGING_KINDS: Final = frozenset({"state", "fault", "voters", "leave"})  # rows that can change who serves
 EXPLAINING_KINDS: Final = frozenset({"election", "unseated", "rivals"})  # rows that follow a change and explain it
 
@@ -69,9 +68,6 @@ class Unavailability:
 
     def __init__(self, run: Recording) -> None:
         self._meta, self._start = run.meta, run.start
-        longest_timeout = max(election_timeouts(run.meta), default=election_time(run.meta))
-        bootstrap_delay = run.meta.get("config", {}).get("bootstrap_delay", 0)
-        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + bootstrap_delay  # the time limit, in seconds
         # Under bonded quorum only connected peers count, so a connection (a "bond") can change the majority.
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
@@ -190,14 +186,11 @@ class Unavailability:
             self._begin(time)
 
     def _begin(self, time: float) -> UnavailablePeriod:
-        """Opens a period at ``time``, or reopens the previous one if it is an outage that had not ended before then."""
-        # A normal first election must not be reopened, or it would hide the outage when a leader fails just as it wins.
+        """Opens a period at ``time``, or reopens the previous one if it had not ended before then."""
         last = self.periods[-1] if self.periods else None
-        if (
-            last is None
-            or time > last.until(time) + TIME_TOLERANCE
-            or (self._leader and not self.is_outage(last, time))
-        ):
+        # A first election that was won is not reopened, or it would hide the cause when a leader fails just as it wins.
+        is_first_leader = last is not None and last.cause == causes.FIRST_ELECTION and self._leader is not None
+        if last is None or is_first_leader or time > last.until(time) + TIME_TOLERANCE:
             self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
         period = self.periods[-1]
         period.end = period.last_faults = period.next_leader = None
@@ -248,10 +241,4 @@ class Unavailability:
         This is assumed if it is early in the run, and no peer has a leader or any log entries.
         """
         has_trace = any(peer.leader or peer.log.last for peer in self.state.peers.values())
-        return time <= self._first_election and not has_trace
-
-    def is_outage(self, period: UnavailablePeriod, now: float) -> bool:
-        """Whether a period is an outage at ``now``. All are, except a short first election that no fault blocked."""
-        # A period that starts with the recording may have begun earlier, in rows that were dropped.
-        start = 0.0 if period.start == self._start else period.start
-        return period.cause != causes.FIRST_ELECTION or period.until(now) - start > self._first_election
+        return time <= longest_ordinary_election(self._meta) and not has_trace

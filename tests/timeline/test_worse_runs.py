@@ -1,0 +1,176 @@
+"""Tests that a worse run never gets the better figures or words.
+
+How good a run is comes from ``commands()`` of a client with a steady rate. Whether its first election is an outage
+comes from ``leadership()``, the client's start and the scheduled faults.
+"""
+
+import re
+from itertools import permutations
+from random import Random
+
+import pytest
+
+import groupkit
+from groupkit import Cluster, ConsensusConfig, Counter, Node, Timeline, fork
+from groupkit.timeline.content.comparison import comparison_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.headline.comparison import comparison_headline
+from tests.helpers import virtual
+from tests.seeds import seeds
+
+SECONDS = 12
+TIMEOUTS = 0.75, 2, 3.4, 5, 8
+CLEARLY = 0.5  # seconds
+
+
+def record(steps, seed=7, seconds=SECONDS, **config):
+    """Returns a run of three peers. A step is (time, verb, *arguments), or (time, the options of a client)."""
+
+    async def main():
+        async with Cluster(3, machine=Counter, config=ConsensusConfig(**config), seed=seed) as cluster:
+            for time, action, *arguments in sorted(steps, key=lambda step: step[0]):
+                await cluster.clock.advance(time - cluster.clock.now)
+                cluster.client(**action) if isinstance(action, dict) else getattr(cluster, action)(*arguments)
+            await cluster.clock.advance(seconds - cluster.clock.now)
+        return cluster.timeline
+
+    return groupkit.run(main)
+
+
+def scenario(random):
+    time, peer = random.choice([1.5, 3, 5, 8]), random.choice("abc")
+    faults = [
+        [],
+        [(time, "kill", peer)],
+        [(time, "freeze", peer), (time + 3, "thaw", peer)],
+        [(time, "isolate", peer), (time + 3, "heal")],
+        [(time, "kill", "a", "b"), (time + 2, "restart", "a", "b")],
+        [(0, "set_loss", random.choice([0.2, 0.5, 0.7]))],
+    ]
+    return [(random.choice([0, 0, 1, 3]), {"rate": 5, "timeout": random.choice([1, 3.75, 30])}), *random.choice(faults)]
+
+
+def share_on_time(run):
+    writes = run.commands()
+    return ((writes.outcome == "committed") & (writes.latency <= 1)).mean()
+
+
+def heading_of_fork(run, timeout):
+    async def main():
+        async with fork(run, config=ConsensusConfig(election_timeout=timeout)) as other:
+            await other.clock.advance(run.end - other.clock.now)
+            heading = comparison_headline(other.timeline, comparison_of(other.timeline))
+        return f"{heading.texts[0]}. {heading.cause}"
+
+    return groupkit.run(main)
+
+
+def seconds_in(text):
+    number, unit = (text or "none").replace("none", "0 s").split()
+    return float(number) / (1000 if unit == "ms" else 1)
+
+
+@pytest.mark.slow(ci=12)
+@pytest.mark.parametrize("seed", seeds(60))
+def test_run_with_far_fewer_timely_writes_never_has_clearly_less_downtime_or_a_better_headline(seed):
+    steps = scenario(Random(seed))
+    runs = {timeout: record(steps, seed, election_timeout=timeout) for timeout in TIMEOUTS}
+    shares = {timeout: share_on_time(run) for timeout, run in runs.items()}
+    pairs = [(good, bad) for good, bad in permutations(TIMEOUTS, 2) if shares[bad] <= shares[good] - 0.2]
+    assert pairs or max(shares.values()) < 0.5
+
+    for good, bad in pairs:
+        better, worse = runs[good].summary(within=1), runs[bad].summary(within=1)
+        for figure in "downtime", "longest_outage", "client_downtime":
+            assert worse[figure] >= better[figure] - CLEARLY, (figure, good, bad)
+        assert worse.write_on_time < better.write_on_time
+        if better.downtime > CLEARLY:
+            assert "no outage" not in headline_of(runs[bad]).texts[0].lower()
+
+    for good, bad in pairs[:2]:
+        heading = heading_of_fork(runs[good], bad)
+        for new, old in re.findall(r"(?:[Nn]o outage|([\d.]+ m?s) of outage) instead of ([\d.]+ m?s|none)", heading):
+            assert seconds_in(new) >= seconds_in(old) - CLEARLY, heading
+        assert not re.search(r"\d\d+ more commits", heading)
+
+
+@pytest.mark.further(main=6)
+@pytest.mark.parametrize("seed", seeds(60))
+def test_first_election_is_an_outage_if_a_request_waits_too_long_or_a_peer_fails_during_it(seed):
+    random = Random(seed)
+    timeout, delay = random.choice([2, 3.5, 5]), random.choice([0, 0, 1.5])
+    request, fault = random.choice([0, 1, 2.5, 9]), random.choice([0, 0.5, 3, 9])
+    failures = [("kill", "c"), ("freeze", "c"), ("isolate", "c"), ("cut", "b", "c"), ("set_loss", 1.0, "c")]
+    settings = [("set_latency", 0.02), ("drift", "c", 1.01), ("slow_disk", "c", 0.01), ("set_loss", 0.001)]
+    action = random.choice(failures + settings)
+    run = record([(request, {"rate": 1}), (fault, *action)], seed, 20, election_timeout=timeout, bootstrap_delay=delay)
+
+    elected = run.leadership().start[0]
+    is_disturbed = action in failures and 0 < fault < elected and request < elected
+    is_outage = request < elected - 4 - delay or is_disturbed
+    first = run.outages().query("reason == 'start'")
+    assert first[["start", "end"]].to_numpy().tolist() == [[0, elected]] * int(is_outage)
+    assert set(first.why) <= {"no leader had been elected yet"}
+
+
+@pytest.mark.further
+def test_all_views_show_a_slow_first_election_and_blame_no_fault_that_left_a_majority(tmp_path):
+    run = record([(0, {"rate": 5, "timeout": 1}), (2, "kill", "c")], election_timeout=8)
+    (length,) = run.outages().duration
+    run.save(tmp_path / "run")
+    assert Timeline.load(tmp_path / "run").summary().downtime == length == pytest.approx(run.downtime().duration.sum())
+    assert (run.between(1, 3).summary().downtime, run.until(6).summary().downtime) == (2, 6)
+    assert run.until(1.5).outages().empty
+
+    headline = headline_of(run)
+    assert f"{length:.1f} s" in headline.texts[0] and "crash" not in headline.texts[0]
+    assert headline.cause.startswith("The outage began at the start: no leader had been elected yet.")
+    assert f"Outage of {length:.2f} s" in str(run.explain())
+
+
+@pytest.mark.parametrize(("timeout", "reasons"), [(2, ["kill"]), (8, ["start", "kill"])])
+@virtual
+async def test_first_leader_that_is_killed_as_it_wins_has_an_outage_of_its_own(timeout, reasons):
+    cluster = Cluster(3, config=ConsensusConfig(election_timeout=timeout))
+    cluster.client(rate=1)
+    cluster.kill(await cluster.when().leader_elected())
+    await cluster.clock.advance(20)
+    assert cluster.timeline.outages().reason.tolist() == reasons
+
+
+def test_client_that_stays_stuck_after_an_ordinary_first_election_has_downtime():
+    run = record([(0, "set_latency", 0.4), (0, {"rate": 1, "timeout": 0.5})], election_timeout=2.2)
+    assert run.summary().write_success == 0 and run.summary().client_downtime == SECONDS
+
+
+class RoleOnly(Node):
+    """Shows a role but no leader. Peer a becomes a candidate after 1 s, and the leader after 2 s."""
+
+    def on_start(self):
+        self.role, self.waiting = "follower", []
+        if self.id == "a":
+            self.after(1, self.promote)
+
+    def promote(self):
+        if self.role == "follower":
+            self.role = "candidate"
+            self.after(1, self.promote)
+        else:
+            self.role = "leader"
+            for request in self.waiting:
+                self.answer(request, 0)
+
+    def on_client_request(self, request, value):
+        self.answer(request, 0) if self.role == "leader" else self.waiting.append(request)
+
+
+@virtual
+async def test_ordinary_first_election_is_not_client_downtime_for_nodes_that_show_only_a_role():
+    cluster = Cluster(3, node=RoleOnly)
+    cluster.client(every=1, command="put", peer="a", timeout=10)
+    cluster.at(4.5, "freeze", "a")
+    cluster.at(8, "thaw", "a")
+    await cluster.clock.advance(10)
+    run = cluster.timeline
+    assert run.outages(clients=True).duration.tolist() == pytest.approx([2, 3])
+    assert [part.summary().client_downtime for part in (run, run.last(6), run.until(1.5))] == pytest.approx([3, 3, 0])
