@@ -55,6 +55,13 @@ def share_on_time(run):
     return ((writes.outcome == "committed") & (writes.latency <= 1)).mean()
 
 
+def ordinary_wait(run):
+    """Returns how long the client waited for a first election that is no outage. ``client_downtime`` omits that."""
+    if "start" in set(run.outages().reason):
+        return 0
+    return run.outages(clients=True).query("reason == 'start' and duration <= 4").duration.sum()
+
+
 def heading_of_fork(run, timeout):
     async def main():
         async with fork(run, config=ConsensusConfig(election_timeout=timeout)) as other:
@@ -79,10 +86,12 @@ def test_run_with_far_fewer_timely_writes_never_has_clearly_less_downtime_or_a_b
     pairs = [(good, bad) for good, bad in permutations(TIMEOUTS, 2) if shares[bad] <= shares[good] - 0.2]
     assert pairs or max(shares.values()) < 0.5
 
+    client_start, _ = steps[0]  # The writes say nothing about the time before it.
     for good, bad in pairs:
-        better, worse = runs[good].summary(within=1), runs[bad].summary(within=1)
-        for figure in "downtime", "longest_outage", "client_downtime":
-            assert worse[figure] >= better[figure] - CLEARLY, (figure, good, bad)
+        better, worse = (runs[timeout].between(client_start).summary(within=1) for timeout in (good, bad))
+        assert worse.downtime >= better.downtime - CLEARLY
+        assert worse.longest_outage >= better.longest_outage - CLEARLY
+        assert worse.client_downtime + ordinary_wait(runs[bad]) >= better.client_downtime - CLEARLY
         assert worse.write_on_time < better.write_on_time
         if better.downtime > CLEARLY:
             assert "no outage" not in headline_of(runs[bad]).texts[0].lower()
@@ -123,7 +132,7 @@ def test_all_views_show_a_slow_first_election_and_blame_no_fault_that_left_a_maj
     assert run.until(1.5).outages().empty
 
     headline = headline_of(run)
-    assert f"{length:.1f} s" in headline.texts[0] and "crash" not in headline.texts[0]
+    assert headline.texts[0] == f"Peer a elected after an outage of {length:.1f} s"
     assert headline.cause.startswith("The outage began at the start: no leader had been elected yet.")
     assert f"Outage of {length:.2f} s" in str(run.explain())
 
