@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.groups.group import Group
@@ -171,6 +171,13 @@ def peer_names(count: int) -> list[str]:
     if count <= 26:
         return [chr(ord("a") + i) for i in range(count)]
     return [f"n{i + 1:03d}" for i in range(count)]
+
+
+def free_peer_names(count: int, taken: Collection[str]) -> list[str]:
+    """Like ``peer_names``, but skips the ``taken`` names. If the letters run out, it continues with "n001"."""
+    letters = peer_names(26) if count <= 26 else []
+    numbered = [f"n{number:03d}" for number in range(1, count + len(taken) + 1)]
+    return [name for name in (*letters, *numbered) if name not in taken][:count]
 
 
 def checked_peers(peers: Any) -> list[str]:

@@ -6,6 +6,7 @@ This package does not depend on any protocol or event loop. Start reading at ``w
 - ``process.py``: ``Process``, a simulated server, and ``Host``, the interface of a protocol that runs in it
 - ``links.py``: links, packet loss and drop rules; dropping, delaying and duplicating individual messages
 - ``places.py``: the latencies between peers, and between places such as datacentres
+- ``place_arguments.py``: checks ``Cluster(places=...)``, and assigns the peers to the places
 - ``latency_table.py``: reads those latencies from a DataFrame
 - ``latency_layouts.py``: advises how to reshape a DataFrame that is not square
 - ``faults.py``: what each fault does (kill, freeze, partition and so on), and how its arguments are checked

@@ -15,7 +15,7 @@ import pytest
 from benchmarks.latency_tables import seconds_to_refuse
 from groupkit import Cluster
 from groupkit.sim.links import DEFAULT_LATENCY
-from groupkit.sim.places import checked_latencies
+from tests.cluster.built_latencies import latencies_of
 from tests.helpers import virtual
 
 pytestmark = pytest.mark.further
@@ -39,7 +39,7 @@ def random_places(random, sites):
 
 
 def assert_follows(table, site_of, frame, places):
-    latencies = checked_latencies(frame, places, PEERS)
+    latencies = latencies_of(frame, places, PEERS)
     for a, b in permutations(PEERS, 2):
         seconds = table.loc[site_of[a], site_of[b]]
         assert latencies.between(a, b) == ((seconds, seconds) if seconds else DEFAULT_LATENCY), frame
@@ -47,7 +47,7 @@ def assert_follows(table, site_of, frame, places):
 
 def notes_for(frame, places):
     with pytest.raises((TypeError, ValueError)) as refusal:
-        checked_latencies(frame, places, PEERS)
+        latencies_of(frame, places, PEERS)
     return getattr(refusal.value, "__notes__", [])
 
 
@@ -94,14 +94,14 @@ def test_table_without_labels_follows_the_places_if_all_of_its_numbers_are_place
 
 def test_table_without_labels_follows_the_order_of_peers_whose_names_are_digits():
     table = random_table(Random(1), [0, 1, 2])
-    assert checked_latencies(table, None, ["2", "0", "1"]).between("2", "0")[0] == table.loc[0, 1]
+    assert latencies_of(table, None, ["2", "0", "1"]).between("2", "0")[0] == table.loc[0, 1]
 
 
 @pytest.mark.parametrize("options", [{}, {"header": None}, {"header": None, "index_col": 0}])
 def test_positions_in_a_file_are_not_taken_for_its_numbered_sites(options):
     frame = pd.read_csv(StringIO(",2,0,1,3\n2,,,,\n0,,,,\n1,,,,\n3,,,,\n"), **options)
     with pytest.raises((TypeError, ValueError)):
-        checked_latencies(frame, {"1": ["a"], "2": ["b"]}, PEERS)
+        latencies_of(frame, {"1": ["a"], "2": ["b"]}, PEERS)
 
 
 @virtual
@@ -162,19 +162,19 @@ def test_advice_for_a_table_with_a_title_works(tmp_path, sites, title):
 def test_advice_works_if_the_sites_in_the_first_column_look_like_an_index():
     frame = pd.DataFrame({"from": [0, 1, 2], "to": [1, 2, 0], "seconds": [0.04, 0.05, 0.06]})
     places = {"0": ["a"], "1": ["b"], "2": ["c"]}
-    assert checked_latencies(eval(advised_code(frame, places)), places, PEERS).between("a", "c") == (0.06, 0.06)
+    assert latencies_of(eval(advised_code(frame, places)), places, PEERS).between("a", "c") == (0.06, 0.06)
 
 
 def test_table_with_a_single_column_of_places_gets_no_advice_about_its_layout():
     frame = pd.DataFrame({"site": ["east", "west"], "seconds": [0.04, 0.05]})
     with pytest.raises(ValueError, match="must appear exactly once in both") as refusal:
-        checked_latencies(frame, {"east": ["a"], "west": ["b"]}, PEERS)
+        latencies_of(frame, {"east": ["a"], "west": ["b"]}, PEERS)
     assert not hasattr(refusal.value, "__notes__")
 
 
 def test_integers_in_the_key_of_a_dict_are_refused_unless_they_are_places():
     with pytest.raises(TypeError, match=r"each key of latency must be a pair .* not \(0, 5\)"):
-        checked_latencies({(0, 5): 0.04}, {"0": ["a"], "1": ["b"]}, PEERS)
+        latencies_of({(0, 5): 0.04}, {"0": ["a"], "1": ["b"]}, PEERS)
 
 
 @pytest.mark.parametrize(("sites", "peers"), [([2, 0, 3, 1], 4), ([2, 0], 2)])
@@ -216,7 +216,7 @@ def test_shifted_matrix_of_pings_is_refused_unless_it_is_read_correctly(axis):
 
         by_label = {value for pair, value in frame.stack(future_stack=True).items() if set(pair) == {a, b}}
         if by_label == {table.loc[a, b]}:
-            assert checked_latencies(frame, places, PEERS).between("a", "b")[0] == table.loc[a, b]
+            assert latencies_of(frame, places, PEERS).between("a", "b")[0] == table.loc[a, b]
         else:
             assert "set_axis" in advised_code(frame, places)
 
@@ -231,7 +231,7 @@ def test_shifted_matrix_of_pings_is_refused_unless_it_is_read_correctly(axis):
 )
 def test_table_that_only_resembles_a_shifted_matrix_is_read_by_its_labels(cells, columns, site, expected):
     frame = pd.DataFrame(cells, [1, 2], columns)
-    assert checked_latencies(frame, {2: ["a"], site: ["b"]}, PEERS).between("a", "b")[0] == expected
+    assert latencies_of(frame, {2: ["a"], site: ["b"]}, PEERS).between("a", "b")[0] == expected
 
 
 @pytest.mark.parametrize("axis", ["index", "columns"])
@@ -253,13 +253,13 @@ def test_pivoted_triangle_is_read_by_its_labels(ends):
 def test_pivoted_links_are_read_by_their_labels_even_if_the_diagonal_is_empty():
     links = pd.DataFrame({"from": [1, 2, 3, 3], "to": [2, 0, 0, 1], "seconds": [0.01, 0.02, 0.03, 0.04]})
     frame = links.pivot(index="from", columns="to", values="seconds")
-    assert checked_latencies(frame, {1: ["a"], 2: ["b"]}, PEERS).between("a", "b") == (0.01, 0.01)
+    assert latencies_of(frame, {1: ["a"], 2: ["b"]}, PEERS).between("a", "b") == (0.01, 0.01)
 
 
 def test_pivoted_links_are_read_by_their_labels_even_if_their_latencies_are_zero():
     links = pd.DataFrame({"from": [0, 0, 1], "to": [1, 2, 2], "seconds": [0, 0.05, 0]})
     frame = links.pivot(index="from", columns="to", values="seconds")
-    latencies = checked_latencies(frame, {0: ["a"], 1: ["b"], 2: ["c"]}, PEERS)
+    latencies = latencies_of(frame, {0: ["a"], 1: ["b"], 2: ["c"]}, PEERS)
     assert [latencies.between(*pair)[0] for pair in ("ab", "ac", "bc")] == [0, 0.05, 0]
 
 
@@ -268,7 +268,7 @@ def test_wide_table_from_a_file_is_refused_without_a_warning(index_col):
     names = [f"site {number}" for number in range(120)]
     frame = pd.read_csv(StringIO(pd.DataFrame(0.1, names, names).to_csv()), index_col=index_col)
     with pytest.raises((TypeError, ValueError), match="latency"):
-        checked_latencies(frame, {"east": ["a"], "west": ["b"]}, PEERS)
+        latencies_of(frame, {"east": ["a"], "west": ["b"]}, PEERS)
 
 
 @pytest.mark.slow
@@ -293,7 +293,7 @@ def test_shifted_matrix_is_relabelled_before_it_is_averaged(axis, diagonal, nois
         frame, places = table.set_axis(range(len(sites)), axis=axis), {1: ["a"], 2: ["b"]}
 
         with pytest.raises(ValueError) as refusal:
-            checked_latencies(frame, places, PEERS)
+            latencies_of(frame, places, PEERS)
         assert "frame.T" not in str(refusal.value) and "set_axis" in advised_code(frame, places)
 
 
@@ -301,7 +301,7 @@ def test_shifted_matrix_is_relabelled_before_it_is_averaged(axis, diagonal, nois
 def test_part_of_a_larger_matrix_is_not_taken_for_a_shifted_one(diagonal):
     frame = pd.DataFrame([[diagonal, 0.002, 0.1], [0.2, 0.1, 0.002], [0.3, 0.4, 0.5]], [1, 2, 3], [0, 1, 2])
     places = {1: ["a"], 2: ["b"]}
-    assert checked_latencies(frame, places, PEERS).between("a", "b") == (0.1, 0.1)
+    assert latencies_of(frame, places, PEERS).between("a", "b") == (0.1, 0.1)
     frame.loc[1, 2] = 0.12
     with pytest.raises(ValueError, match=r"pass \(frame \+ frame.T\) / 2"):
-        checked_latencies(frame, places, PEERS)
+        latencies_of(frame, places, PEERS)

@@ -12,7 +12,7 @@ import pytest
 
 from groupkit import Cluster, Counter
 from groupkit.sim.links import DEFAULT_LATENCY
-from groupkit.sim.places import checked_latencies
+from tests.cluster.built_latencies import latencies_of
 from tests.helpers import virtual
 from tests.seeds import seeds
 
@@ -20,7 +20,7 @@ PLACES = {"east": ["a", "b"], "west": ["c", "d"], "eu": ["e", "f"]}
 
 
 def within_places(cells, names, places=PLACES):
-    built = checked_latencies(pd.DataFrame(cells, names, names), places, list("abcdef"))
+    built = latencies_of(pd.DataFrame(cells, names, names), places, list("abcdef"))
     return {place: built.between(*peers) for place, peers in places.items()}
 
 
@@ -37,7 +37,7 @@ def test_diagonal_is_read_if_it_is_above_zero_and_below_the_rest_of_its_row(seed
         nearest = min(filter(None, matrix[row]))
         measured = random.choice([0.0005, nearest - 0.001])
         is_measured = random.random() < 0.5
-        fillers = [0, -1, nearest, nearest + 0.001, 999, math.nan, math.inf, "-", "x", True]
+        fillers = [0, -1, nearest, nearest + 0.001, 999, math.nan, math.inf, "-", " ", True]
         cells[row][row] = random.choice([measured, str(measured)] if is_measured else fillers)
         expected[name] = (measured, measured) if is_measured else DEFAULT_LATENCY
         if gap is not None:
@@ -61,7 +61,7 @@ def test_filler_is_recognised_by_the_regions_that_the_cluster_does_not_use():
 
 def test_diagonal_of_a_table_of_peers_is_ignored():
     table = pd.DataFrame([[0.001, 0.03], [0.03, 0.001]], ["a", "b"], ["a", "b"])
-    assert checked_latencies(table, None, ["a", "b"]).named == {("a", "b"): (0.03, 0.03)}
+    assert latencies_of(table, None, ["a", "b"]).named == {("a", "b"): (0.03, 0.03)}
 
 
 @virtual

@@ -117,9 +117,14 @@ async def test_latencies_between_datacentres_apply_to_custom_protocols() -> None
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"places": ["a"]}, 'places must be a dict such as {"east": ["a", "b"], "west": ["c"]}, not [\'a\']'),
-        ({"places": {"east": "ab"}}, "places['east'] must be a list of peers such as [\"a\", \"b\"], not 'ab'"),
-        ({"places": {"east": []}}, "places['east'] is empty: list its peers, or omit it"),
+        (
+            {"places": ["a"]},
+            'places must be a dict such as {"east": 2, "west": 1} or {"east": ["a", "b"], "west": ["c"]}, not [\'a\']',
+        ),
+        (
+            {"places": {"east": "ab"}},
+            "places['east'] must be a list of peers such as [\"a\", \"b\"], or an integer count, not 'ab'",
+        ),
         (
             {"places": {"": ["a"]}},
             "the name of a place must have 1 to 40 printable characters and must not be blank, not ''",

@@ -49,7 +49,7 @@ class ForkPlan:
     start: float  # The virtual time at which the fork pauses.
     pause: Pause
     seed: int | None  # The seed for the random numbers from the start onwards.
-    overrides_settings: bool  # The caller passed ``rules`` or ``config``, which may equal the recorded ones.
+    overrides_settings: bool  # The caller passed ``rules``, ``config`` or ``leader``, even the recorded ones.
     recorded: list[Call]  # All calls of the original. Each is either omitted or in one of the two lists below.
     left_out: Omissions
     made_calls: list[Call]  # Calls that the original made, before or after ``start``.
@@ -141,7 +141,7 @@ class Change:
 
     plan: ForkPlan
     other_code: str  # The name of the fork's machine or protocol if it differs from the recorded one, or "".
-    has_other_settings: bool  # Whether the rules or the configuration really differ from the recorded ones.
+    has_other_settings: bool  # Whether the rules, the config or the first leader really differ from the recorded ones.
 
     @property
     def in_past(self) -> bool:
