@@ -8,7 +8,7 @@ before the fault is due, ``extend_to`` therefore schedules the calls that concer
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.cluster.recorded_calls import VERBS
 from groupkit.internal.annotations import signature_of
@@ -20,6 +20,10 @@ if TYPE_CHECKING:
     from groupkit.cluster.network import Network
     from groupkit.cluster.run import Run
     from groupkit.sim.world import World
+
+# The names that ``at`` and ``post`` accept. A fault is checked immediately, whereas a method is called like a function.
+FAULT_VERBS: Final = (*VERBS, "set_loss")
+METHOD_VERBS: Final = ("recover", "add_peer")  # Only a cluster adds peers.
 
 
 class LaterFault(NamedTuple):
@@ -53,8 +57,9 @@ def later_fault(
     if not isinstance(verb, str):
         hint = ". With parentheses, the function is called immediately: omit them" if verb is None else ""
         raise TypeError(f"{call}(...) takes the name of a fault as a string, or a function, not {verb!r}{hint}")
-    if verb not in (*VERBS, "set_loss"):
-        raise ValueError(f"{call}(...) got the unknown verb {verb!r}; the valid verbs are {', '.join(VERBS)}")
+    if verb not in FAULT_VERBS:
+        valid = ", ".join([*FAULT_VERBS, *(name for name in METHOD_VERBS if hasattr(network, name))])
+        raise ValueError(f"{call}(...) got the unknown verb {verb!r}; the valid verbs are {valid}")
 
     if verb == "restart" and named and not arguments and "peer" not in named:
         raise TypeError(f'restart takes a peer, as in {call}(2, "restart", "a", wipe=True)')

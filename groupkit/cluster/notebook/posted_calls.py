@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 _log = logging.getLogger("groupkit")
 
 
-def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
+def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
     """Call ``function`` now, and report any exception from it or from the future that it returns.
 
     An async function is run as a task.
     """
     name = getattr(function, "__name__", "function")
     try:
-        result = function(*arguments)
+        result = function(*arguments, **named)
     except Exception as error:
         _report(pump, name, error)
         return
