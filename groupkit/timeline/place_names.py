@@ -16,11 +16,13 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.internal.wording import counted, listed
 from groupkit.sim.places import Latencies
-from groupkit.sim.verbs import Pair, links_between
+from groupkit.sim.verbs import Pair, links_between, links_of
 
 MAX_NAMES: Final = 4  # The most names listed in a sentence. Longer lists are replaced by a count.
 MAX_NAMES_IN_SPLIT: Final = 9  # For a partition with more peers than this, plots show only the size of each side.
 
+# What a call was passed: () for all links, one peer or place for the links around it, or two for those between them.
+Ends = tuple[str, ...]
 Sides = Sequence[Sequence[str]]  # the peers on each side of a partition
 Mark = Callable[[str], str]  # Formats a name, for example to show it in another font.
 
@@ -62,9 +64,10 @@ class Scope(NamedTuple):
             return f"the links into and out of {listed(map(mark, self.names))}"
         return f"the links {self.where(mark)}"
 
-    def cut_text(self) -> str:
-        """Says that these links were cut."""
-        return f"{self.label} was isolated" if self.is_around else f"{self.links_text()} were cut"
+    def cut_text(self, *, partly: bool = False) -> str:
+        """Says that these links were cut or, with ``partly``, that only some of them were."""
+        how = "partly " if partly else ""
+        return f"{self.label} was {how}isolated" if self.is_around else f"{self.links_text()} were {how}cut"
 
 
 def scope_of_row(verb: str, peer: str | None, args: Sequence[Any]) -> Scope | None:
@@ -178,30 +181,49 @@ class Places:
             return ""
         return " | ".join(map(" ".join, named))
 
-    def boundary(self, place: str) -> list[Pair]:
-        """Returns the directions into and out of a place."""
-        own = self.members[place]
-        return links_between(own, [peer for peer in self.peers if peer not in own])
+    def peers_of(self, name: str) -> list[str]:
+        """Returns the peers of a place, or the name of a peer as a list."""
+        return self.members.get(name, [name])
+
+    def directions(self, ends: Ends) -> list[Pair]:
+        """Returns the directions that a call with these ``ends`` sets, in the order of ``sim.faults.for_each_link``."""
+        match ends:
+            case (one, other):
+                return links_between(self.peers_of(one), self.peers_of(other))
+            case (place,) if place in self.members:
+                own = self.members[place]
+                return links_between(own, [peer for peer in self.peers if peer not in own])
+        return links_of(ends[0] if ends else None, self.peers)
 
     def scope_of(self, directions: Collection[Pair]) -> Scope | None:
-        """Returns the scope that covers exactly these directions, if there is one and they are not all links."""
+        """Returns the scope that covers exactly these directions, if there is one and they are not all links.
+
+        A scope need not be what a call was passed. For example, it can cover the links of several calls.
+        """
         if not self.members or len(directions) in (0, len(self.peers) * (len(self.peers) - 1)):
             return None
         pairs = set(directions)
-        ends = {peer for pair in pairs for peer in pair}
-        whole = self.whole(ends)
-        for place in whole:
+        peers = {peer for pair in pairs for peer in pair}
+        return self._scope_between(pairs, peers) or self._scope_around(pairs, peers)
+
+    def _scope_between(self, pairs: set[Pair], peers: set[str]) -> Scope | None:
+        """Returns the scope of ``pairs`` if they link one place to another place or peer. ``peers`` are their ends."""
+        for place in self.whole(peers):
             own = self.members[place]
-            rest = sorted(ends.difference(own))
+            rest = sorted(peers.difference(own))
             is_peer = len(rest) == 1 < len(own)  # A single link between two peers has a name of its own.
             other = self.exactly(rest) or (rest[0] if is_peer else None)
-            if other and pairs == set(links_between(own, rest)):
+            if other and pairs == set(self.directions((place, other))):
                 return Scope((place, other), Extent.BETWEEN)
+        return None
 
-        if len(ends) < len(self.peers):
+    def _scope_around(self, pairs: set[Pair], peers: set[str]) -> Scope | None:
+        """Returns the scope of ``pairs`` if they are the links into and out of a few places."""
+        if len(peers) < len(self.peers):
             return None
-        around = [place for place in whole if pairs.issuperset(self.boundary(place))]
-        if not 0 < len(around) <= MAX_NAMES or pairs != {pair for place in around for pair in self.boundary(place)}:
+        boundaries = {place: set(self.directions((place,))) for place in self.members}
+        around = [place for place, boundary in boundaries.items() if boundary <= pairs]
+        if not 0 < len(around) <= MAX_NAMES or pairs != {pair for place in around for pair in boundaries[place]}:
             return None
         covers_all_peers = sum(len(self.members[place]) for place in around) == len(self.peers)
         return Scope(tuple(around), Extent.BETWEEN if covers_all_peers else Extent.AROUND)

@@ -11,6 +11,7 @@ import pytest
 from groupkit import Cluster, Counter, fork
 from groupkit.cluster.replays.omission_texts import brief_text
 from groupkit.pictures.page.json_data import whole_run
+from groupkit.sim.place_arguments import PlaceArgument
 from groupkit.sim.places import checked_latencies
 from groupkit.sim.verbs import links_between
 from groupkit.timeline.analysis.fault_calls import fault_calls
@@ -262,6 +263,39 @@ async def test_healing_one_of_two_isolated_places_says_which_links_stay_cut():
     assert sorted(names) == [("east isolated", False), ("west isolated", False), ("west partly isolated", True)]
 
 
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda cluster: cluster.add_peer(place="west"),
+        lambda cluster: cluster.add_peer(place="east"),
+        lambda cluster: cluster.heal("a", "e"),
+    ],
+)
+@virtual
+async def test_place_is_only_partly_isolated_once_one_of_its_links_works(change):
+    cluster = Cluster(places=PLACES, leader="c")
+    cluster.at(1, "isolate", "east")
+    cluster.at(2, change)
+    cluster.at(3, "kill", "c", "d", "e")
+    await cluster.clock.advance(4)
+    run = cluster.timeline
+    assert [bar.name for bar in bars_between(run, 0, run.end, FAULT) if bar.lasts] == ["east partly isolated"]
+    assert run.outages().why.iloc[-1].endswith("while east was partly isolated")
+    assert "east" not in " ".join(text for text, _ in health_of(run.until(2.5)).phrases)
+
+
+@pytest.mark.parametrize("one_way", [False, True])
+@virtual
+async def test_cut_between_places_is_partial_only_if_one_of_them_gets_a_new_peer(one_way):
+    for place, is_partial in ("eu", False), ("west", True):
+        cluster = Cluster(places=PLACES)
+        cluster.cut("east", "west", one_way=one_way)
+        cluster.at(1, "add_peer", place=place)
+        await cluster.clock.advance(1.5)
+        [bar] = [bar for bar in bars_between(cluster.timeline, 0, 1.5, FAULT) if bar.lasts]
+        assert bar.is_partly_healed == is_partial
+
+
 @pytest.mark.parametrize(("verb", "state"), [("kill", "down"), ("freeze", "frozen")])
 @virtual
 async def test_outage_of_a_client_names_its_place(verb, state):
@@ -290,7 +324,7 @@ async def test_place_is_not_called_down_once_it_has_a_new_peer_that_is_up():
     ],
 )
 def test_links_are_named_by_place_only_if_the_name_covers_exactly_these_links(ends, expected):
-    places = Places(checked_latencies(0.01, PLACES, "abcdef"), "abcdef")
+    places = Places(checked_latencies(0.01, PlaceArgument(PLACES), "abcdef"), "abcdef")
     scope = places.scope_of({pair for one, other in ends for pair in links_between(one, other)})
     assert (scope and scope.where()) == expected
 
@@ -315,7 +349,7 @@ async def test_health_line_lists_the_remaining_links_of_a_cut_that_was_partly_he
 
 def test_too_many_places_are_not_listed():
     peers = "abcdefghi"
-    places = Places(checked_latencies(0.01, {peer.upper(): [peer] for peer in peers}, peers), peers)
+    places = Places(checked_latencies(0.01, PlaceArgument({peer.upper(): [peer] for peer in peers}), peers), peers)
     assert places.sides_text(["abcd", "efgh"]) == "A B C D | E F G H"
     assert places.sides_text(["abcd", "efghi"]) == "a b c d | e f g h i"
     assert sides_label(["abcd", "efghi"], places) == "a–d | e–i"
@@ -342,6 +376,9 @@ async def test_labels_of_the_only_peer_of_a_place_keep_its_name():
 
 
 def test_links_between_all_places_are_not_named_after_one_of_them():
-    places = Places(checked_latencies(0.01, PLACES, "abcde"), "abcde")
-    assert places.scope_of({*places.boundary("east"), *places.boundary("west")}).where() == "between east, west and eu"
+    places = Places(checked_latencies(0.01, PlaceArgument(PLACES), "abcde"), "abcde")
+    assert (
+        places.scope_of({*places.directions(("east",)), *places.directions(("west",))}).where()
+        == "between east, west and eu"
+    )
     assert places.sides_text(["a", "bcde"]) == "a | b c d e"
