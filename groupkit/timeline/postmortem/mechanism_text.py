@@ -30,11 +30,14 @@ def describe(
         yield _disks(evidence, disks, is_voting)
     if found.round_trip:
         yield f"a round trip took {size_text(*found.round_trip)}{_compared(evidence, found.round_trip)}"
+    ended: dict[str, float] = {}  # by kind: when the faults that were described last first ended
     for alike in fault_text.grouped(found.faults):
         if alike[0].kind == "drift":
             yield _drift(evidence, alike)
         elif alike[0].kind not in ("slow_disk", "latency"):
-            yield fault_text.active(alike, evidence.peers)
+            follows = ended.get(alike[0].kind, math.inf) <= min(fault.start for fault in alike)
+            yield ("then " if follows else "") + fault_text.active(alike, evidence.peers)
+            ended[alike[0].kind] = min(fault.end for fault in alike)
 
 
 def backlog(latency: FaultSpan | None) -> str:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from itertools import pairwise
 from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
-from groupkit.timeline.analysis.spans import submissions
+from groupkit.timeline.analysis.spans import CommandProgress, submissions
 from groupkit.timeline.verbs import CUTTING, DISABLING
 
 if TYPE_CHECKING:
@@ -29,6 +29,13 @@ class Stay(NamedTuple):
     end: float
 
 
+class Move(NamedTuple):
+    """A client sent most of its writes to ``peer`` in one interval, but to ``usual_peer`` in those without faults."""
+
+    usual_peer: str
+    peer: str
+
+
 class Interval(NamedTuple):
     """An interval in which the faults and the leader did not change. A latency is None if no write succeeded."""
 
@@ -36,6 +43,7 @@ class Interval(NamedTuple):
     end: float
     latency: float | None  # the median, of the writes that began in this interval
     usual_latency: float | None  # the same for the other intervals without faults
+    moves: Sequence[Move] = ()  # another reason why the two latencies may differ
 
 
 def longest_stay(wait: Outage, since: float) -> Stay | None:
@@ -90,23 +98,43 @@ def steady_interval(evidence: Evidence, outages: Sequence[Outage], at: float | N
     starts = [run.start, *sorted(time for time in changes if run.start < time < run.end)]
     has_faults = [bool(evidence.faults.at(start, with_benign=True)) for start in starts]
 
-    latencies = _write_latencies(evidence, starts)
-    medians = {number: median(seconds) for number, seconds in latencies.items()}
+    writes = _committed_writes(evidence, starts)
+    medians = {number: _median_latency(own) for number, own in writes.items()}
     if at is None:
-        chosen = max(range(len(starts)), key=lambda number: (has_faults[number], medians.get(number, 0), number))
+        chosen = max(range(len(starts)), key=lambda number: (has_faults[number], medians.get(number) or 0, number))
     else:
         chosen = bisect_right(starts, at) - 1
-    usual = [one for number in latencies if number != chosen and not has_faults[number] for one in latencies[number]]
-    return Interval(
-        starts[chosen], [*starts, run.end][chosen + 1], medians.get(chosen), median(usual) if usual else None
-    )
+    usual = [write for number in writes if number != chosen and not has_faults[number] for write in writes[number]]
+    end = [*starts, run.end][chosen + 1]
+    return Interval(starts[chosen], end, medians.get(chosen), _median_latency(usual), _moves(usual, writes[chosen]))
 
 
-def _write_latencies(evidence: Evidence, starts: Sequence[float]) -> dict[int, list[float]]:
-    """Groups the latencies by the interval in which each write began. Writes before the first leader are omitted."""
+def _committed_writes(evidence: Evidence, starts: Sequence[float]) -> defaultdict[int, list[CommandProgress]]:
+    """Groups the writes by the interval in which each began. Writes before the first leader are omitted."""
     first_leader = min((span.start for span in evidence.leaderships), default=evidence.run.start)
-    latencies = defaultdict(list)
+    writes = defaultdict(list)
     for write in submissions(evidence.run.recorder.rows):
         if write.submitted is not None and write.committed is not None and write.submitted >= first_leader:
-            latencies[bisect_right(starts, write.submitted) - 1].append(write.committed - write.submitted)
-    return latencies
+            writes[bisect_right(starts, write.submitted) - 1].append(write)
+    return writes
+
+
+def _median_latency(writes: Sequence[CommandProgress]) -> float | None:
+    times = [(write.submitted, write.committed) for write in writes]
+    latencies = [end - start for start, end in times if start is not None and end is not None]
+    return median(latencies) if latencies else None
+
+
+def _moves(usual: Sequence[CommandProgress], writes: Sequence[CommandProgress]) -> list[Move]:
+    """Returns a ``Move`` for each client that sent most of the ``writes`` to another peer than the ``usual`` ones."""
+    before, now = _main_peers(usual), _main_peers(writes)
+    return [Move(before[client], peer) for client, peer in now.items() if before.get(client, peer) != peer]
+
+
+def _main_peers(writes: Sequence[CommandProgress]) -> dict[int, str]:
+    """Returns the peer to which each client has sent the most of these writes."""
+    counts: defaultdict[int, Counter[str]] = defaultdict(Counter)
+    for write in writes:
+        if write.client is not None:
+            counts[write.client][write.origin] += 1
+    return {client: max(own, key=own.__getitem__) for client, own in counts.items()}
