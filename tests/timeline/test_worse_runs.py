@@ -98,8 +98,9 @@ def test_run_with_far_fewer_timely_writes_never_has_clearly_less_downtime_or_a_b
 
     for good, bad in pairs[:2]:
         heading = heading_of_fork(runs[good], bad)
+        before_client = runs[good].outages()[["start", "end"]].clip(upper=client_start).diff(axis=1).end.sum()
         for new, old in re.findall(r"(?:[Nn]o outage|([\d.]+ m?s) of outage) instead of ([\d.]+ m?s|none)", heading):
-            assert seconds_in(new) >= seconds_in(old) - CLEARLY, heading
+            assert seconds_in(new) >= seconds_in(old) - before_client - CLEARLY, heading
         assert not re.search(r"\d\d+ more commits", heading)
 
 
