@@ -87,6 +87,7 @@ class Unavailability:
         self._time = run.start
         self._moment: list[Row] = []
         self._had_majority = False  # computed only while a period is open
+        self._cached_majority: bool | None = None  # the result of ``_has_majority``, until a row may have changed it
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -110,7 +111,10 @@ class Unavailability:
         is_fatal = causes.is_fatal_row(row)
         if is_fatal and not self.fatal_faults and self.open_period():
             self._had_majority = self._has_majority()
-        may_change = row[KIND] in self._changing and not self._is_routine(row)
+        is_harmless_setting = self._is_harmless_setting(row)
+        if not is_harmless_setting:
+            self._cached_majority = None
+        may_change = row[KIND] in self._changing and not is_harmless_setting and not self._is_routine(row)
         self.state.take(row)
         self._silence.take(row)
         fault = self._note(row)
@@ -120,6 +124,13 @@ class Unavailability:
             self._begin_or_end(time)
         if period := self.open_period():
             self._explain(period, time)
+
+    def _is_harmless_setting(self, row: Row) -> bool:
+        """Whether a row sets a link without changing who can reach whom. One call can record thousands of these."""
+        match row:
+            case (_, "fault", source, "link", (destination, setting, value)):
+                return setting != "loss" or (value < 1 and self.state.links.carries((source, destination)))
+        return False
 
     def _is_routine(self, row: Row) -> bool:
         """Whether a row can neither begin nor end a period, in which case the slow majority check is skipped."""
@@ -163,7 +174,10 @@ class Unavailability:
 
     def _has_majority(self) -> bool:
         """Whether any peer has a majority, and so could be elected."""
-        return any(quorum(self.state, name, self._meta, as_leader=False).is_majority for name in self.state.peers)
+        if self._cached_majority is None:
+            quorums = (quorum(self.state, name, self._meta, as_leader=False) for name in self.state.peers)
+            self._cached_majority = any(one.is_majority for one in quorums)
+        return self._cached_majority
 
     def _begin_or_end(self, time: float) -> None:
         """Begins or ends a period after a change of the state."""

@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from groupkit.internal.colours import colour_of_leader
 from groupkit.timeline.analysis.majority import serves
-from groupkit.timeline.analysis.state import RunState, shown_role
+from groupkit.timeline.analysis.state import NOT_LEADING, RunState, shown_role
 from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, Bar
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import short_name
@@ -62,7 +62,7 @@ class LeaderBars:
         before = {subject: self._board[number] for subject, number in self._lasting.items()}
         bars: dict[str, Bar] = {}
         for name, peer in state.peers.items():
-            if shown_role(name, peer.role, peer.leader) != "leader":
+            if peer.role in NOT_LEADING or shown_role(name, peer.role, peer.leader) != "leader":  # quickest first
                 continue
 
             bar = _leader_bar(name, peer.term, time)

@@ -67,6 +67,7 @@ class RunBars:
         """Applies the next row. The rows must come from ``with_ends_of_settings``."""
         kind = row[KIND]
         if kind == "links_set":
+            self._leaders.change(self._state, row[TIME])
             self._faults.change(self._state, self.periods.past.removed, row[TIME], by_fault=True)
             return
 
@@ -84,9 +85,9 @@ class RunBars:
 
     def _change_state(self, row: Row) -> None:
         self._state.take(row)
-        self._leaders.change(self._state, row[TIME])
         if _setting_of(row):
             return
+        self._leaders.change(self._state, row[TIME])
 
         # A "changed" row commits a new set of voters. This can also end bars, since the faults of former voters are not
         # shown.
@@ -98,7 +99,7 @@ def with_ends_of_settings(rows: Iterable[Row]) -> Iterator[Row]:
     """Yields ``rows``, with a "links_set" row after each series of simultaneous settings of different links.
 
     A call such as ``set_loss`` records a row for each direction of each link. Listing all current faults after each of
-    these rows would take minutes for 100 peers, so the fault bars are updated only at the end of the series.
+    these rows would take minutes for 100 peers, so the bars are updated only at the end of the series.
     """
     series: set[tuple[str, ...]] = set()
     time = 0.0
