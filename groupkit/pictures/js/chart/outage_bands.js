@@ -1,6 +1,7 @@
 // Draws the outage bands in a chart, and the labels above them. A label gives the length of its outage, and the
 // tooltip gives the cause. Lengths are in pixels.
 
+import { ROUNDS_TO_ZERO } from "../base/constants.js";
 import { clamp } from "../base/drawing.js";
 import { BOLD, SIZE, boldLabel, durationText, label, lengthOf, pill } from "../base/shapes.js";
 
@@ -73,6 +74,9 @@ export function outageLabels(view) {
  * @type {(view: View, outage: Band) => OutageLabel[]}
  */
 function labelsOf(view, outage) {
+  // An outage that began while the clock was paused has no length yet.
+  if (lengthOf(outage) <= ROUNDS_TO_ZERO) return [labelAbove(view, outage, ["outage"])];
+
   const others = view.outages.filter((other) => other !== outage).map(({ start, end }) => view.ends(start, end));
   /** @type {(label: OutageLabel) => boolean} */
   const hasRoom = ({ span }) => span[1] - span[0] < view.width / 2 && others.every((other) => areApart(span, other));
