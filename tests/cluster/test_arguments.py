@@ -45,7 +45,7 @@ class Watching(Counter):
     [
         (0, ValueError, "a count from 1 to 100 or a list of names, not 0"),
         (101, ValueError, "not 101"), (-1, ValueError, "not -1"), (True, TypeError, "not True"),
-        ("3", TypeError, "not '3'"), (3.0, TypeError, "not 3.0"), (None, TypeError, "not None"),
+        ("3", TypeError, "not '3'"), (3.0, TypeError, "not 3.0"), (None, TypeError, "needs peers or places"),
         ([], ValueError, "peers is empty"), (["a", "a"], ValueError, "the name 'a' appears more than once"),
         (["a", ""], ValueError, "a peer's name must have 1 to 40 printable characters and must not be blank, not ''"),
         (["a", "  "], ValueError, "not '  '"), (["a", "b\n"], ValueError, "printable"),

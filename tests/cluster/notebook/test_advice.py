@@ -22,7 +22,7 @@ SCHEDULE = 'To schedule a fault or its end, use `cluster.at`, as in `cluster.at(
 # Each cell has its whole advice, in which * stands for any text.
 ADVICE = {
     # arguments
-    "Cluster(nodes=5)": "`Cluster` has no parameter `nodes`. It needs `peers`.\nUsage: `Cluster(peers, node=..., *",
+    "Cluster(nodes=5)": "`Cluster` has no parameter `nodes`. It needs `peers`.\nUsage: `Cluster(peers=..., node=..., *",
     "Cluster(3, state_machine=Counter)": "*Did you mean `machine=`?\nUsage: *autopause=False*app_time='virtual')`",
     "Cluster(3, loss=0.1)": "*Did you mean `Cluster(...).set_loss(loss)`?*",
     "Cluster(3, heartbeat=1)": "*Did you mean `config=ConsensusConfig(heartbeat_interval=...)` or *",
