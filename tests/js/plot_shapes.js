@@ -4,6 +4,7 @@ import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/panel.js"
 import { roleTexts } from "../../groupkit/pictures/js/run/peer_roles.js";
 import { stuckSince } from "../../groupkit/pictures/js/chart/client_lanes.js";
 import { nothingSeen } from "../../groupkit/pictures/js/chart/layout.js";
+import { placesOf } from "../../groupkit/pictures/js/chart/row_places.js";
 import { timelineSummary } from "../../groupkit/pictures/js/chart/summary.js";
 import { timelineChart } from "../../groupkit/pictures/js/chart/timeline_chart.js";
 
@@ -28,6 +29,7 @@ export const plotShapesOf = (store, [low, high, width, crowdedFrom = null, isZoo
   const isCrowded = crowdedFrom !== null && !isZoomed;
   const setting = { content, bands, low, high, election, width, measure, isCrowded, isZoomed, seen: nothingSeen() };
   setting.stuckSince = stuckSince(store.latest.clients);
+  setting.places = placesOf(store);
   setting.focus = options?.focus;
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);

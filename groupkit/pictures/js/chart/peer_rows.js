@@ -4,12 +4,13 @@
 // row_spells.js selects the bars and their labels, role_bars.js styles them, and row_names.js names the rows.
 
 import { LEAST_OUTLINED, barShapes, cutOffBar, cutOffEdge, diamond, inkOf } from "./role_bars.js";
-import { nameShapes, sideBrackets } from "./row_names.js";
+import { layOutPlaces, nameShapes, sideBrackets } from "./row_names.js";
 import { ALWAYS_SEEN, CUT_OFF_TEXT, DIAMOND, barsOfRows, cutOffPeriods, untilNow, victoriesIn } from "./row_spells.js";
 import { SIZE, boldLabel, colourOfTerm, label, lengthOf, plainPatch } from "../base/shapes.js";
 
 /** @import {Sign} from "./legend_layout.js" */
 /** @import {PeerRow, Spell} from "../run/peer_roles.js" */
+/** @import {RowPlaces} from "./row_places.js" */
 /** @import {RoleBar} from "./row_spells.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {View} from "./view.js" */
@@ -17,6 +18,7 @@ import { SIZE, boldLabel, colourOfTerm, label, lengthOf, plainPatch } from "../b
  * The rows and their bars, laid out horizontally but not yet vertically.
  * @typedef {object} Rows
  * @property {PeerRow[]} rows
+ * @property {RowPlaces} places
  * @property {RoleBar[][]} bars the bars of each row
  * @property {Sign[]} signs the entries for the legend
  * @property {number} leastHeight the minimum height of all rows together at which the labels still fit
@@ -32,25 +34,27 @@ const MAX_HALF_BAR = 10;
 export function layOutRows(view, peerRows) {
   const rows = untilNow(view, peerRows);
   const areFew = rows.length <= MAX_ROOMY_ROWS;
-  const least = areFew && rows.some(({ names }) => names.length > 1) ? MIN_SHARED_ROW : MIN_ROW;
-  const usual = areFew ? FULL_ROW : MIN_ROW;
+  const places = layOutPlaces(view, rows);
+  const forNames = areFew && rows.some(({ names }) => names.length > 1) ? MIN_SHARED_ROW : MIN_ROW;
+  const least = places.areBelow ? FULL_ROW : forNames;
+  const usual = areFew ? FULL_ROW : least;
   const bars = barsOfRows(view, rows);
   const signs = rowSigns(view, rows, bars.flat());
-  return { rows, bars, signs, leastHeight: least * rows.length, usualHeight: usual * rows.length };
+  return { rows, places, bars, signs, leastHeight: least * rows.length, usualHeight: usual * rows.length };
 }
 
 /**
  * Draws the rows, dividing the strip evenly between them.
  * @type {(view: View, strip: Strip, rows: Rows) => Shape[]}
  */
-export function rowShapes(view, strip, { rows, bars }) {
+export function rowShapes(view, strip, { rows, places, bars }) {
   const height = (strip.bottom - strip.top) / rows.length;
   const half = Math.min(MAX_HALF_BAR, Math.floor(height / 2) - 2);
 
   const shapes = [];
   for (const [place, row] of rows.entries()) {
     const y = Math.round(strip.top + height * (place + 0.5));
-    shapes.push(...nameShapes(view, rows, row, { y, height }));
+    shapes.push(...nameShapes(view, { rows, places }, row, { y, height }));
     shapes.push(...barsOfRow(view, row, bars[place], { y, half }));
   }
   if (view.isWide) shapes.push(...sideBrackets(view, strip, rows));

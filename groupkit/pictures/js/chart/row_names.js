@@ -2,6 +2,7 @@
 // shared. Lengths are in pixels.
 
 import { SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
+import { RowPlaces } from "./row_places.js";
 
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
@@ -17,22 +18,31 @@ export function rowName(view, names) {
   return view.fitsRowName(list) ? list : `${names.length} peers`;
 }
 
+/** @type {(view: View) => number} */
+const rightOfNames = (view) => view.time.first - 10;
+
+/** @type {(view: View, rows: PeerRow[]) => RowPlaces} */
+export const layOutPlaces = (view, rows) =>
+  new RowPlaces(view, new Map(rows.map((row) => [row, rowName(view, row.names)])), rightOfNames(view));
+
 /**
- * Draws the name of a row, vertically centred on `y`. If the name is only a count, such as "7 peers", a second line
- * lists the peers if there is space. The tooltip also lists them.
- * @type {(view: View, rows: PeerRow[], row: PeerRow, place: {y: number, height: number}) => Shape[]}
+ * Draws the name of a row and its place, vertically centred on `y`. If the name is only a count, such as "7 peers", a
+ * second line lists the peers if there is space, unless the place needs that line. The tooltip also lists them.
+ * @type {(view: View, all: {rows: PeerRow[], places: RowPlaces}, row: PeerRow, at: {y: number, height: number}) => Shape[]}
  */
-export function nameShapes(view, rows, row, { y, height }) {
+export function nameShapes(view, { rows, places }, row, { y, height }) {
   const { names } = row;
-  const x = view.time.first - 10;
+  const x = rightOfNames(view);
   const name = rowName(view, names);
+  const nameAt = (/** @type {number} */ middle) => boldLabel(name, x, middle, "ink", "right", SIZE + 1);
+  if (places.texts.has(row))
+    return places.areBelow ? [nameAt(y - 5), ...places.shapes(row, y + 5)] : [nameAt(y), ...places.shapes(row, y)];
+
   const isCounted = names.length > 1 && name !== names.join(", ");
   const isTheRest = rows.length > 1 && row === rows.at(-1);
   const lists = [names.join(", "), names.join(","), isTheRest ? "all others" : ""];
   const members = isCounted && height >= 2 * SIZE ? fitting(lists, x, view.measure, SIZE - 1) : "";
-
-  if (!members) return [boldLabel(name, x, y, "ink", "right", SIZE + 1)];
-  return [boldLabel(name, x, y - 6, "ink", "right", SIZE + 1), label(members, x, y + 7, "quiet", "right", SIZE - 1)];
+  return members ? [nameAt(y - 6), label(members, x, y + 7, "quiet", "right", SIZE - 1)] : [nameAt(y)];
 }
 
 /**

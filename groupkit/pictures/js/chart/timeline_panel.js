@@ -17,6 +17,7 @@ import { bandsIn, laterText, stretchText } from "./window_words.js";
 import { healthOf } from "../parts/health_line.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
 import { PeerRowsPanel } from "./widget_panels.js";
+import { placesOf } from "./row_places.js";
 import { timelineSummary } from "./summary.js";
 import { timelineChart } from "./timeline_chart.js";
 import { moved, roundedIn, timeInside, windowFrom, zoomed } from "./window_moves.js";
@@ -286,7 +287,10 @@ export class TimelinePanel extends PeerRowsPanel {
     if (this.isSummary) return timelineSummary(setting, options);
 
     const rows = this.updateRows(content, low, high);
-    return timelineChart(setting, { ...options, rows, shownTime: shown.time ?? Infinity });
+    return timelineChart(
+      { ...setting, places: placesOf(this.store) },
+      { ...options, rows, shownTime: shown.time ?? Infinity },
+    );
   }
 
   /** @param {Chart} chart */

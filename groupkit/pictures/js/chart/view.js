@@ -26,6 +26,7 @@ import { shortNames } from "./short_names.js";
  * @property {boolean} [isLive] false for the player of a recording
  * @property {{low: number, high: number}} [focus] the period that the heading describes, unless that is the whole window
  * @property {number} [stuckSince] when the wait began that the ring now calls stuck, if there is one
+ * @property {Map<string, string | null>} [places] the place of each peer, such as its datacentre
  * @property {Seen} seen the lanes and legend entries of earlier redraws
  */
 
@@ -47,6 +48,7 @@ export class View {
     this.content = content;
     this.measure = setting.measure;
     this.focus = focus;
+    this.places = setting.places ?? new Map();
     this.election = setting.election;
     this.stuckSince = setting.stuckSince;
     this.isLive = isLive;

@@ -67,8 +67,6 @@ function edgeToEdge({ radius }, from, to) {
   return [part, 1 - part].map((one) => Object.values(between(from, to, one)));
 }
 
-export const middleOf = (names) => names[names.length >> 1];
-
 // Where the line from a peer of `one` to a peer of `other` begins and ends.
 function shortestLine(ring, one, other) {
   const lines = one.flatMap((a) => other.map((b) => [ring.spots.get(a), ring.spots.get(b)]));
