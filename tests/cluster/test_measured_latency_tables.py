@@ -84,3 +84,13 @@ def test_text_on_the_diagonal_of_a_used_place_is_refused(cell):
         0.04,
         0.04,
     )
+
+
+@pytest.mark.parametrize("axis", ["index", "columns"])
+def test_misspelt_label_is_refused_if_it_would_lose_the_latency_within_a_place(axis):
+    table = pd.DataFrame([[0.001, 0.04], [0.04, 0.002]], list("xy"), list("xy"))
+    with pytest.raises(ValueError, match=r"none for the links within 'x'\n.*check the spelling"):
+        latencies_of(table.rename({"x": "ex"}, axis=axis), PLACES, "abc")
+    assert latencies_of(table.rename({"y": "why"}, axis=axis), PLACES, "abc").between("a", "b") == (0.001, 0.001)
+    without_diagonal = table.mask(table < 0.01).rename({"x": "ex"}, axis=axis)
+    assert latencies_of(without_diagonal, PLACES, "abc").between("a", "c") == (0.04, 0.04)
