@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 from typing import Any
 
+import matplotlib.pyplot as plt
+import numpy as np
 import pytest
 
 from groupkit import Cluster, Counter, Network, Node, Timeline, replay
@@ -199,8 +201,9 @@ def test_datacentre_example_in_the_manual_finds_the_placement_that_survives() ->
     (example,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     names: dict[str, Any] = {"__name__": "sweeps"}
     exec(compile(example, str(PAGE), "exec", dont_inherit=True), names)
-    runs = names["runs"].groupby("placement")
-    assert (runs["downtime"].max() < 15).to_dict() == {"2-2-1": True, "3-1-1": False, "3-2": False}
-    assert runs["write_p50"].mean().idxmax() == "2-2-1"
-    shown = runs[["downtime", "write_on_time", "write_p50"]].mean().round(3)
-    assert str(shown).split() == section.split("```text")[1].split("```")[0].split()
+    on_time = names["on_time"]
+    survivors = on_time.loc[["2-2-1", "1-2-2"], ["west", "north"]].to_numpy()
+    assert survivors == pytest.approx(np.full((2, 2), 0.9), abs=0.03)
+    assert [*on_time["east"], *on_time.loc["3-1-1"]] == pytest.approx([1 / 3] * 6, abs=0.02)
+    assert [ax.get_title() for ax in names["axes"].flat] == ["east", "west", "north"]
+    plt.close(names["axes"][0, 0].figure)
