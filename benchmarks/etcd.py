@@ -38,7 +38,7 @@ from typing import Any
 from benchmarks.tables import grid
 from groupkit import Cluster, ConsensusConfig, run
 
-AS_ETCD = ConsensusConfig(heartbeat_interval=0.1, heartbeat_jitter=0, election_timeout=1.0, election_timeout_jitter=1.0)
+AS_ETCD = ConsensusConfig.etcd()
 LATENCY = (0.001, 0.005)
 KILLED, ALONE = "leader killed, until there is a new one", "followers killed, until the leader resigns"
 RUNS = {KILLED: 120, ALONE: 20}
