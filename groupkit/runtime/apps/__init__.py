@@ -6,6 +6,7 @@ either a coroutine running up to its next ``await``, or a single callback.
 - ``tasks.py``: an app's tasks on one peer, which are paused and stopped along with the peer's process.
 - ``context.py``: tracks which app the running code belongs to.
 - ``callbacks.py``: runs the callbacks that an app schedules as steps of that app.
+- ``adopted_tasks.py``: treats a task from ``asyncio.Task(...)`` like the app's other tasks.
 - ``threads.py``: finds the app that started a thread.
 - ``task_errors.py``: detects whether an app retrieves the exception of one of its tasks.
 - ``timers.py``: runs asyncio's timers on a peer's clock, for ``app_time="virtual"``.
