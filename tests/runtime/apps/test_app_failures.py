@@ -306,7 +306,22 @@ def test_unretrieved_exception_of_an_app_task_is_logged_at_the_end_and_fails_a_t
 def test_unretrieved_failure_of_a_request_is_only_logged(error, fails_test, caplog):
     with_app(partial(waits_and_cancels, error))
     assert bool(take_oversights()) is fails_test
-    assert "the app had not read it" in caplog.text
+    assert "the app had not read it" in caplog.text and "may have been stopped too early" in caplog.text
+
+
+@pytest.mark.parametrize("has_machine_raised", [True, False])
+def test_unretrieved_failure_of_a_query_fails_a_test_only_if_the_machine_has_raised(has_machine_raised, monkeypatch):
+    async def ask(cluster):
+        monkeypatch.setattr(type(cluster["a"].node.machine), "query", lambda self, query: {}[query])
+        if not has_machine_raised:
+            cluster.kill(cluster.add_peer().id)
+        await list(cluster)[-1].group.query("nonsense")
+
+    async def body(cluster):
+        return asyncio.create_task(ask(cluster))
+
+    with_app(body)
+    assert ["raised QueryError" in text for text in take_oversights()] == [True] * has_machine_raised
 
 
 def test_crashed_task_fails_a_test_although_an_older_unretrieved_exception_is_a_timeout():
