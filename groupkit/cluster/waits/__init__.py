@@ -11,6 +11,6 @@ that do not finish.
   account.
 - ``standstill.py``: detects that a group is making no progress, so that a script can fail even if no cause is known.
 - ``missed_changes.py``: explains that the change for which a future waits happened before the call.
-- ``replaced_entries.py``: reports that ``reaches`` has succeeded although the entries of ``feed`` were replaced.
+- ``replaced_entries.py``: fails ``reaches`` if another leader has replaced the entries of ``feed``.
 - ``between_cells.py``: remembers changes, such as a new leader, that happened while no notebook cell was running.
 """
