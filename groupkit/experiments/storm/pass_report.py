@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
-from groupkit.cluster.network import nodes_of
-from groupkit.experiments.storm.activity_counts import Reached, count_rows, few_answers, reached_by, total
+from groupkit.experiments.storm.activity_counts import Activity, count_rows, few_answers, total
 from groupkit.experiments.storm.arguments import without_partial
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.races.race_plan import RacePlan
@@ -23,18 +22,19 @@ ONLY_SAFETY: Final = "Races check only safety (the invariants, and exceptions in
 
 
 def pass_report(storm: Storm) -> str:
-    """Returns the report. It has no counts if the storm was pickled, because these are read from its cluster."""
-    plan, twins = storm.plan, storm.twin_coverage
-    reached = None if storm.cluster is None else total([reached_by(storm.cluster, plan), *storm.further])
+    """Returns the report. It has no counts if the storm was pickled by version 2.2 or earlier."""
+    plan, twins, activity = storm.plan, storm.twin_coverage, storm._activity()
+    if activity is not None:
+        activity = activity._replace(reached=total([activity.reached, *storm.further]))
     opening = [
         *_verdict(storm),
-        *([] if reached is None else few_answers(reached)),
+        *([] if activity is None else few_answers(activity.reached)),
         *[f"warning: {doubt}" for doubt in storm.doubt.splitlines()],
         *[f"note: {note}" for note in storm.note.splitlines()],
         *([] if twins is None else twins.not_compared()),
     ]
-    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm), _settings(plan)]
-    return join_sections(remarks(opening), labelled(_counts(storm, reached)), remarks(closing))
+    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm, activity), _settings(plan)]
+    return join_sections(remarks(opening), labelled(_counts(storm, activity)), remarks(closing))
 
 
 def _verdict(storm: Storm) -> list[str]:
@@ -49,18 +49,17 @@ def _settings(plan: Plan | NodePlan) -> str:
     return f"{label}: {settings_text(plan)}"
 
 
-def _counts(storm: Storm, reached: Reached | None) -> list[tuple[str, str]]:
-    if storm.cluster is None or reached is None:
+def _counts(storm: Storm, activity: Activity | None) -> list[tuple[str, str]]:
+    if activity is None:
         return []
     plan = storm.plan
     checks = [*map(name_of, plan.invariants), *filter(None, [storm.check])]
     if isinstance(plan, Plan) and plan.quorum == "members":
         checks.append("Raft's safety properties")
-    elects = isinstance(plan, Plan) or bool(nodes_of(storm.cluster).election_hosts())
-    return count_rows(checks, reached, elects=elects)
+    return count_rows(checks, activity.reached, elects=activity.elects)
 
 
-def _next_steps(storm: Storm) -> Iterator[str]:
+def _next_steps(storm: Storm, activity: Activity | None) -> Iterator[str]:
     """Suggests the other tests that are possible for this kind of code."""
     plan = storm.plan
     if isinstance(plan, RacePlan):
@@ -70,10 +69,8 @@ def _next_steps(storm: Storm) -> Iterator[str]:
         yield f"Also run storms with deep={not plan.deep}, which can find different bugs."
     if isinstance(plan, NodePlan) and plan.setup is None:
         yield "If your network can delay and reorder messages, also run storms with races=True."
-    if isinstance(plan, NodePlan) and storm.cluster is not None:
-        nodes = nodes_of(storm.cluster)
-        if not nodes.election_hosts() and not nodes.has_adapter():
-            yield TRY_EXPLORE
+    if activity is not None and not (activity.elects or activity.has_adapter):
+        yield TRY_EXPLORE
 
 
 def _is_users_class(machine: object) -> bool:

@@ -1,5 +1,7 @@
 """Tests the remark about a storm that passed although it answered few of its requests."""
 
+import pickle
+
 import pytest
 
 from groupkit import Node, storm
@@ -43,6 +45,23 @@ def test_remark_follows_the_verdict_if_fewer_than_a_quarter_were_answered(answer
     assert verdict.startswith("PASSED")
     assert second_line.startswith(f"Few requests were answered ({answered} of {answered + ignored})") == is_few
     assert bool(second_line) == is_few
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"node": AnswersOnce, "requests": requests, "invariants": []},
+        {"node": AnswersOnce, "requests": requests, "invariants": [], "deep": True},
+        {},
+    ],
+)
+def test_pickled_pass_has_the_same_report(options):
+    result = storm(1, peers=1, faults=[], seconds=3, **options)
+    report = str(result)
+    assert "Requests answered:" in report
+    for _ in range(2):
+        result = pickle.loads(pickle.dumps(result))
+        assert str(result) == report
 
 
 def test_few_answers_change_neither_the_verdict_nor_the_doubt_nor_the_note():

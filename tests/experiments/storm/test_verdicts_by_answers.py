@@ -5,8 +5,10 @@ not depend on the part of the state that is lost or shared.
 """
 
 import random
+import sqlite3
 import time
 from collections import Counter
+from contextlib import closing
 from functools import partial
 from unittest.mock import Mock
 
@@ -200,6 +202,49 @@ exec("class Shares(Parent):\n    def query(self, key): return key == 'size' and 
 def test_lost_or_shared_state_leaves_no_verdict(machine, text):
     result = stormed(machine)
     assert result.unknown and text in result.harm
+
+
+def test_lost_answer_also_names_the_harmless_causes():
+    harm = stormed(LosesItems).harm
+    assert "order of a set" in harm and "statistics" in harm
+
+
+@pytest.mark.parametrize("is_in_sqlite", [False, True])
+def test_shared_state_leaves_no_verdict_even_if_no_global_has_changed(is_in_sqlite):
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.execute("CREATE TABLE items (key PRIMARY KEY, value)")
+
+        class InSqlite(StateMachine):
+            def apply(self, key, ctx):
+                connection.execute("REPLACE INTO items VALUES (?, ?)", (key, ctx.index))
+
+            def query(self, key):
+                return connection.execute("SELECT value FROM items WHERE key = ?", (key,)).fetchone()
+
+        class InDict(StateMachine):
+            def apply(self, key, ctx):
+                STATS["latest"] = key
+
+            def query(self, key):
+                return STATS["latest"]
+
+        for _ in range(2):  # The second storm ends with the values that it found.
+            result = stormed(InSqlite if is_in_sqlite else InDict)
+            assert result.unknown and "all peers share" in result.harm
+
+
+def test_answer_that_mentions_the_machines_own_cache_is_not_called_shared():
+    class SaysWhetherCached(Store):
+        def __init__(self):
+            super().__init__()
+            self.asked = set()
+
+        def query(self, key):
+            was_asked = key in self.asked
+            self.asked.add(key)
+            return was_asked
+
+    assert by_answers.shared_answer(SaysWhetherCached, ["a", "b"], ["a"]) == ""
 
 
 @pytest.mark.parametrize("machine, text", [(Measured, "all peers share STATS"), (Cached, "reads latest")])
