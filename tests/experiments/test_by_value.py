@@ -63,6 +63,35 @@ def test_private_sentinel_of_a_module_is_that_of_the_receivers_module(tmp_path):
         assert pickle.loads(data) is sys.modules["seats"]._FREE
 
 
+CACHED = """
+import functools
+@functools.lru_cache(maxsize=5, typed=True)
+def fib(n: Undefined):
+    "Adds."
+    return n if n < 2 else fib(n - 1) + fib(n - 2)
+fib.unit = "rabbits"
+cube = functools.cache(functools.partial(pow, exp=3))
+class Prices:
+    @functools.cache
+    def of(self, n): return n and self.of(n - 1) + 2
+"""
+
+
+def test_cached_function_arrives_with_its_settings_and_an_empty_cache():
+    variables = variables_of(CACHED)
+    variables["fib"](3)
+    fib, cube, prices = sent([variables[name] for name in ("fib", "cube", "Prices")])
+    assert fib.cache_info().currsize == 0 and fib.cache_parameters() == {"maxsize": 5, "typed": True}
+    assert (fib.__name__, fib.__doc__, fib.unit) == ("fib", "Adds.", "rabbits")
+    assert (fib(10), fib.cache_info().misses, cube(2), prices().of(3)) == (55, 11, 8, 6)
+
+
+def test_cached_function_of_a_module_is_that_of_the_receivers_module(tmp_path):
+    with user_modules(tmp_path, rabbits=CACHED):
+        fib = variables_of("from rabbits import fib")["fib"]
+        assert sent(fib) is fib
+
+
 def test_alias_keeps_its_value_even_if_that_refers_back_to_it():
     tree = sent(variables_of("type Tree[T] = list[Tree] | int")["Tree"])
     assert tree.__name__ == "Tree" and tree.__value__ == list[tree] | int and tree[str].__origin__ is tree
