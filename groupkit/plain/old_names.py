@@ -9,6 +9,8 @@ the second lambda on Python 3.11, but the first one on later versions::
 
 So each name is looked up in both numberings. If they disagree, the other names in the snapshot may show which one has
 been used. Otherwise, the snapshot is refused, because a guess could restore the wrong function.
+
+Version 2.2 differs from later ones only in the names of global lambdas; see ``current_names``.
 """
 
 from __future__ import annotations
@@ -23,11 +25,35 @@ from types import CodeType
 from typing import Any, Final
 
 from groupkit.plain.definitions import Definition, label_of, reachable
+from groupkit.plain.user_code import MAIN_MODULES, file_of
 
 COMPREHENSIONS: Final = {ast.ListComp: "<listcomp>.", ast.SetComp: "<setcomp>.", ast.DictComp: "<dictcomp>."}
 COMPREHENSION_IN_NAME: Final = re.compile(r"<(?:list|set|dict)comp>\.")
 # A disk appends this to a snapshot if it knows that Python 3.12 or later wrote it. Pickle ignores trailing bytes.
 LATER_PYTHON_MARK: Final = b"\0Python 3.12+"
+GLOBAL_LAMBDA_OF_2_2: Final = re.compile(r"([^<]+?)\.(<lambda>.*)")
+
+
+def current_names(name: str, home: str) -> list[str]:
+    """Returns the names that a stored ``name`` may have today, the likeliest first. ``home`` is the class's module.
+
+    Version 2.2 named a global lambda like ``"bank.<lambda>@1"``, or ``"__main__.<lambda>@1"`` if bank.py was the
+    script. The same file may now be running in the other way.
+    """
+    match = GLOBAL_LAMBDA_OF_2_2.fullmatch(name)
+    if match is None:
+        return [name]
+    module, rest = match.groups()
+    names = [name, f"{module}:{rest}"]  # The first is for a lambda in a class body, as in ``"Bank.<lambda>@1"``.
+    if module in (home, *MAIN_MODULES) or (home in MAIN_MODULES and _is_file_of(home, module)):
+        names.append(f":{rest}")
+    return names
+
+
+def _is_file_of(script: str, module: str) -> bool:
+    """Whether the running ``script`` has the file name that ``module`` would have."""
+    file = file_of(script)
+    return file is not None and file.stem == module.rpartition(".")[2]
 
 
 class OldNames:
