@@ -1,6 +1,6 @@
 """Follows the classes of the commands that a cluster holds, to notice when one of them is defined again.
 
-A state machine looks up ``Pay`` by its global name. Once a cell or an import has replaced that class,
+A state machine looks up ``Pay`` by its global name. Once a cell, an import or an alias has replaced that class,
 ``isinstance(command, Pay)`` is false for each earlier command, so the machine would silently skip it.
 ``cluster/code_changes/replaced_commands.py`` therefore refuses such a command, and stops a cluster that already holds
 one.
@@ -13,10 +13,10 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from groupkit.plain.class_versions import is_earlier_member, names_in_main, newer_version
+from groupkit.plain.class_versions import describe_change, is_earlier_member, names_in_main, newer_version
 from groupkit.plain.text import short_repr
 from groupkit.plain.used_classes import UsedClasses
-from groupkit.plain.user_code import OWN_PACKAGES, package_of
+from groupkit.plain.user_code import OWN_PACKAGES, is_library, package_of
 
 
 class Replaced(NamedTuple):
@@ -26,9 +26,14 @@ class Replaced(NamedTuple):
     earlier: type
     current: type
 
+    @property
+    def change(self) -> str:
+        """A clause such as "Pay was defined again"."""
+        return describe_change(self.earlier.__qualname__, self.current)
+
     def describe(self, value: Any) -> str:
         """Returns the start of the error message that refuses ``value``."""
-        return f"{self.earlier.__qualname__} was defined again, but {short_repr(value)} has the earlier class"
+        return f"{self.change}, but {short_repr(value)} has the earlier class"
 
 
 class CommandClasses:
@@ -90,18 +95,20 @@ class CommandClasses:
         return None
 
     def _replacement(self, kind: type) -> type | None:
-        """Returns the class to which the name of ``kind`` now refers, or None if that is not a new version of it."""
-        if kind.__module__ != "__main__":
-            found = newer_version(kind)
-            return found if isinstance(found, type) else None
-        found = sys.modules["__main__"]
+        """Returns the class to which the name of ``kind`` now refers, be it a new version or an alias, or else None."""
+        found: Any = sys.modules.get(kind.__module__)
         for name in kind.__qualname__.split("."):
             found = getattr(found, "__dict__", {}).get(name)
-        if found is kind or not self._is_in_main or not issubclass(type(found), type):
-            return None
         # A class can have the name of its base class, as in ``class Pay(namedtuple("Pay", "amount"))``.
-        is_new_version = found.__qualname__ == kind.__qualname__ and kind not in found.__mro__
-        return found if is_new_version else None
+        if found is kind or not issubclass(type(found), type) or kind in found.__mro__:
+            return None
+        if kind.__module__ == "__main__":
+            is_replaced = self._is_in_main
+        elif found.__qualname__ == kind.__qualname__:
+            is_replaced = newer_version(kind) is not None
+        else:
+            is_replaced = not is_library(kind.__module__)
+        return found if is_replaced else None
 
 
 @lru_cache(256)

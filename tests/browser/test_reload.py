@@ -139,6 +139,27 @@ def test_dashboard_of_a_stopped_cluster_offers_only_the_reload_and_then_continue
     assert nb.outputs()[4].strip() == "True"
 
 
+def test_refusal_fits_the_panel_and_goes_once_its_advice_is_followed(notebook):
+    start = START.replace('"tea"', "Order(3)")
+    nb = notebook([ORDERS, start, ORDERS.replace("Order", "Purchase"), "Order = Purchase", TOTALS])
+    nb.lab.resize({"width": 1366, "height": 768})
+    nb.page.evaluate("localStorage.clear()")
+    for index in range(3):
+        nb.run_cell(index)
+    notice = nb.page.locator(".gk-side .gk-reload-notice")
+    button = notice.get_by_role("button", name="Reload cluster")
+    button.click()
+    expect(notice).to_contain_text("write Order = NewName", timeout=PATIENCE)
+    assert notice.get_by_role("status").evaluate("text => text.scrollHeight <= text.clientHeight")
+
+    nb.run_cell(3)
+    expect(notice).to_contain_text("Order now refers to Purchase, so this cluster has stopped", timeout=PATIENCE)
+    button.click()
+    expect(button).to_be_hidden(timeout=PATIENCE)
+    nb.run_cell(4)
+    assert nb.outputs()[4].strip() == "True"
+
+
 @pytest.mark.parametrize("loader", ["", "%load_ext autoreload\n%autoreload 2"], ids=["plain", "autoreload"])
 def test_button_continues_with_the_edited_file_of_the_manual(notebook, loader):
     manual = (Path(__file__).parents[2] / "docs" / "machines.md").read_text(encoding="utf-8")

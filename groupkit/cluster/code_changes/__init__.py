@@ -15,6 +15,7 @@ imports the others:
 
 - ``reload_files.py``: the public call that imports edited files again.
 - ``same_definitions.py``: tells whether a class whose cell has run again is unchanged.
+- ``aliases.py``: refuses a reload that needs an alias which has been removed.
 - ``reload_refusals.py``: refuses a reload that would keep earlier code.
 - ``fatal_request.py``: finds the command before which a reload has to stop.
 - ``failed_reload.py``: says where the new code has failed.

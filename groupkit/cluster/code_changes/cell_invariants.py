@@ -17,8 +17,7 @@ from weakref import WeakKeyDictionary
 
 from groupkit.cluster.code_changes.reloadable import latest_definition
 from groupkit.edits.used_code import code_within
-from groupkit.plain.class_versions import is_definition
-from groupkit.plain.used_classes import CELL_OUTPUT
+from groupkit.plain.class_versions import CELL_OUTPUT, is_definition
 from groupkit.plain.user_code import module_of
 
 METHOD_TYPES: Final = (FunctionType, classmethod, staticmethod)

@@ -26,15 +26,19 @@ class _Failure(NamedTuple):
     commands: list[Any]  # The command or request that the peer was handling, if any. None is a valid command.
 
 
-def describe_failure(run: Run, recording: Recorder, outcome: OutcomeCheck) -> list[str]:
-    """Returns sentences about the failed ``run``, which was to repeat ``recording``."""
+def describe_failure(run: Run, recording: Recorder, outcome: OutcomeCheck | None) -> list[str]:
+    """Returns sentences about the failed ``run``, which was to repeat ``recording``.
+
+    Without ``outcome``, they do not mention the first result that has changed.
+    """
     (repeated,) = run.recorders.values()
     failure = _first_failure(run, repeated)
     sentences = []
     if failure is not None:
         on_command = "".join(f", on {quoted_command(one, recording, repeated)}" for one in failure.commands)
         sentences.append(f"The new code failed at {failure.time:.4g} s{on_command}.")
-    if change := outcome.describe_first_change(repeated, end=math.inf if failure is None else failure.time):
+    end = math.inf if failure is None else failure.time
+    if outcome is not None and (change := outcome.describe_first_change(repeated, end=end)):
         sentences.append(f"The past had already changed. {change}")
     return sentences
 

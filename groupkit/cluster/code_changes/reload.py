@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
+from groupkit.cluster.code_changes.aliases import check_stored_names, remember_aliases
 from groupkit.cluster.code_changes.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
 from groupkit.cluster.code_changes.cell_invariants import latest_from_cells
 from groupkit.cluster.code_changes.failed_reload import describe_failure
@@ -86,8 +87,11 @@ UNCHANGED: Final = "reload() could not repeat the run with this code, so the clu
 _renames: Final[WeakKeyDictionary[Recorder, dict[type, Rename]]] = WeakKeyDictionary()  # for the next reload
 
 
-def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]:
-    """Implements ``Cluster.reload``, and returns the sentences that the user should read."""
+def reload(cluster: Cluster, machine: Any = None, node: Any = None, *, brief: bool = False) -> list[str]:
+    """Implements ``Cluster.reload``, and returns the sentences that the user should read.
+
+    With ``brief``, the notes of an error say only where the new code has failed, and not what may have led to that.
+    """
     machine, node = without_type_arguments(machine), without_type_arguments(node)
     old = run_of(cluster)
     old.pump.begin_api_call("reload()", allow_halted=True)
@@ -105,7 +109,7 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None) -> list[str]
             calls = _first_calls(cluster)
             reimport = _import_edits(old, calls, undo) if follows_files else NOTHING_IMPORTED
             repetition = _Repetition(cluster, calls, machine, node)
-            about_run = repetition.repeat()
+            about_run = repetition.repeat(brief=brief)
             about_files = _describe_files(reimport, old, repetition) if follows_files else []
             undo.pop_all()
     except Exception as error:
@@ -220,9 +224,9 @@ class _Repetition:
             invariants = list(map(_latest_invariant, invariants))
         return latest_from_cells(invariants) if is_interactive() else invariants
 
-    def repeat(self) -> list[str]:
+    def repeat(self, *, brief: bool) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""
-        with closed_after_error(self._repeated), self._explaining_errors(), less_garbage_collection(), silence():
+        with closed_after_error(self._repeated), self._explaining_errors(brief), less_garbage_collection(), silence():
             protocol = protocol_of(self._repeated)
             if isinstance(protocol, RaftCluster) and protocol.reuses_machines:
                 raise ValueError("machine returns machines that are in use: it must create a new one in each call")
@@ -254,25 +258,26 @@ class _Repetition:
         return sentences
 
     @contextmanager
-    def _explaining_errors(self) -> Iterator[None]:
+    def _explaining_errors(self, brief: bool) -> Iterator[None]:
         """Says where an error has occurred, and what went wrong in converting the commands, which is a likely cause."""
         try:
             yield
         except Exception as error:
             sentences = []
             if not isinstance(error, SafetyViolated):  # It describes itself, and does not end the repetition.
-                sentences += describe_failure(self._new, self._recording, self._outcome)
+                sentences += describe_failure(self._new, self._recording, None if brief else self._outcome)
             if is_interactive():
                 for sentence in sentences:
                     error.add_note(sentence)
             elif sentences:  # A script may compare the notes of the error.
                 hint(" ".join(sentences))
-            for note in self._renewer.notes:
+            for note in () if brief else self._renewer.notes:
                 error.add_note(note)
             raise
 
     def hand_over(self) -> list[str]:
         """Makes the new run that of the user's cluster, and returns sentences about what this has ended."""
+        remember_aliases(self._old, self._new)
         self._playback.move_to(self._cluster)
         self._requests.notify(self._repeated)
         if self._fatal is None:
@@ -304,7 +309,8 @@ class _Repetition:
             raise ValueError(" ".join(self._renewer.failures))
         if latest_age():  # Otherwise, no module has run again, so there is no need to read the commands.
             calls = [call.first if isinstance(call, ConvertedCall) else call for call in self._calls_to_repeat()]
-            check_command_classes(classes_in([call.arguments for call in calls]))
+            check_command_classes(self._old, classes_in([call.arguments for call in calls]))
+        check_stored_names(self._old, [call.arguments for call in self._calls_to_repeat()])
 
     def _calls_to_repeat(self) -> list[Call]:
         if self._fatal is None or self._fatal.client is not None:  # ``play_to_request`` drops the later calls itself.

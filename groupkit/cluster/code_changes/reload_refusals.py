@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.code_changes.aliases import missing_alias
 from groupkit.cluster.code_changes.cell_invariants import edited_in_cell
 from groupkit.cluster.code_changes.outdated import classes_of_peers, outdated_class
 from groupkit.cluster.code_changes.way_back import definitions_of, stale_code
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
 
-def check_command_classes(kinds: Iterable[type]) -> None:
+def check_command_classes(run: Run, kinds: Iterable[type]) -> None:
     """Raises ``ValueError`` if a file no longer defines one of these classes of recorded commands."""
     imports = user_imports()
     for kind in kinds:
@@ -31,7 +32,7 @@ def check_command_classes(kinds: Iterable[type]) -> None:
         # The name may refer to a class that has moved, or be an alias, as in ``Add = Put``.
         successor = newer_version(kind) or getattr(sys.modules[kind.__module__], name, None)
         if not isinstance(successor, type) or successor in (kind, home.definitions.removed_classes[name]):
-            raise ValueError(
+            raise missing_alias(run, name) or ValueError(
                 f"{home.files.name} no longer defines {name}, which recorded commands use: define a class of that "
                 "name, or call groupkit.reload_files() and make a new cluster"
             )
@@ -44,14 +45,18 @@ class UnusedCommands:
     stopped testing their class, so it is accepted if it names no other class instead, and leaves the past as it was.
     """
 
-    def __init__(self, old: Run, new: Run, kinds: Iterable[type]) -> None:
+    def __init__(self, old: Run, new: Run, kinds: Collection[type]) -> None:
         earlier, current = _names_of_used_classes(old), _names_of_used_classes(new)
         own_names = {base.__qualname__ for kind in classes_of_peers(new) for base in kind.__mro__}
         self._uses_other_class = bool(current - earlier - own_names)
         self._unused = ""
+        # If an alias has changed, the same commands have had a class of another name in the old run.
+        held = set() if old.command_classes is None else {kind.__qualname__ for kind in old.command_classes.held}
+        former_names = held - {kind.__qualname__ for kind in kinds}
         for kind in kinds:
             names = {base.__qualname__ for base in kind.__mro__}
-            if names & earlier and not names & current:
+            earlier_names = names if kind.__qualname__ in held else names | former_names
+            if earlier_names & earlier and not names & current:
                 self._unused = kind.__qualname__
 
     def check(self, *, has_past_changed: bool = False) -> None:

@@ -113,8 +113,8 @@ def adopt_recorded(run: Run, commands: Iterable[Any], queries: Iterable[Any]) ->
     run.command_classes.keep([*kinds, *classes_in(queries)])
     hold_classes(run, kinds)
     if replaced := run.command_classes.replaced_since_accepted():
-        name, base = replaced.command.__qualname__, replaced.earlier.__qualname__
-        raise ValueError(f"{base} was defined again, but {name} derives from the earlier class: define {name} again")
+        name = replaced.command.__qualname__
+        raise ValueError(f"{replaced.change}, but {name} derives from the earlier class: define {name} again")
 
 
 def check_recorded_classes(run: Run, values: Iterable[Any], call: str) -> None:
@@ -129,8 +129,8 @@ def check_recorded_classes(run: Run, values: Iterable[Any], call: str) -> None:
         if replaced := classes.replaced_class_of(value):
             keyword = "node" if any("protocol" in recorder.meta for recorder in run.recorders.values()) else "machine"
             raise ValueError(
-                f"{replaced.earlier.__qualname__} was defined again, but the recorded {short_repr(value)} has the "
-                f"earlier class: to convert the commands, pass {keyword}= to {call}(), as you would to Cluster"
+                f"{replaced.change}, but the recorded {short_repr(value)} has the earlier class: "
+                f"to convert the commands, pass {keyword}= to {call}(), as you would to Cluster"
             )
 
 

@@ -17,7 +17,7 @@ from groupkit.cluster.stopped_peers import stops_in
 from groupkit.edits.stale_definitions import stale_definitions
 from groupkit.internal.wording import listed
 from groupkit.plain import opened, short_repr
-from groupkit.plain.class_versions import current_classes, names_in_main
+from groupkit.plain.class_versions import aliases_of, current_classes, names_in_main
 from groupkit.raft.machine import accepted_namesake, namesake_advice
 from groupkit.runtime.event_loop.defaults import in_script, is_interactive
 from groupkit.runtime.notebook.interrupts import jupyter_shell
@@ -155,10 +155,16 @@ def advice_for_earlier_command(run: Run, replaced: Replaced) -> str:
     """Says how to create a command of the latest version of a class."""
     if replaced.command is not replaced.earlier and latest_definition(replaced.command) is replaced.command:
         return f"Define {replaced.command.__qualname__} again too, and create the command again"
-    if names_in_main(replaced.command):
-        return "Create the command again"
     name, *_ = replaced.command.__qualname__.split(".")
+    alias = next(iter(aliases_of(replaced.command)), "")
+    if names_in_main(replaced.command):
+        if not alias:
+            return "Create the command again"
+        name = replaced.command.__qualname__
+        return f"The alias {alias} still refers to the earlier {name}: use {name} instead, or run `{alias} = {name}`"
     import_again = f"Import {name} again, and create the command again"
+    if alias:
+        import_again += f". The alias {alias} still refers to the earlier {name}"
     if not (is_outdated(run) and reload_uses_new_code(run)):
         return import_again
     if name in current_classes():  # A reload updates this variable.
@@ -169,8 +175,7 @@ def advice_for_earlier_command(run: Run, replaced: Replaced) -> str:
 def _earlier_code_warning(run: Run, cluster: str) -> str:
     """Says what has changed, and whether ``run`` has stopped or continues with its earlier code."""
     if replaced := _cause_of_halt(run):
-        name = replaced.earlier.__qualname__
-        return f"{name} was defined again, so {cluster} has stopped: it holds commands of the earlier class."
+        return f"{replaced.change}, so {cluster} has stopped: it holds commands of the earlier class."
     if change := code_change(run):
         return f"{change}, so {cluster} has stopped: it would mix the earlier code with the new."
     if run.files is not None and run.files.change:

@@ -1039,3 +1039,31 @@ def test_failed_click_names_the_command_in_complete_sentences(workspace):
     *_, advice = [message["advice"] for message in workspace.value("wire.sent") if "advice" in message]
     reason = r"KeyError: 'tea'\. The new code failed at \S+ s, on “7”\."
     assert re.fullmatch(rf"The reload failed\.\nThe cluster is unchanged\. {reason}", advice["failure"])
+
+
+@pytest.mark.parametrize("change", ["file", "data", "variable", "new variable"])
+def test_failed_click_gives_one_reason_which_stays_until_the_code_changes(workspace, change):
+    def failure_after(cell):
+        workspace.run(cell)
+        assert button_is_offered(workspace, {"do": "pause"})
+        *_, advice = [message["advice"] for message in workspace.value("wire.sent") if "advice" in message]
+        return advice.get("failure")
+
+    prices = "import pathlib\nPRICES = pathlib.Path('prices.txt').read_text()"
+    workspace.save({"prices.txt": "1"})
+    start(workspace, {"shop": machine(prices, "1")}, command="7")
+    send(workspace, "8")
+    workspace.run(f"{DASHBOARD}limit = 1")
+    workspace.save({"shop": machine(prices, "{7: 2}[command]")})
+    assert button_is_offered(workspace, {"do": "reload"})
+    assert failure_after("cluster.leader()").endswith("on “8”.")
+
+    workspace.save({"file": {"shop": machine(prices, "3")}, "data": {"prices.txt": "22"}}.get(change, {}))
+    assert failure_after({"variable": "limit = 2", "new variable": "fee = 2"}.get(change, "pass")) is None
+
+
+def test_alias_that_a_cell_sets_in_a_module_stops_the_cluster(workspace):
+    text = machine(ADD + ADD.replace("Add", "Put"), "isinstance(command, Add)")
+    start(workspace, {"shop": text}, "import shop; from shop import Add, Shop", "Add(5)")
+    workspace.run("shop.Add = shop.Put")
+    assert "Add now refers to Put, so `cluster` has stopped" in "".join(send(workspace, "Add(1)"))

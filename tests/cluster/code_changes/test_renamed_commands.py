@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from groupkit import GroupTerminated
 from tests.cluster.code_changes.rerun_cells import notebook_as_main, notes_of
 from tests.seeds import seeds
 
@@ -62,7 +63,7 @@ def test_reload_keeps_all_writes_after_the_alias_of_a_renamed_command_is_removed
                 alias = aliases.pop(random.randrange(len(aliases)))
                 notebook.run(f"del {alias}")
                 if "list" in definition:  # A mutable command is stored as a pickle, which needs the name.
-                    with pytest.raises(AttributeError, match=f"no attribute '{alias}'"):
+                    with pytest.raises(ValueError, match=f"^{alias} was renamed to {name}, .* `{alias} = {name}`"):
                         notebook.run("cluster.reload()")
                     notebook.run(f"{alias} = {name}")
         notes = notes_of(notebook, "cluster.reload()", write(name))
@@ -80,3 +81,59 @@ def test_reload_follows_an_alias_that_was_corrected_after_an_earlier_reload(note
     for alias, total in ("Charge", 1), ("Refund", 0), ("Charge", 1):
         notes_of(notebook, f"{cell('Charge', 'Refund')}Pay = {alias}", "cluster.reload()")
         assert notebook.peek("cluster['a'].node.machine.total") == total
+
+
+def record(name):
+    return f"class {name}(NamedTuple):\n    amount: int\n"
+
+
+def start(notebook, definition, name, command):
+    notes_of(notebook, CELL.format(definition=definition, declaration="", name=name))
+    notes_of(
+        notebook, f"cluster = Cluster(1, machine=Bank, pace=math.inf); await cluster['a'].group.execute({command})"
+    )
+
+
+def test_cluster_stops_if_the_only_name_that_its_code_has_for_a_command_gets_another_class(notebook):
+    start(notebook, f"{record('Charge')}Pay = Charge", "Pay", "Pay(1)")
+    notebook.run(f"{record('Debit')}Pay = Debit")
+    with pytest.raises(GroupTerminated, match=r"^Pay now refers to Debit, so `cluster` has stopped"):
+        notebook.run("await cluster.clock.advance(1)")
+
+
+@pytest.mark.parametrize("first", ["Pay", "Audit"])
+def test_variable_that_chooses_among_classes_does_not_stop_the_cluster(notebook, first):
+    start(notebook, f"{record('Pay')}{record('Refund')}{record('Audit')}Chosen = {first}", "(Pay, Chosen)", "Pay(1)")
+    notes_of(notebook, "Chosen = Refund", "await cluster['a'].group.execute(Refund(1))")
+    assert notebook.peek("cluster['a'].node.machine.total") == 2
+
+
+def test_cluster_stops_if_the_name_of_an_enum_in_its_state_gets_another_class(notebook):
+    start(notebook, "class Status(Enum):\n    OPEN = 1", "type(Status.OPEN.value)", "1")
+    notebook.run("class State(Enum):\n    OPEN = 1\nStatus = State")
+    with pytest.raises(GroupTerminated, match=r"^Status now refers to State, so `cluster` has stopped"):
+        notebook.run("await cluster.clock.advance(1)")
+
+
+def test_replay_refuses_the_commands_of_a_renamed_class_unless_it_gets_the_machine(notebook):
+    start(notebook, record("Pay"), "Pay", "Pay(1)")
+    notebook.run(f"from groupkit import replay\n{record('Charge')}Pay = Charge")
+    with pytest.raises(ValueError, match=r"^Pay now refers to Charge, but the recorded Pay"):
+        notebook.run("replay(cluster.timeline)")
+    notebook.run("again = replay(cluster.timeline, machine=Bank)")
+    assert notebook.peek("again['a'].node.machine.total") == 1
+
+
+def test_reload_is_refused_if_the_alias_gives_way_to_a_class_that_the_code_does_not_use(notebook):
+    start(notebook, record("Pay"), "Pay", "Pay(1)")
+    renamed = CELL.format(definition=record("Charge"), declaration="", name="Charge")
+    notes_of(notebook, f"{renamed}Pay = Charge", "cluster.reload()", record("Pay"))
+    with pytest.raises(ValueError, match="no longer uses Pay"):
+        notebook.run("cluster.reload()")
+
+
+def test_reload_names_a_deleted_class_of_mutable_commands(notebook):
+    start(notebook, record("Pay"), "tuple", "Pay([1])")
+    notebook.run("del Pay")
+    with pytest.raises(ValueError, match=r"^the class of a recorded command is missing \(.*'Pay'\): if you have rena"):
+        notebook.run("cluster.reload()")
