@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.code_changes.way_back import advice_for_earlier_code, advice_for_earlier_command, halt_error
 from groupkit.cluster.errors import GroupTerminated
+from groupkit.edits.user_files import user_imports
 from groupkit.plain import short_repr
 from groupkit.plain.class_versions import classes_in, has_only_scalars, instances_in
 from groupkit.plain.command_classes import CommandClasses, is_built_in
@@ -71,9 +72,18 @@ def repeat_refusal(run: Run) -> None:
 
 
 def _check_code_knows(run: Run, classes: CommandClasses, kinds: list[type]) -> None:
-    """Raises ``TypeError`` if the code refers only to an earlier version of a class, as a dispatch table can."""
-    used = classes.used()
+    """Raises ``TypeError`` if the code refers only to an earlier version of a class, as a dispatch table can.
+
+    It also raises if the class is left over from an earlier version of its file, and the code does not refer to it.
+    """
+    used, imports = classes.used(), user_imports()
     for kind in kinds:
+        home = imports.get(kind.__module__)
+        if home is not None and kind in home.definitions.removed_classes.values() and not used.mentions(kind):
+            raise TypeError(
+                f"{home.files.name} no longer defines {kind.__qualname__}, so this cluster's code could ignore its "
+                "instances: if you have renamed the class, import it under its new name"
+            )
         if used.has_only_namesake(kind):
             raise TypeError(
                 f"{kind.__qualname__} was defined again, but this cluster's code knows only the earlier class. "

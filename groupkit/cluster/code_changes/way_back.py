@@ -17,7 +17,7 @@ from groupkit.cluster.stopped_peers import stops_in
 from groupkit.edits.stale_definitions import stale_definitions
 from groupkit.internal.wording import listed
 from groupkit.plain import opened, short_repr
-from groupkit.plain.class_versions import aliases_of, current_classes, names_in_main
+from groupkit.plain.class_versions import aliases_of, current_classes, names_in_main, was_removed
 from groupkit.raft.machine import accepted_namesake, namesake_advice
 from groupkit.runtime.event_loop.defaults import in_script, is_interactive
 from groupkit.runtime.notebook.interrupts import jupyter_shell
@@ -163,7 +163,7 @@ def advice_for_earlier_command(run: Run, replaced: Replaced) -> str:
         name = replaced.command.__qualname__
         return f"The alias {alias} still refers to the earlier {name}: use {name} instead, or run `{alias} = {name}`"
     import_again = f"Import {name} again, and create the command again"
-    if alias:
+    if was_removed(replaced.command.__module__, alias):  # It is the earlier name, and not one from ``import as``.
         import_again += f". The alias {alias} still refers to the earlier {name}"
     if not (is_outdated(run) and reload_uses_new_code(run)):
         return import_again

@@ -1067,3 +1067,21 @@ def test_alias_that_a_cell_sets_in_a_module_stops_the_cluster(workspace):
     start(workspace, {"shop": text}, "import shop; from shop import Add, Shop", "Add(5)")
     workspace.run("shop.Add = shop.Put")
     assert "Add now refers to Put, so `cluster` has stopped" in "".join(send(workspace, "Add(1)"))
+
+
+@pytest.mark.parametrize(
+    ("import_again", "advice"),
+    [
+        ("importlib.reload(shop)", "The alias Add still refers to the earlier Plus"),
+        ("groupkit.reload_files()", "TypeError: shop.py no longer defines Add, so"),
+    ],
+)
+def test_errors_name_the_alias_that_was_removed_from_a_file(workspace, import_again, advice):
+    renamed = ADD.replace("Add", "Plus")
+    start(workspace, {"shop": machine(ADD, "isinstance(command, Add)")}, "from shop import Add, Shop", "Add(5)")
+    reload(workspace, {"shop": machine(f"{renamed}Add = Plus", "isinstance(command, Plus)")})
+    refusal = reload(workspace, {"shop": machine(renamed, "isinstance(command, Plus)")})
+    assert "Add was renamed to Plus, but recorded commands still need the alias" in "".join(refusal)
+
+    workspace.run(f"import groupkit, shop; {import_again}; cluster = Cluster(1, machine=shop.Shop, pace=math.inf)")
+    assert advice in "".join(send(workspace, "Add(1)")) and total(workspace) == 0
