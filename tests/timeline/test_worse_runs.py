@@ -148,6 +148,16 @@ async def test_first_leader_that_is_killed_as_it_wins_has_an_outage_of_its_own(t
     assert cluster.timeline.outages().reason.tolist() == reasons
 
 
+@virtual
+async def test_fault_at_the_very_end_of_the_first_election_does_not_make_it_an_outage():
+    cluster = Cluster(3)
+    cluster.client(rate=1)
+    leader = await cluster.when().leader_elected()
+    cluster.kill(next(peer for peer in cluster if peer != leader))
+    await cluster.clock.advance(5)
+    assert cluster.timeline.outages().empty
+
+
 def test_client_that_stays_stuck_after_an_ordinary_first_election_has_downtime():
     run = record([(0, "set_latency", 0.4), (0, {"rate": 1, "timeout": 0.5})], election_timeout=2.2)
     assert run.summary().write_success == 0 and run.summary().client_downtime == SECONDS
