@@ -40,7 +40,7 @@ def versions(front, request):
     return [output["data"]["text/plain"] for output in outputs]
 
 
-def test_still_waiting_notice_shows_the_current_cause_and_shrinks_to_one_line_on_success(front):
+def test_still_waiting_notice_shows_the_current_cause_and_disappears_on_success(front):
     play, recover = front.id_of("play"), front.id_of("recover")
     request = front.start("cluster.kill('a', 'b'); cluster.clock.pause(); await cluster.when().leader_elected()")
     front.wait_text(request, "The clock is paused; press Play")
@@ -48,7 +48,7 @@ def test_still_waiting_notice_shows_the_current_cause_and_shrinks_to_one_line_on
     front.wait_update(request, "2 of 3 peers are down")
     front.click(recover)
     front.finish(request)
-    assert versions(front, request)[-1] == "Finished waiting for leader_elected() of the cluster."
+    assert versions(front, request)[-1] == ""
 
 
 def test_still_waiting_notice_about_a_dead_peer_gives_working_advice_and_survives_an_interrupt(front):

@@ -17,15 +17,16 @@ from tests.helpers import virtual
     ("timeout", "times_out", "last_line"),
     [
         (0.001, True, "Stopped waiting for leader_elected() of the cluster: no peer leads."),
-        (10, False, "Finished waiting for leader_elected() of the cluster."),
+        (10, False, None),
     ],
 )
 @virtual
-async def test_still_waiting_notice_changes_to_finished_only_if_the_await_did_not_time_out(
+async def test_still_waiting_notice_disappears_only_if_the_await_did_not_time_out(
     timeout, times_out, last_line, monkeypatch
 ):
     updates = []
-    monkeypatch.setattr(waiting_note, "ChangingNote", lambda text: SimpleNamespace(update=updates.append))
+    shown = SimpleNamespace(update=updates.append, remove=lambda: updates.append(None))
+    monkeypatch.setattr(waiting_note, "ChangingNote", lambda text: shown)
     cluster = Cluster(3, seed=7)
     wait = cluster.when().leader_elected(timeout=timeout)
     note = waiting_note.WaitingNote(cluster._pump, wait, RunningCell(), "no peer leads")
