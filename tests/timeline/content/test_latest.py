@@ -109,6 +109,7 @@ HEADLINES = {
     ROLLING_RESTART: "All 5 peers restarted in turn: an outage of # s when leader d was killed",
     "kill a; 1; restart a; kill b; 1; restart b; kill c": "Follower c killed: no outage* / Also: follower a down *",
     "client | slow_disk e 0.3": "Slow disk on follower e: mean wait stayed near # ms",
+    "client | drift e 1.1; kill d | restart d | recover": "End of drifting clock on peer e: no new outage; mean wait *",
     "client | slow_disk d 0.3": "Slow disk on leader d: mean wait rose from # ms to 3# ms",
     "client | slow_disk d 0.3 | recover": "End of slow disk on peer d: mean wait fell from 3# ms to # ms*",
     "client d | cut d e": "Link d–e cut: e fell behind; d still leads",

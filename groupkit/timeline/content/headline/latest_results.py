@@ -310,16 +310,19 @@ class IncidentResults(Results):
             before, after = map(length_text, speeds)
             is_unchanged = max(speeds) < UNCHANGED_FACTOR * min(speeds)
             change = f"stayed near {after}" if is_unchanged else f"went from {before} to {after}"
-            yield self._total([f"mean wait {change}", "no request failed"])
+            phrases = [f"mean wait {change}", "no request failed"]
+            if self._follows_outage():  # Alone, these phrases would seem to deny the outages in the chart.
+                phrases = [f"no new outage; {phrases[0]}", "no new outage"]
+            yield self._total(phrases)
         elif is_unharmed or (self._elects_leaders and self._leader):
-            text = "no request failed" if is_unharmed else self._no_outage_text()
+            text = "no request failed" if is_unharmed else f"no {'new ' * self._follows_outage()}outage"
             yield self._total(self._with_same_leader([text]))
 
-    def _no_outage_text(self) -> str:
-        """Says "no new outage" if an earlier outage is recent enough for the chart to show its band."""
+    def _follows_outage(self) -> bool:
+        """Whether an earlier outage is recent enough for the chart to show its band."""
         start = self._window.start
         earlier = outages_since(self._run, start - WITH_CAUSE_TIMEOUTS * self._timeout, start)
-        return "no outage" if all(outage.is_harmless for outage in earlier) else "no new outage"
+        return not all(outage.is_harmless for outage in earlier)
 
     # -- logs and the peers' state
 
