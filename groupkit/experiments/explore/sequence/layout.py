@@ -19,7 +19,6 @@ from groupkit.plain.text import valid_xml
 
 WIDTH: Final = 750
 LEFT: Final = 40  # the left margin, which holds the step numbers
-RIGHT: Final = WIDTH - 4
 LINE: Final = 17  # the height of a line of text
 PAD: Final = 4  # the padding beside a label, and above and below a row
 WRAP: Final = 480  # the maximum width of a label, unless its arrow is longer
@@ -44,11 +43,12 @@ STYLES: Final = {  # the colour and the size of the text, and whether it is bold
 
 
 class Layout:
-    """The ``shapes`` of a diagram in drawing order, and its ``height``. The width is always ``WIDTH``."""
+    """The ``shapes`` of a diagram in drawing order, and its ``height``."""
 
-    def __init__(self, diagram: Diagram, measure: Measure) -> None:
+    def __init__(self, diagram: Diagram, measure: Measure, width: int = WIDTH) -> None:
         self._measure = measure
-        self._column = (RIGHT - LEFT) / len(diagram.peers)
+        self._full_width, self._right = width, width - PAD
+        self._column = (self._right - LEFT) / len(diagram.peers)
         self._x = {peer: LEFT + self._column * (place + 0.5) for place, peer in enumerate(diagram.peers)}
         self._y: float = PAD  # everything above this y has been laid out
         self._names_end = 0.0  # the y at which the most recent row of names ends
@@ -77,7 +77,7 @@ class Layout:
         widths = {peer: self._width(name, "client") for peer, name in names.items()}
         ends: list[float] = []  # for each line, the right edge of its last name
         for peer, name in names.items():
-            left = _inside(self._x[peer], widths[peer], least=0)
+            left = _inside(self._x[peer], widths[peer], 0, self._right)
             line = next((line for line, end in enumerate(ends) if end <= left), len(ends))
             ends[line : line + 1] = [left + widths[peer]]
             self._front.append(Label(name, left + widths[peer] / 2, self._y + LINE * (line + 0.6), "ink", bold=True))
@@ -108,13 +108,13 @@ class Layout:
         if shared:  # span all columns, so that these do not look like the values of the middle peer
             who = "each running peer" if down else "each peer"
             top = self._y
-            self._write([f"{who} has {shared[0]}", *shared[1:]], (LEFT + RIGHT) / 2, "event", RIGHT - LEFT)
-            self._stripes.append(Area(rectangle(LEFT, top + 1, RIGHT, self._y - 1), "accent", TINT))
+            self._write([f"{who} has {shared[0]}", *shared[1:]], (LEFT + self._right) / 2, "event", self._right - LEFT)
+            self._stripes.append(Area(rectangle(LEFT, top + 1, self._right, self._y - 1), "accent", TINT))
         self._y += PAD
 
     def _write_values_of(self, who: str, texts: Sequence[str]) -> None:
         if texts:
-            self._write([f"{who}: {', '.join(texts)}"], (LEFT + RIGHT) / 2, "values", RIGHT - LEFT)
+            self._write([f"{who}: {', '.join(texts)}"], (LEFT + self._right) / 2, "values", self._right - LEFT)
 
     def _row(self, row: Row, down: Collection[str]) -> None:
         """Adds a step with its number. ``down`` lists the peers that were already down, which get no lifeline."""
@@ -131,7 +131,7 @@ class Layout:
                 self._arrow(part)
         self._y += PAD
         if row.number % 2:
-            self._stripes.append(Area(rectangle(0, top, WIDTH, self._y), "ink", 0.05))
+            self._stripes.append(Area(rectangle(0, top, self._full_width, self._y), "ink", 0.05))
         for peer, x in self._x.items():
             if peer not in down:
                 self._lifeline(x, top, top + PAD if peer in row.down else self._y)
@@ -146,7 +146,7 @@ class Layout:
     def _words(self, words: Words, with_name: bool) -> None:
         """Adds labels on their peer's lifeline. Near an edge, they wrap earlier to stay close to the lifeline."""
         x, (first, *rest) = self._x[words.peer], words.texts
-        room = min(WRAP, max(MIN_WRAP_WIDTH, 2 * min(x - LEFT, RIGHT - x)))
+        room = min(WRAP, max(MIN_WRAP_WIDTH, 2 * min(x - LEFT, self._right - x)))
         self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.style, room)
 
     def _arrow(self, arrow: Arrow) -> None:
@@ -172,10 +172,14 @@ class Layout:
 
     def _foot(self, diagram: Diagram, down: Collection[str]) -> None:
         """Adds the violation, and the values after the last step."""
-        self._front.append(Line([(0, self._y), (WIDTH, self._y)], "red" if diagram.violation else "faint", 1.5))
+        self._front.append(
+            Line([(0, self._y), (self._full_width, self._y)], "red" if diagram.violation else "faint", 1.5)
+        )
         self._y += PAD
         if diagram.violation:
-            self._write([cut(diagram.violation, LONGEST_VIOLATION)], (LEFT + RIGHT) / 2, "error", RIGHT - LEFT)
+            self._write(
+                [cut(diagram.violation, LONGEST_VIOLATION)], (LEFT + self._right) / 2, "error", self._right - LEFT
+            )
         if len(diagram.rows) > 1:  # if there are no steps, the same values are already shown just above
             self._names()
             self._values(diagram.last, down)
@@ -185,9 +189,9 @@ class Layout:
     def _write(self, texts: Sequence[str], middle: float, style: str, room: float) -> None:
         """Adds texts centred on the x coordinate ``middle``, wrapped to a width of at most ``room``."""
         colour, size, bold = STYLES[style]
-        for line in self._wrapped(texts, style, room):
+        for line in self._wrapped(texts, style, min(room, self._right - LEFT)):
             width, y = self._width(line, style), self._y
-            left = _inside(middle, width, least=LEFT)
+            left = _inside(middle, width, LEFT, self._right)
             box = rectangle(left, y + 1, left + width, y + LINE - 1)
             self._patches.append((left, left + width, y))
             if style == "values":
@@ -217,9 +221,9 @@ class Layout:
         return self._measure(text, size) * (BOLD if bold else 1) + 2 * PAD
 
 
-def _inside(middle: float, width: float, least: float) -> float:
+def _inside(middle: float, width: float, least: float, right: float) -> float:
     """Returns the left edge of a label that is centred on ``middle``, shifted if necessary to fit into the diagram."""
-    return max(least, min(middle - width / 2, RIGHT - width))
+    return max(least, min(middle - width / 2, right - width))
 
 
 def _printable(text: str) -> str:
