@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 from groupkit import (
     Cluster,
@@ -13,12 +13,15 @@ from groupkit import (
     GroupkitError,
     schedules,
 )
-from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard, subsets
+from groupkit_lessons.base import BaseLesson, Predict, display, folded, listed, show_dashboard, subsets
 from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
+from groupkit_lessons.majorities import Change, majorities_picture
 
 __all__ = ["Lesson"]
 
+PLAY_SECONDS: Final = 5
 
+Changes = Mapping[str, Iterable[str]]  # the voters after each change
 Replace = Callable[[Group, str, str], Awaitable[object]]
 Update = Callable[[Cluster, str], Awaitable[object]]
 
@@ -48,6 +51,7 @@ class Lesson(BaseLesson):
             "Whose acknowledgement must `a` wait for before it can commit this entry?",
             ["b", "c", "d"],
             multiple=True,
+            is_shown=self._shows(3),
             why={
                 "b": "A voter need not agree to its removal. Otherwise, you could never replace a dead one.",
                 "c": "Without `c`, only one of the three old voters has the entry.",
@@ -108,16 +112,11 @@ class Lesson(BaseLesson):
         await split["b"].group.when().voters_changed()
         adding.cancel()
         removing.cancel()
-        split.clock.pause()
-        split.clock.pace = 1
-        show_dashboard(split, show=("ring", "logs"))
+        show_paused(split)
 
     def show_end(self, played: schedules.Played) -> None:
         """Shows the end of a scripted run, paused. The run was as fast as possible, but continues in real time."""
-        clock = played.cluster.clock
-        clock.pause(until="await")
-        clock.pace, clock.autopause = 1, True
-        show_dashboard(played.cluster, show=("ring", "logs"))
+        show_paused(played.cluster)
 
     async def check_replace(self, replace: Replace) -> None:
         """Prints whether a function replaces a dead voter with a spare peer."""
@@ -131,16 +130,23 @@ class Lesson(BaseLesson):
         """Prints whether these are majorities of the two lists, with no peer in common."""
         show_verdict(verdict_of(judge_majorities, first, second))
 
+    def find_disjoint(self, before: Iterable[str], changes: Changes) -> dict[str, tuple[list[str], list[str]]]:
+        """Returns an old and a new majority with no peer in common, for each change that allows them."""
+        return {name: change.majorities() for name, change in changes_of(before, changes).items() if not change.shared}
+
+    def draw_majorities(self, before: Iterable[str], changes: Changes) -> None:
+        """Draws the old and the new majority that overlap least, for each change.
+
+        The picture answers a question, so it is folded if the student has skipped that, as with *Run All*.
+        """
+        output = majorities_picture(changes_of(before, changes)).output()
+        display(folded(output) if self.guess_changes.is_skipped else output, raw=True)
+
     def reveal_changes(self, disjoint: Mapping[str, tuple[Sequence[str], Sequence[str]]]) -> None:
         """Marks the prediction of the unsafe changes. Pass an old and a new majority for each of them."""
-        lines = [
-            f"\n{change}: `{' '.join(old)}` is an old majority, and `{' '.join(new)}` is a new one."
-            for change, (old, new) in disjoint.items()
-        ]
-        measured = (
-            f"these majorities do not overlap.{''.join(lines)}" if lines else "all old and new majorities overlap."
-        )
-        self.guess_changes.reveal(list(disjoint), measured=measured)
+        pairs = [f"`{' '.join(old)}` and `{' '.join(new)}` do not overlap" for old, new in disjoint.values()]
+        measured = "; ".join(pairs) or "all old and new majorities overlap"
+        self.guess_changes.reveal(list(disjoint), measured=f"{measured}.")
 
     def reveal_joint(self, commits: Mapping[str, bool]) -> None:
         """Marks the prediction of who is needed. Pass whether the entry is committed without each peer."""
@@ -153,6 +159,25 @@ class Lesson(BaseLesson):
         """Marks the prediction of how the schedule ends, and shows the counters."""
         counters = listed(f"`{peer.id}` {peer.node.machine.value}" for peer in played.cluster)
         self.guess_rule.reveal(outcome_of(played), measured=f"the counters are {counters}.")
+
+
+def changes_of(before: Iterable[str], changes: Changes) -> dict[str, Change]:
+    return {name: Change.of(before, after) for name, after in changes.items()}
+
+
+def show_paused(cluster: Cluster) -> None:
+    """Shows a schedule's cluster, paused. Each press of *Play* then runs it for ``PLAY_SECONDS``.
+
+    A schedule has very long election timeouts, so autopause would wait for a minute or more before it stops the clock.
+    """
+
+    def pause() -> None:
+        cluster.clock.pause(until="await")
+        cluster.at(PLAY_SECONDS, pause)
+
+    pause()
+    cluster.clock.pace = 1
+    show_dashboard(cluster, show=("ring", "logs"))
 
 
 def outcome_of(played: schedules.Played) -> str:

@@ -21,10 +21,15 @@ from groupkit.runtime.notebook.cells import outside_cells
 
 
 class CannotResume(GroupkitError):
-    """Ends a cell with advice instead of a traceback."""
+    """Ends a cell with advice instead of a traceback. The advice names the cell that runs ``step``, if there is one."""
 
-    def __init__(self, reason: str, section: int) -> None:
-        super().__init__(f"This cell did not run, because {reason}.\nRerun from the first cell of section {section}.")
+    def __init__(self, reason: str, section: int, step: int | None = None) -> None:
+        if step is None:
+            cell = f"the first cell of section {section}"
+        else:
+            arguments = f"{section}" if step == 1 else f"{section}, step={step}"
+            cell = f"the cell that calls lesson.resume({arguments})"
+        super().__init__(f"This cell did not run, because {reason}.\nRerun from {cell}.")
 
     def _render_traceback_(self) -> list[str]:
         """Returns the lines that IPython shows."""
@@ -41,10 +46,27 @@ class Checkpoint:
     def __init__(self, cluster: Cluster) -> None:
         run = run_of(cluster)
         self._settles = run.pump.on_foreground_await is None
+        self._point = point_of(cluster)
         self._calls, events = run.position().calls, run.world.events
         self._timeline = cluster.timeline.until(cluster.clock.now)
         # Several events can have the same time. With their number, a replay stops between the same two as the cell.
         self._timeline.recorder.events = lambda: events
+
+    def is_same_as(self, other: Checkpoint) -> bool:
+        """Whether both checkpoints have saved the same run at the same point."""
+        if (self._point, self._settles) != (other._point, other._settles):
+            return False
+        return self._timeline.digest() == other._timeline.digest()
+
+    def is_state_of(self, cluster: Cluster) -> bool:
+        """Whether the cluster that was saved is still open, and nothing has happened that could change an answer.
+
+        A cluster that is left to settle may run for any length of time, but a paused one must not have moved.
+        """
+        run = run_of(cluster)
+        if run.ended:
+            return False
+        return run.position().calls == self._calls if self._settles else point_of(cluster) == self._point
 
     async def restore(self, cluster: Cluster) -> bool:
         """Puts an open cluster into the saved state, and returns whether it was in another one.

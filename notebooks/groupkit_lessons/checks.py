@@ -25,17 +25,19 @@ MAX_VISIBLE_LINES: Final = 3  # The first line of a longer verdict may be off th
 SEE_TABLE: Final = "Not yet: the table above shows what went wrong"
 
 
-def show_verdict(verdict: str, report: object = None) -> None:
-    """Shows the cell's figures, the report if there is one, and then the verdict.
+def show_verdict(verdict: str, report: object = None, diagram: object = None) -> None:
+    """Shows the cell's figures, the report, the verdict and the diagram. The report and the diagram are optional.
 
-    The report is an object that Jupyter can display, or a dict that is keyed by MIME type. A long verdict is followed
-    by a line that repeats whether the answer is right.
+    The report is an object that Jupyter can display, or a dict that is keyed by MIME type. After a long verdict or a
+    diagram, a last line repeats whether the answer is right.
     """
     show_figures()
     if report is not None:
         display(report, raw=isinstance(report, dict))
     print(verdict)
-    if len(verdict.splitlines()) > MAX_VISIBLE_LINES:
+    if diagram is not None:
+        display(diagram)
+    if diagram is not None or len(verdict.splitlines()) > MAX_VISIBLE_LINES:
         print("Right (see above)" if is_right(verdict) else "Not yet (see above)")
 
 

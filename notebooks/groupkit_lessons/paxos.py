@@ -154,12 +154,12 @@ class Lesson(BaseLesson):
         grade = run_exercise(exercises.acceptor, node)
         if grade is None:
             return None
-        if grade.inherited and grade.doubt:
+        if (grade.inherited or grade.shared) and grade.doubt:
             show_verdict(f"Not yet: {grade.doubt}")
             return None
         without_crashes, with_crashes = grade.parts
         try:
-            answers = with_crashes if limits.get("crashes") else without_crashes
+            answers = with_crashes if limits.get("crashes") and not with_crashes.passed else without_crashes
             limits |= {"requests": clients, "progress": False}
             # The grader of a saved notebook disables searches by replacing this attribute of groupkit.
             result = groupkit.explore(node, invariants=[agreement], **limits)

@@ -4,22 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 from groupkit import (
     Cluster,
     Node,
     NodeFailed,
     OutcomeUnknown,
+    explore,
 )
+from groupkit.check import Linearizable
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
-from groupkit_lessons.number import READ
+from groupkit_lessons.number import READ, OneServer
+from groupkit_lessons.quorum_chooser import QuorumChooser
 
 __all__ = ["Lesson"]
 
 
 Copy = tuple[int, int]  # a version and a value
+SIZES: Final = ((1, 2), (1, 3), (2, 1), (2, 2), (3, 1))  # R and W
 
 
 class Lesson(BaseLesson):
@@ -30,7 +34,7 @@ class Lesson(BaseLesson):
         self._passed: set[type[Node]] = set()
         self.guess_sizes = Predict(
             "With which sizes does a read always see a write that has finished?",
-            ["R=1 W=2", "R=1 W=3", "R=2 W=1", "R=2 W=2", "R=3 W=1"],
+            [f"R={r} W={w}" for r, w in SIZES],
             multiple=True,
             why={
                 "R=1 W=2": "The read may use the one server that missed the write.",
@@ -62,6 +66,7 @@ class Lesson(BaseLesson):
         self.guess_partition = Predict(
             "What does a read at `c` return?",
             [0, "no response", 7],
+            is_shown=self._shows(4),
             why={
                 0: "It would with `R = W = 1`, and the history would not be linearizable.",
                 7: "The other side has the write, but `c` cannot reach it.",
@@ -79,6 +84,7 @@ class Lesson(BaseLesson):
         self.guess_copy = Predict(
             "Which value does `c` store ten seconds after the partition ends?",
             [0, 7],
+            is_shown=self._shows(4, step=2),
             why={
                 7: "These servers act only on requests, so nobody sends the write again.",
             },
@@ -113,6 +119,14 @@ class Lesson(BaseLesson):
         solution = type("WriteBack", node.__bases__, {"finish_read": finish_read})
         return own_or_solution(node, solution, node in self._passed)
 
+    def reveal_sizes(self, node: type[Node]) -> None:
+        """Searches for a stale read with each pair of sizes, and marks the prediction of those that have none."""
+        self.guess_sizes.reveal([f"R={r} W={w}" for r, w in SIZES if is_linearizable(node, r, w)])
+
+    def choose_quorums(self) -> None:
+        """Shows a picture of a write's and a read's quorum, with buttons that choose their servers."""
+        QuorumChooser().show()
+
     def reveal_partition(self, cluster: Cluster, response: object) -> None:
         """Marks the prediction of the response, and shows each server's copy."""
         self._reveal_step(cluster, self.guess_partition, response, describe_copies(cluster))
@@ -134,6 +148,13 @@ class Lesson(BaseLesson):
 def finish_read(self: Any, copy: Copy) -> None:
     """The solution's method."""
     self.send(self.peers, "put", key=self.key, copy=copy)
+
+
+def is_linearizable(node: type[Node], r: int, w: int) -> bool:
+    """Whether one write and one read are linearizable with these sizes, in whatever order their messages arrive."""
+    sized = type(node.__name__, (node,), {"R": r, "W": w})
+    requests = [("a", ("write", 7)), ("b", READ)]
+    return bool(explore(sized, requests=requests, invariants=[Linearizable(OneServer)], ordered=False, progress=False))
 
 
 def describe_copies(cluster: Cluster) -> str:

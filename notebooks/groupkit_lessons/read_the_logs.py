@@ -42,6 +42,7 @@ class Lesson(BaseLesson):
         self.guess_majority = Predict(
             "The log of `b` is `1 2`. What will it be afterwards?",
             ["1 2", "1 2 3", "1 3", "1 2 4"],
+            is_shown=self._shows(4),
             why={
                 "1 2": "`b` does not know that a majority has its entry. It accepts what the new leader sends.",
                 "1 2 3": "Logs are never merged. The entry from term 3 belongs at index 2.",
@@ -57,6 +58,7 @@ class Lesson(BaseLesson):
             "These logs have one entry from each term. Which entries are safe?",
             ["term 1", "term 2", "term 3", "term 4"],
             multiple=True,
+            is_shown=self._shows(5),
             why={
                 "term 1": "Every peer that can win has it.",
                 "term 2": "It needs no more copies than before, because a peer that lacks it can no longer win.",
@@ -72,6 +74,7 @@ class Lesson(BaseLesson):
         self.guess_commit = Predict(
             "Every peer will get the leader's three entries. Which will it commit?",
             ["all three", "only the first", "none"],
+            is_shown=self._shows(6),
             why={
                 "only the first": "Entry 1 is on every peer, but it is from an earlier term too.",
                 "all three": "They are safe here, but figure 8 showed that counting a majority cannot prove that.",
@@ -84,6 +87,7 @@ class Lesson(BaseLesson):
         self.guess_extra = Predict(
             "What will the log of `c` be?",
             ["1 2 2 3 3 4", "1 2 2 4", "1 2 2 4 3"],
+            is_shown=self._shows(6, step=2),
             why={
                 "1 2 2 3 3 4": "The leader chooses the index, and its next index is 4.",
                 "1 2 2 4 3": "Entry 5 followed an entry that is now gone, so it cannot stay.",
@@ -152,6 +156,8 @@ class Lesson(BaseLesson):
 
     def reveal_commit(self, cluster: Cluster) -> None:
         """Marks the prediction of what a commits, and shows all the logs."""
+        if 6 in self._experiments:  # The next question is about the state in which this run has ended.
+            self.checkpoint(6, cluster, step=2)
         self.guess_commit.reveal(committed_entries(cluster["a"]), measured=describe_logs(cluster))
 
     def reveal_extra(self, cluster: Cluster) -> None:

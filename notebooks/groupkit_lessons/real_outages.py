@@ -26,6 +26,7 @@ __all__ = ["Lesson"]
 CARD_SUMMARY: Final = '<summary style="display: list-item; cursor: pointer">Explanation (it hints at the fix)</summary>'
 NATS_SYNC_DELAY: Final = 120
 LEAD_SECONDS: Final = 1.5  # for which the dashboard shows a healthy cluster before the incident
+TAIL_SECONDS: Final = 20  # for which a run continues after its repair
 MAX_STORY_SECONDS: Final = 300
 
 Story = Callable[[Cluster], Awaitable[object]]
@@ -38,9 +39,15 @@ class Incident(NamedTuple):
     faults: Sequence[tuple[Any, ...]]  # the arguments of ``Cluster.at``, in order of time
     sync_delay: float = 0
 
+    @property
+    def end(self) -> float:
+        """When the recording and the playback end. The last fault is the repair, which can have effects of its own."""
+        repair, *_ = self.faults[-1]
+        return float(repair + TAIL_SECONDS)
+
 
 INCIDENTS: Final = MappingProxyType({
-    "cloudflare": Incident(2, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "recover")]),
+    "cloudflare": Incident(2, [(0, "drift", "c", 0.2), (2, "cut", "a", "b"), (32, "heal")]),
     "etcd": Incident(2, [*[(2, "slow_disk", peer, 4) for peer in "abc"], (62, "recover")]),
     "nats": Incident(150, [*[(150, "kill", peer) for peer in "abc"], (151, "recover")], NATS_SYNC_DELAY),
     "nats, leader only": Incident(150, [(150, "kill", "a"), (151, "recover")], NATS_SYNC_DELAY),
@@ -106,15 +113,26 @@ class Lesson(BaseLesson):
         if case != self._shown_case:  # The text has moved on to another failure.
             self._replace_shown(None)
         async with await self._start_incident(case, cure) as cluster:
-            end, *_ = INCIDENTS[case].faults[-1]
-            await cluster.clock.advance(end + 20)
+            await cluster.clock.advance(INCIDENTS[case].end)
         return Mystery(cluster.recorder)
 
     async def play(self, case: str, **cure: Any) -> Cluster:
-        """Plays a failure in the dashboard, from just before it begins. Keyword arguments change its settings."""
+        """Shows a failure in the dashboard, paused just before it begins. *Play* runs it to the end of its recording.
+
+        Keyword arguments change its settings.
+        """
         cluster = await self._start_incident(case, cure)
-        await cluster.clock.advance(INCIDENTS[case].start - LEAD_SECONDS)
-        self._show_live(cluster, "timeline")
+        clock, incident = cluster.clock, INCIDENTS[case]
+
+        def stop() -> None:
+            clock.pause(until="await")
+            clock.autopause = True  # Any earlier, it would stop the clock during a calm part of the incident.
+
+        cluster.at(incident.end, stop)
+        await clock.advance(incident.start - LEAD_SECONDS)
+        clock.pause(until="await")
+        clock.pace = 1
+        self.watch(cluster, show=("ring", "timeline"))
         self._shown_case = case
         return cluster
 
@@ -128,11 +146,6 @@ class Lesson(BaseLesson):
         for fault in incident.faults:
             cluster.at(*fault)
         return cluster
-
-    def _show_live(self, cluster: Cluster, view: str) -> None:
-        """Shows a cluster that has run as fast as possible. It continues in real time, until it has settled."""
-        cluster.clock.pace, cluster.clock.autopause = 1, True
-        self.watch(cluster, show=("ring", view))
 
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""
@@ -218,7 +231,8 @@ class Lesson(BaseLesson):
 
     async def _judge_loss(self, story: Story) -> str:
         cluster = await self._run_story(story, NATS_SYNC_DELAY)
-        self._show_live(cluster, "logs")
+        cluster.clock.pace, cluster.clock.autopause = 1, True
+        self.watch(cluster, show=("ring", "logs"))
         power_cuts = len(cluster.timeline.faults().query("verb == 'kill'"))
         if power_cuts == 0:
             return "Not yet: no peer loses power. Use kill, and then restart"
@@ -272,8 +286,11 @@ def problem_with_setting(name: str, value: object) -> str:
 
 
 def plot_overview(run: Timeline) -> None:
-    """Plots a run without close-ups, so that its heading and the verdict below it fit on a laptop's screen together."""
-    run.plot(figsize=(8, 4), closeups=False)
+    """Plots a run without close-ups, so that its heading and the verdict below it fit on a laptop's screen together.
+
+    A wider figure would be scaled down beside the dashboard, which would make its text hard to read.
+    """
+    run.plot(figsize=(5, 3.8), closeups=False)
 
 
 def draw_commits(run: Timeline) -> None:

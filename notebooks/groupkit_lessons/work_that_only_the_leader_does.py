@@ -7,13 +7,12 @@ from contextlib import redirect_stdout
 from itertools import groupby, product
 from typing import Any
 
-import pandas as pd
-
 from groupkit import (
     Cluster,
 )
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
+from groupkit_lessons.live_store import LiveStore
 
 __all__ = ["Lesson"]
 
@@ -49,7 +48,7 @@ class Lesson(BaseLesson):
                 "the new term.",
             },
             explain={
-                1: "In the plot, the term drops back for one write. **No check inside the job can prevent this,** "
+                1: "The old report has overwritten the new one. **No check inside the job can prevent this,** "
                 "because a pause could also begin between the check and the write. Raft is not at fault: a commit "
                 "needs a majority, but a write to the store does not.",
             },
@@ -76,26 +75,17 @@ class Lesson(BaseLesson):
         self.watch(cluster, show=("ring", "feed"))
         return cluster
 
+    def show_store(self, store: Any, answers: Predict | None = None) -> LiveStore:
+        """Draws a store below the cell, and returns a store that redraws it after each write.
+
+        If the picture ``answers`` a question which the student has skipped, as with *Run All*, it is folded.
+        """
+        return LiveStore(store, is_folded=answers is not None and answers.is_skipped)
+
     def count_stale(self, store: Any) -> int:
         """Counts the writes that a store has kept after one from a higher term."""
         terms = [term for _, term in store.writes]
         return sum(term < max(terms[:count]) for count, term in enumerate(terms, start=1))
-
-    def plot_writes(self, store: Any, sent: Sequence[int]) -> None:
-        """Plots the term of each write that was sent, and marks those that the store refused."""
-        kept, refused = {}, {}
-        stored = [term for _, term in store.writes]
-        for number, term in enumerate(sent):
-            if stored[:1] == [term]:
-                kept[number] = stored.pop(0)
-            else:
-                refused[number] = term
-        ax = pd.Series(kept).plot(style=".-", label="kept", figsize=(5, 2))
-        if refused:
-            pd.Series(refused).plot(style="rX", label="refused", ax=ax).legend()
-        ax.set(xlabel="write", ylabel="term", yticks=sorted(set(sent)))
-        ax.locator_params(axis="x", integer=True)
-        ax.margins(y=0.15)
 
     def check_store(self, kind: type) -> None:
         """Prints whether a store refuses exactly the stale writes."""

@@ -85,6 +85,7 @@ class Lesson(BaseLesson):
         self.guess_winner = Predict(
             "Which of the two running servers becomes the leader?",
             ["the restarted server", "the other server", "neither"],
+            is_shown=self._shows(8),
             why={
                 "the restarted server": "It asks first, but its log is out of date.",
                 "neither": "Two of three are a majority, and an out-of-date server can still vote.",
@@ -119,6 +120,9 @@ class Lesson(BaseLesson):
             return None
         if not grade:
             verdict = SEE_TABLE
+        # The grader would award no points. Section 6 is meant to inherit the rest of Raft, so that does not count.
+        elif grade.shared or (grade.inherited and exercise is not exercises.raft):
+            verdict = f"Not yet: {grade._sharing_text if grade.shared else grade.doubt}"
         elif exercise is exercises.disk and "committed" in node.durable:
             verdict = (
                 "Right: this is safe, but you can save one attribute fewer.\n"

@@ -17,6 +17,9 @@ def variable(name):
 
 
 def cluster():
+    """The cluster in the dashboard. Lesson 2 has other names for those of its tasks."""
+    if variable("lesson").__module__.endswith("break_it"):
+        return variable("lesson")._shown
     return variable("cluster")
 
 

@@ -119,17 +119,30 @@ async def test_closed_cluster_is_replaced_and_shown_as_before_and_the_later_one_
 
 @pytest.mark.further
 @virtual
-async def test_step_can_resume_only_after_the_previous_one_has_finished_since_the_last_change():
+async def test_only_a_changed_step_outdates_the_later_ones_and_the_advice_names_the_next_cell_to_run():
     lesson, cluster = BaseLesson(), Cluster(3)
+
+    async def run_step(step, cut):
+        await lesson.resume(4, step)
+        cluster.cut(*cut)
+        cluster.clock.pause(until="await")
+        lesson.checkpoint(4, cluster, step + 1)
+
+    async def advice(section, step):
+        with pytest.raises(CannotResume, match="or to run again") as error:
+            await lesson.resume(section, step)
+        return str(error.value).splitlines()[-1]
+
     cluster.clock.pause(until="await")
-    for saved, last_possible in (1, 1), (2, 2), (3, 3), (2, 2), (1, 1):
-        lesson.checkpoint(4, cluster, saved)
-        await lesson.resume(4, last_possible)
-        for section, step in (4, last_possible + 1), (5, 1):
-            with pytest.raises(
-                CannotResume, match=rf"or to run again\.\nRerun from the first cell of section {section}"
-            ):
-                await lesson.resume(section, step)
+    lesson.checkpoint(4, cluster)
+    assert await advice(5, 1) == "Rerun from the first cell of section 5."
+    assert await advice(4, 3) == "Rerun from the cell that calls lesson.resume(4)."
+    for step, cut in (1, "ab"), (2, "bc"), (1, "ab"):
+        await run_step(step, cut)
+    assert (await lesson.resume(4, 3)).link("b", "c").is_cut
+
+    await run_step(1, "ac")
+    assert await advice(4, 3) == "Rerun from the cell that calls lesson.resume(4, step=2)."
 
 
 @pytest.mark.further

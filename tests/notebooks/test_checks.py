@@ -129,3 +129,14 @@ def test_lesson_check_names_the_students_class_in_an_attribute_error(lesson, nam
     task = Task(lesson, 0)
     feedback = task.feedback(task.solution.replace("self.send", "self.sned"))
     assert f"'{name}' object has no attribute" in feedback and "Repeating" not in feedback, feedback
+
+
+@pytest.mark.slow(ci=2)
+@pytest.mark.parametrize("durable", [(), ("promised",), ("accepted",), ("chosen",), ("promised", "value", "ballot")])
+def test_lesson_17_check_with_crashes_rejects_an_acceptor_that_forgets_a_promise_or_a_value(durable):
+    names = definitions(17)
+    node = type("MyPaxos", (names["MyPaxos"],), {"durable": durable})
+    with captured_output() as printed:
+        if (report := names["lesson"].check(node, names["agreement"], names["two_clients"], crashes=1)) is not None:
+            report._ipython_display_()
+    assert printed.getvalue().startswith("Not yet")

@@ -10,6 +10,7 @@ from pandas.testing import assert_frame_equal
 from groupkit import Counter, Timeline
 from groupkit_lessons import base, checks, real_outages
 from tests.helpers import virtual
+from tests.notebooks.clicking_student import clicking_student
 from tests.notebooks.definitions import definitions
 from tests.notebooks.reading import captured_output
 from tests.notebooks.student import says
@@ -131,7 +132,7 @@ async def test_lesson_15_dashboard_plays_the_recorded_run_from_just_before_its_f
     cluster = await lesson.play(case, **cure)
     run = await lesson.record(case, **cure)
     elected = run.leadership()["start"].min()
-    assert shown == [cluster] and cluster.clock.pace == 1 and cluster.clock.autopause
+    assert shown == [cluster] and cluster.clock.pace == 1 and cluster.clock.paused
     assert 1 < elected + start - cluster.clock.now < 2 and cluster.leader() == "a"
     await cluster.clock.advance(run.end - cluster.clock.now)
     assert_frame_equal(cluster.timeline.entries(), run.entries())
@@ -211,3 +212,22 @@ async def test_lesson_15_accepts_only_a_write_that_one_power_cut_has_lost(steps,
         await real_outages.Lesson().check_loss(story)
     assert re.search(verdict, printed.getvalue())
     assert all(peer.group.is_online() for cluster in shown for peer in cluster), "the check repairs all faults"
+
+
+@pytest.mark.parametrize(
+    "case, cure",
+    [*[(case, {}) for case in real_outages.INCIDENTS], ("cloudflare", {"check_quorum": True})],
+    ids=str,
+)
+def test_lesson_15_playback_waits_for_play_and_then_stops_where_the_checked_run_ends(case, cure):
+    with clicking_student(15) as student, captured_output():
+        student.run(0)
+        student.notebook.run(f"run = await lesson.record({case!r}, **{cure})\nawait lesson.play({case!r}, **{cure})")
+        run, start = student.notebook.peek("run"), student.shown.clock.now
+        student.read()
+        assert student.shown.clock.now == start and student.shown.timeline.outages().empty
+
+        student.click({"do": "resume"})
+        student.read()
+        assert student.shown.clock.now == pytest.approx(run.end) and student.shown.clock.autopause
+        assert [*student.shown.timeline.outages()["start"]] == [*run.outages()["start"]] != []

@@ -90,3 +90,49 @@ def test_rerun_of_an_experiment_marks_the_right_prediction_or_names_a_cell_that_
             is_due = position == experiment or (ends_section and position > experiment)
             if is_due and position >= changed:  # The unchanged case covers the earlier reruns.
                 reader.repeat(experiment)
+
+
+def read_cells(student, last):
+    for position in range(student.position_of(last) + 1):
+        student.read_cell(position)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    "number, rerun, later",
+    [
+        (1, "reveal_leader", "Increment(4)"),
+        (3, "reveal_response", "reveal_orders"),
+        (9, "reveal_partition", "read at c"),
+    ],
+)
+def test_unchanged_rerun_of_a_reveal_leaves_the_later_steps_ready_to_run(number, rerun, later):
+    with clicking_student(number) as student:
+        read_cells(student, later)
+        student.read_cell(student.position_of(rerun))
+        assert not ADVICE.search(student.read_cell(student.position_of(later)))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("start, check, section", [("split =", "check_discarded", 2), ("mesh =", "check_cuts", 7)])
+def test_lesson_02_check_names_the_cell_to_run_if_another_section_has_replaced_its_cluster(start, check, section):
+    with clicking_student(2) as student:
+        read_cells(student, "reveal_cut")
+        student.read_cell(student.position_of(start))
+        assert "Rerun" not in student.read_cell(student.position_of(check))
+        student.read_cell(student.position_of("reveal_cut"))
+        assert f"Rerun the first cell of section {section}." in student.read_cell(student.position_of(check))
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("rerun", ["choose_delay", "reveal_milk"])
+def test_lesson_03_button_says_which_cell_to_run_if_another_cell_has_closed_the_shop(rerun):
+    with clicking_student(3) as student:
+        read_cells(student, "order_rice")
+        texts = []
+        for cell in rerun, "order_rice":
+            student.read_cell(student.position_of(cell))
+            student.notebook.click("button.click()")
+            student.read()
+            texts.append(student.notebook.peek("page.value"))
+    assert texts[0] == "Rerun this cell to reopen the shop." and texts[1].startswith("After order")

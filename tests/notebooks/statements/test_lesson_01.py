@@ -62,12 +62,12 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
         assert len(cluster.timeline.outages().query(f"end > {crash}")) == 1
         reader.reads("the health line names the peer that is down")
         health = health_of(cluster.timeline)
-        assert health.level == HURT and f"{reader['leader']} is down" in health.rests[0]
+        assert health.level == HURT and f"{reader['old_leader']} is down" in health.rests[0]
 
     reader.reads("The old leader's counter shows 0", "the log is still there, but it lacks the newest entries")
     restart = cluster.clock.now + 2
     await reader.run("# restarts all stopped peers")
-    returned, current = cluster[reader["leader"]].node, cluster[cluster.leader()].node
+    returned, current = cluster[reader["old_leader"]].node, cluster[cluster.leader()].node
     assert cluster.clock.paused and returned.machine.value == 0
     assert 0 < len(returned.log) < len(current.log)
     await reader.run("reveal_return")
@@ -75,11 +75,11 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
 
     reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
     await reader.run("committed = ")
-    old, other = reader["committed"][reader["leader"]], reader["committed"][reader["follower"]]
+    old, other = reader["committed"][reader["old_leader"]], reader["committed"][reader["survivor"]]
     assert old.loc[crash : restart - 0.001].nunique() == 1 and other.loc[crash:restart].nunique() >= 3
     reader.reads("briefly drops to 0. **No command is lost:** the log is on the disk")
     assert old.loc[restart:].min() == 0 and old.iloc[-1] == other.iloc[-1]
-    assert cluster.timeline.log()[reader["leader"]].loc[restart:].min() >= old.loc[:crash].max()
+    assert cluster.timeline.log()[reader["old_leader"]].loc[restart:].min() >= old.loc[:crash].max()
 
 
 @virtual

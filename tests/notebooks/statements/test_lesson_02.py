@@ -19,6 +19,8 @@ async def start_section(fragment):
     reader = SlowReader(2)
     await reader.run("# Set-up")
     await reader.run(fragment)
+    if "split" in reader.names:  # The reader's clicks go to ``cluster``.
+        reader.names["cluster"] = reader["split"]
     return reader, reader["cluster"]
 
 
@@ -27,7 +29,7 @@ async def commits_with(reader, kept):
 
     The lesson's report, which does not write, must agree with the result.
     """
-    cluster = reader["cluster"]
+    cluster = reader["mesh"]
     for one, other in combinations("abcde", 2):
         if one + other not in kept:
             cluster.cut(one, other)
@@ -55,7 +57,7 @@ async def test_lesson_02_pre_votes_are_refused_and_the_leader_stays_after_one_li
 
 def progress(reader):
     with captured_output() as printed:
-        reader["lesson"].check_discarded(reader["cluster"])
+        reader["lesson"].check_discarded(reader["split"])
     return printed.getvalue()
 
 
@@ -152,8 +154,8 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
     await reader.run("# Set-up")
 
     async def start_over():
-        reader.names["cluster"] = await reader["lesson"].start_over("timeline")
-        assert reader["cluster"].leader() == "e"
+        reader.names["mesh"] = await reader["lesson"].start_over("timeline")
+        assert reader["mesh"].leader() == "e"
         return reader
 
     links = [one + other for one, other in combinations("abcde", 2)]
@@ -164,7 +166,7 @@ async def test_lesson_02_stopping_commits_takes_eight_cut_links_or_seven_with_an
     assert not await commits_with(await start_over(), ["ab"])
 
     reader.reads("Cut a–d and a–e, and write. Then keep only a–b, a–c and d–e")
-    cluster = (await start_over())["cluster"]
+    cluster = (await start_over())["mesh"]
     cluster.cut("a", "d")
     cluster.cut("a", "e")
     await cluster["e"].group.execute(ONE)

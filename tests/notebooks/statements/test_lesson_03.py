@@ -123,6 +123,6 @@ async def test_lesson_03_customer_sees_the_rice_only_if_read_after_waits():
     await reader["order_rice"]()
     assert reader["page"].value == "After order 1, b has {}"
     reader.names["read_after"] = definitions(3)["read_after"]
-    start = reader["cluster"].clock.now
+    start = reader["servers"].clock.now
     await reader["order_rice"]()
-    assert reader["page"].value == "After order 2, b has {'rice': 2}" and reader["cluster"].clock.now > start + 1
+    assert reader["page"].value == "After order 2, b has {'rice': 2}" and reader["servers"].clock.now > start + 1

@@ -48,8 +48,7 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
 @pytest.mark.parametrize("servers, r, w, crashes", [(3, 1, 3, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)])
 @virtual
 async def test_lesson_09_quorum_writes_tolerate_exactly_the_stated_number_of_crashes(servers, r, w, crashes):
-    says(9, "a single crash stops all writes", "three servers can survive one crash, and five can survive two")
-    says(9, "four servers can still survive only one")
+    says(9, "a single crash stops all writes", "Does a fourth server let you survive more crashes? Does a fifth?")
     cluster = Cluster(servers, node=variant(lesson(9)["MyQuorum"], R=r, W=w))
     for name in others(cluster, "a")[: crashes + 1]:
         assert await answer(cluster["a"], ("write", 7)) == "ok"

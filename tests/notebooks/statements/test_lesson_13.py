@@ -1,6 +1,5 @@
 """Tests what lesson 13 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-import matplotlib.pyplot as plt
 import pytest
 
 from groupkit_lessons import work_that_only_the_leader_does
@@ -16,21 +15,18 @@ pytestmark = pytest.mark.further
 async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_rejects():
     reader = SlowReader(13)
     await reader.run("# Set-up")
-    await reader.run("cluster = Cluster(")
-    cluster = reader["cluster"]
 
     def count(words):
         return reader["cluster"].timeline.events()["text"].str.contains(words).sum()
 
     async def experiment(fragment):
-        """Returns the terms of the lines in the cell's plot."""
-        plt.close("all")
+        """Returns the terms of the writes that the store has kept."""
         await reader.run(fragment)
-        assert all(tick.is_integer() for tick in plt.gca().get_xticks()), "the axis counts writes"
-        return {line.get_label(): [*line.get_ydata()] for line in plt.gca().lines}
+        return [term for _, term in reader["store"].writes]
 
     reader.reads("Its app starts again and prints its line once more")
     await reader.run("def greet")
+    cluster = reader["cluster"]
     for lines in (4, 5):
         follower = followers(cluster)[0]
         cluster.kill(follower)
@@ -41,20 +37,22 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
     await reader.run("def replace_leader")
     await reader.run("class MyStore")
 
-    reader.reads("The job stopped when its server crashed", "drops back for one write")
+    reader.reads("The job stopped when its server crashed", "The old report has overwritten the new one")
     for _ in TWICE:
-        (kept,) = (await experiment("after a crash")).values()
+        kept = await experiment("cluster.restart(old)")
         assert kept == sorted(kept) and len(set(kept)) == 2
     for _ in TWICE:
         await reader.run("reveal_job")
         assert len(reader["cluster"].apps["report"].peers) == 2 and reader["cluster"].clock.paused
-        (kept,) = (await experiment("reveal_stale")).values()
+        kept = await experiment("reveal_stale")
+        assert kept[-2:] == [2, 1] and reader["cluster"].clock.paused
+        assert reader["cluster"].apps["report"].peers == (reader["cluster"].leader(),), "the old job has stopped"
         assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["lesson"].count_stale(reader["store"])
 
-    reader.reads("The refused write is the red cross")
+    reader.reads("The store still holds the new report")
     for _ in TWICE:
-        lines = await experiment("with fencing")
-        assert lines["kept"] == sorted(lines["kept"]) and lines["refused"] == lines["kept"][:1]
+        kept = await experiment("fence = ")
+        assert kept == sorted(kept) and kept[-1] == 2 and reader["cluster"].clock.paused
         assert count("fenced") == 1
 
     reader.reads("This write is not stale", "while the new leader is still preparing its first report")

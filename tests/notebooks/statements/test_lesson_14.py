@@ -231,3 +231,15 @@ def test_lesson_14_committed_command_stays_in_the_logs_until_recover_and_play_di
         student.notebook.click("student.send({'do': 'recover'}); student.send({'do': 'resume'})")
         student.notebook.read(3)
         assert holders() == [] and student.shown.clock.now == pytest.approx(end + 3, abs=0.1)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("cell", ["show_two_changes", "schedule.play()"])
+def test_lesson_14_clock_of_a_scripted_run_stops_by_itself_five_seconds_after_each_press_of_play(cell):
+    with clicking_student(14) as student:
+        student.run(0)
+        student.run(student.position_of(cell))
+        start = student.shown.clock.now
+        for presses in 1, 2:
+            student.click({"do": "recover"}, {"do": "resume"})
+            assert student.shown.clock.paused and student.shown.clock.now == pytest.approx(start + 5 * presses)

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from groupkit import Cluster
+from groupkit.exercises import Grade, Part
 from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
@@ -60,7 +61,8 @@ async def test_lesson_16_workers_that_voted_yes_cannot_tell_whether_the_coordina
 async def test_lesson_16_dashboard_runs_the_students_coordinators():
     student = Student(16)
     assert student["lesson"].your_coordinator(student["MyCoordinator"]) is student["Coordinator"]
-    await student["lesson"].check_coordinator(student["MyCoordinator"], student["Worker"], grade=True)
+    passed = Grade("two_phase_commit", (Part("votes", True, ""),))
+    await student["lesson"].check_coordinator(student["MyCoordinator"], student["Worker"], passed)
     await student.run('await cluster["boss"].request')
     assert "<MyCoordinator boss>" in repr(student.shown["boss"].node)
     assert await student.run(".start(MyRestartedCoordinator") == "the workers decided: abort\n"
