@@ -75,6 +75,8 @@ async def test_default_name_of_a_new_peer_skips_the_places():
         (None, {"east": ["x"], "west": ["x"]}, ValueError, "'x' is listed twice, in 'east' and in 'west'"),
         (None, {1: 1, "1": 1}, ValueError, "contains '1' twice"),
         (5, {"east": 2, "west": 2}, ValueError, "add up to 4, but there are 5 peers"),
+        (3, {"east": 2, "west": 2}, ValueError, "add up to 4, but there are 3 peers"),
+        (3, [], TypeError, "places must be a dict"),
     ],
 )
 @virtual

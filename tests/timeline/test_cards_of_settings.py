@@ -29,6 +29,18 @@ async def test_card_that_compares_latencies_says_if_clients_have_moved(clients, 
     assert ending in text_of(cluster.timeline.explain(at=1.5))
 
 
+@virtual
+async def test_card_finds_the_usual_peer_of_a_client_after_the_fault_too():
+    cluster = Cluster(3, machine=Counter, leader="b")
+    cluster.kill("c")
+    cluster.client(rate=5)
+    cluster.at(1.1, "restart", "c")
+    cluster.at(1.1, "kill", "a")
+    cluster.at(1.5, "restart", "a")
+    await cluster.clock.advance(3)
+    assert "a client had moved from b to a." in text_of(cluster.timeline.explain(at=0.5))
+
+
 @pytest.mark.further
 @virtual
 async def test_card_says_then_if_one_rate_of_loss_has_replaced_another():

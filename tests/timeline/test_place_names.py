@@ -381,4 +381,5 @@ def test_links_between_all_places_are_not_named_after_one_of_them():
         places.scope_of({*places.directions(("east",)), *places.directions(("west",))}).where()
         == "between east, west and eu"
     )
+    assert places.scope_of({*places.directions(("east",)), ("c", "e")}) is None
     assert places.sides_text(["a", "bcde"]) == "a | b c d e"

@@ -68,3 +68,12 @@ async def test_fork_without_the_faults_of_one_place_keeps_the_repair_of_the_othe
     other = fork(cluster.timeline, without=cluster.timeline.faults().query("place == 'east'"))
     await other.clock.advance(2)
     assert other.timeline.faults()[["place", "open"]].values.tolist() == [["west", False]] * 2
+
+
+@pytest.mark.parametrize("back", [0.1, 0.3])
+@virtual
+async def test_directions_with_different_values_are_not_one_call(back):
+    cluster = Cluster(3)
+    cluster.link("a", "b").loss = 0.2
+    cluster.link("b", "a").loss = back
+    assert cluster.timeline.faults().verb.tolist() == ["link", "link"]
