@@ -36,17 +36,17 @@ from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.recorded_calls import Call
-from groupkit.cluster.replays.outcomes import OutcomeCheck
-from groupkit.cluster.replays.playback import (
+from groupkit.cluster.replays.call_lists import (
     ConvertedCall,
-    Playback,
     calls_of,
     first_calls_of,
     first_upcoming_calls_of,
     has_converted_calls,
     is_query,
-    note_messages,
 )
+from groupkit.cluster.replays.meant_messages import note_messages
+from groupkit.cluster.replays.outcomes import OutcomeCheck
+from groupkit.cluster.replays.playback import Playback
 from groupkit.cluster.replays.replay import (
     closed_after_error,
     continue_recording,
@@ -374,7 +374,7 @@ class _Repetition:
             "failing command, and continues from there."
         ]
         self._calls_kept = len(self._repeated.recorder.inputs)
-        self._playback.changed = True
+        self._playback.mark_changed()
         for call in self._calls:
             if call.verb == "client" and call.arguments[0] not in self._playback.clients:
                 self._playback.repeat(call)

@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any
 from groupkit.cluster.network import raft_of
 from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.replays import omissions
+from groupkit.cluster.replays.call_lists import calls_of, upcoming_calls_of, with_current_classes
 from groupkit.cluster.replays.omissions import Omissions
 from groupkit.cluster.replays.origin import other_settings
-from groupkit.cluster.replays.playback import calls_of, upcoming_calls_of, with_current_classes
 from groupkit.cluster.replays.replay import (
     checked_time,
 )
