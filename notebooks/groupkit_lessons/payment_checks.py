@@ -49,6 +49,7 @@ async def restart_failure(boss: type[Node], worker: type[Node]) -> Failure | Non
         partial(recovery, when="after its decision to abort", lost=["decided"], no=["a"]),
         partial(recovery, when="after it had timed out and aborted", lost=["vote", "decided"], seconds=1.5),
         partial(recovery, when="before its decision", lost=["vote"], down="b"),
+        second_crash,
         restart_before_payment,
     ]
     failure = await first_failure(scenarios, boss, worker)
@@ -160,6 +161,19 @@ async def restart_before_payment(trial: Cluster) -> str | None:
     if all(peer.node.decision == "commit" for peer in trial):
         return None
     return "Not yet: boss restarted before the payment. Nothing failed afterwards, so all should commit"
+
+
+async def second_crash(trial: Cluster) -> str | None:
+    trial["boss"].request([])
+    await trial.clock.advance(0.4)
+    for _ in range(2):
+        trial.kill("boss")
+        trial.restart("boss")
+        await trial.clock.advance(1.5 * LATENCY)
+    await trial.clock.advance(60)
+    if all(peer.node.decision == "commit" for peer in trial):
+        return None
+    return "Not yet: boss decided to commit, and then crashed twice.\nIt must never forget or change its decision"
 
 
 async def recovery(
