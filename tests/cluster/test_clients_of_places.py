@@ -26,3 +26,12 @@ async def test_client_of_a_place_tries_voters_first_except_in_runs_of_earlier_re
 @virtual
 async def test_client_without_a_place_begins_with_the_first_peer_even_if_it_is_an_observer():
     assert Cluster(3, config=ConsensusConfig(voters=["b", "c"])).client().peer == "a"
+
+
+@virtual
+async def test_client_of_a_place_tries_its_peers_in_turn_while_none_responds():
+    cluster = Cluster(places={"east": 2, "west": 3}, machine=Counter, config=ConsensusConfig(voters=list("abde")))
+    cluster.isolate("west")
+    cluster.client(every=0.01, peer="west", timeout=0.1)
+    await cluster.clock.advance(0.6)
+    assert "".join(cluster.timeline.commands().origin).startswith("decde")

@@ -161,6 +161,7 @@ async def test_fork_can_change_the_leader():
     assert timeline.origin.startswith("A fork at 0 s, with leader='b' from the start.")
     assert first_leader(timeline) == "b" and timeline.outages().empty
     assert replay(timeline).timeline.digest() == timeline.digest()
+    assert "leader=" not in fork(timeline, leader="west").timeline.origin, "the first run had that leader"
     assert fork(cluster.timeline, at=2, leader="eu").leader() == "e"
 
 
@@ -186,3 +187,9 @@ async def test_recipe_of_the_dashboard_builds_a_cluster_with_the_same_leader_and
     [rebuilt] = [value for value in variables.values() if isinstance(value, Cluster)]
     await rebuilt.clock.advance(0.1)
     assert (rebuilt.leader(), rebuilt.places) == ("d", PLACES)
+
+
+@virtual
+async def test_error_tells_a_numbered_place_from_an_observer():
+    with pytest.raises(ValueError, match="leader='2' has only observers"):
+        Cluster(places={1: 1, 2: 1}, leader=2, config=ConsensusConfig(voters=["a"]))

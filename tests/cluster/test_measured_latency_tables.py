@@ -94,3 +94,14 @@ def test_misspelt_label_is_refused_if_it_would_lose_the_latency_within_a_place(a
     assert latencies_of(table.rename({"y": "why"}, axis=axis), PLACES, "abc").between("a", "b") == (0.001, 0.001)
     without_diagonal = table.mask(table < 0.01).rename({"x": "ex"}, axis=axis)
     assert latencies_of(without_diagonal, PLACES, "abc").between("a", "c") == (0.04, 0.04)
+
+
+def test_error_about_units_names_the_link_that_has_them():
+    table = pd.DataFrame([[0, 0.02, 0.03], [0.04, 0, 50], [0.03, 0.05, 0]], list("abc"), list("abc"))
+    with pytest.raises(ValueError, match=r"from 'b' to 'c'.*different units"):
+        latencies_of(table, None, list("abc"))
+
+
+def test_table_of_peers_needs_no_links_for_an_empty_place():
+    table = pd.DataFrame([[0, 0.02], [0.02, 0]], list("ab"), list("ab"))
+    assert latencies_of(table, {"x": 2, "y": 0}, list("ab")).unspecified_links(list("ab")) == []

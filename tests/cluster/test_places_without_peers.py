@@ -76,6 +76,9 @@ async def test_default_name_of_a_new_peer_skips_the_places():
         (None, {1: 1, "1": 1}, ValueError, "contains '1' twice"),
         (5, {"east": 2, "west": 2}, ValueError, "add up to 4, but there are 5 peers"),
         (3, {"east": 2, "west": 2}, ValueError, "add up to 4, but there are 3 peers"),
+        (3, {"a": ["b"]}, ValueError, "'a' is already the name of a peer"),
+        (None, {"new\nline": 1}, ValueError, "printable characters"),
+        (None, {"x" * 41: 1}, ValueError, "1 to 40"),
         (3, [], TypeError, "places must be a dict"),
     ],
 )

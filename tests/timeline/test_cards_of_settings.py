@@ -62,3 +62,13 @@ async def test_card_does_not_say_then_if_two_rates_of_loss_overlap():
             cluster.at(time, "set_loss", loss, between=("a", peer))
     await cluster.clock.advance(10)
     assert "80% packet loss on the links a–b and a–c. There was 90%" in text_of(cluster.timeline.explain())
+
+
+@virtual
+async def test_card_does_not_take_the_writes_of_the_user_for_a_client_that_has_moved():
+    cluster = Cluster(3, machine=Counter, leader="b")
+    await cluster.when().leader_elected()
+    await cluster["a"].group.execute(Counter.Increment(1))
+    cluster.kill("a")
+    await cluster["b"].group.execute(Counter.Increment(1))
+    assert "without faults." in text_of(cluster.timeline.explain())

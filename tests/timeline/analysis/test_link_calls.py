@@ -77,3 +77,11 @@ async def test_directions_with_different_values_are_not_one_call(back):
     cluster.link("a", "b").loss = 0.2
     cluster.link("b", "a").loss = back
     assert cluster.timeline.faults().verb.tolist() == ["link", "link"]
+
+
+@virtual
+async def test_latencies_that_are_restored_in_another_order_are_one_call():
+    cluster = Cluster(3, latency=0.01)
+    for source, destination in "ac", "ab", "ca", "ba":
+        cluster.link(source, destination).latency = 0.01
+    assert cluster.timeline.faults()[["verb", "peer"]].values.tolist() == [["set_latency", "a"]]
