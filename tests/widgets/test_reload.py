@@ -120,7 +120,8 @@ async def test_failed_click_is_explained_even_if_the_notice_has_no_button(monkey
     wire = await opened(Dashboard(cluster))
     monkeypatch.setattr(Shares, "apply", lambda self, people, ctx: {}["tea"])
     assert (await click(wire, "reload"))["k"] == "done"
-    assert (await page_of(wire))["advice"]["text"] == f"{FAILED}\nThe cluster is unchanged. KeyError: 'tea'."
+    reason = "KeyError: 'tea'. The new code failed at 2.196 s, on “50”."
+    assert (await page_of(wire))["advice"]["text"] == f"{FAILED}\nThe cluster is unchanged. {reason}"
 
 
 @pytest.mark.parametrize("is_paused", [True, False])

@@ -62,7 +62,6 @@ from groupkit.internal import progress
 from groupkit.internal.annotations import without_type_arguments
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
-from groupkit.internal.notes import hint
 from groupkit.internal.printing import silence
 from groupkit.plain.class_versions import classes_in, newer_version
 from groupkit.plain.objects import attributes
@@ -263,14 +262,9 @@ class _Repetition:
         try:
             yield
         except Exception as error:
-            sentences = []
             if not isinstance(error, SafetyViolated):  # It describes itself, and does not end the repetition.
-                sentences += describe_failure(self._new, self._recording, None if brief else self._outcome)
-            if is_interactive():
-                for sentence in sentences:
+                for sentence in describe_failure(self._new, self._recording, None if brief else self._outcome):
                     error.add_note(sentence)
-            elif sentences:  # A script may compare the notes of the error.
-                hint(" ".join(sentences))
             for note in () if brief else self._renewer.notes:
                 error.add_note(note)
             raise

@@ -297,7 +297,7 @@ async def test_note_names_a_cancelled_recover_only_if_one_was_still_scheduled(de
 
 
 @virtual
-async def test_failed_reload_of_a_script_logs_the_command_and_keeps_the_notes_of_its_error(caplog):
+async def test_failed_reload_of_a_script_names_the_command_in_a_note_on_its_error(caplog):
     class Fussy(Shares):
         def apply(self, people, ctx):
             return {}[people] if people == 20 else super().apply(people, ctx)
@@ -307,6 +307,7 @@ async def test_failed_reload_of_a_script_logs_the_command_and_keeps_the_notes_of
         await cluster["a"].group.execute(people)
     with pytest.raises(KeyError) as raised:
         cluster.reload(machine=Fussy)
-    (message,) = caplog.messages
+    message, last = raised.value.__notes__
+    assert not caplog.messages
     assert message.startswith("The new code failed at ") and message.endswith(" s, on “20”.")
-    assert raised.value.__notes__ == ["reload() could not repeat the run with this code, so the cluster is unchanged."]
+    assert last == "reload() could not repeat the run with this code, so the cluster is unchanged."
