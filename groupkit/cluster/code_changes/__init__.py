@@ -18,6 +18,8 @@ imports the others:
 - ``aliases.py``: refuses a reload that needs an alias which has been removed.
 - ``reload_refusals.py``: refuses a reload that would keep earlier code.
 - ``fatal_request.py``: finds the command before which a reload has to stop.
+- ``latest_code.py``: finds the machine or nodes, and the invariants, for the new run.
+- ``converted_calls.py``: converts the recorded commands to the latest classes.
 - ``failed_reload.py``: says where the new code has failed.
 - ``carried_over.py``: copies what the recorded calls do not reproduce.
 - ``undone_functions.py``: deals with the scheduled functions that going back undoes.

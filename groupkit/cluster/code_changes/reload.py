@@ -1,49 +1,44 @@
 """``Cluster.reload``: repeats a run with the latest definition of its machine or nodes, and continues in place.
 
-A reload has two steps. First, it imports a notebook's edited files again, and a ``_Repetition`` builds the new run in a
-cluster of its own. If this fails, is refused or is interrupted, the imports are undone, and the user's cluster has not
-been touched. Only then does ``run_switch.py`` end the earlier run, and connect the user's cluster to the new one.
+The steps of a reload depend on each other, so they have this order:
+
+1. Read the recorded calls. A pickled command can be opened only while the files are as they were.
+2. Import a notebook's edited files again.
+3. Find the latest code, which those imports have defined (``latest_code.py``).
+4. Convert the recorded commands to the classes that this code uses (``converted_calls.py``).
+5. Build a temporary cluster. This comes after the refusals of steps 3 and 4, because it runs the user's constructors,
+   and has to be closed after an error.
+6. Repeat the run in that cluster (``_Repetition.repeat``).
+7. End the earlier run, and connect the user's cluster to the new one (``_Repetition.hand_over``).
+
+Until step 7, the user's cluster has not been touched. If an earlier step fails, is refused or is interrupted, the
+imports are undone. An interrupt during step 7 is deferred until that step has finished.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
-from weakref import WeakKeyDictionary
 
-from groupkit.cluster.code_changes.aliases import check_stored_names, remember_aliases
+from groupkit.cluster.code_changes.aliases import remember_aliases
 from groupkit.cluster.code_changes.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
-from groupkit.cluster.code_changes.cell_invariants import latest_from_cells
+from groupkit.cluster.code_changes.converted_calls import ConvertedCalls
 from groupkit.cluster.code_changes.failed_reload import describe_failure
 from groupkit.cluster.code_changes.fatal_request import FatalRequest, fatal_request
 from groupkit.cluster.code_changes.followed_requests import RepeatedRequests
-from groupkit.cluster.code_changes.outdated import classes_of_peers, code_change
+from groupkit.cluster.code_changes.latest_code import LatestCode, find_latest_code
 from groupkit.cluster.code_changes.reload_files import NO_EDITS, describe_imports
-from groupkit.cluster.code_changes.reload_refusals import (
-    UnusedCommands,
-    check_arguments,
-    check_command_classes,
-    check_peers,
-)
-from groupkit.cluster.code_changes.reloadable import has_storage, latest_definition, why_no_reload
+from groupkit.cluster.code_changes.reload_refusals import UnusedCommands, check_peers
+from groupkit.cluster.code_changes.reloadable import has_storage, why_no_reload
 from groupkit.cluster.code_changes.reruns import ignore_use
 from groupkit.cluster.code_changes.run_switch import switch_run
-from groupkit.cluster.code_changes.same_definitions import same_definition
 from groupkit.cluster.code_changes.undone_functions import restore_functions
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.recorded_calls import Call
-from groupkit.cluster.replays.call_lists import (
-    ConvertedCall,
-    calls_of,
-    first_calls_of,
-    first_upcoming_calls_of,
-    has_converted_calls,
-    is_query,
-)
+from groupkit.cluster.replays.call_lists import first_calls_of, is_query
 from groupkit.cluster.replays.meant_messages import note_messages
 from groupkit.cluster.replays.outcomes import OutcomeCheck
 from groupkit.cluster.replays.playback import Playback
@@ -57,16 +52,14 @@ from groupkit.cluster.replays.replay import (
 from groupkit.cluster.run import Position, Run
 from groupkit.cluster.stopped_peers import stops_in
 from groupkit.edits.reimport.steps import NOTHING_IMPORTED, Reimport, import_again
-from groupkit.edits.user_files import latest_age
 from groupkit.internal import progress
 from groupkit.internal.annotations import without_type_arguments
 from groupkit.internal.garbage import less_garbage_collection
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.printing import silence
-from groupkit.plain.class_versions import classes_in, newer_version
+from groupkit.plain.class_versions import classes_in
 from groupkit.plain.objects import attributes
-from groupkit.plain.pickles import Packed
-from groupkit.plain.redefined_classes import Rename, Renewer, unpacked
+from groupkit.plain.redefined_classes import unpacked
 from groupkit.plain.user_code import module_of
 from groupkit.raft.host import RaftHost
 from groupkit.runtime.event_loop.defaults import in_script, is_interactive, rerun_networks
@@ -79,11 +72,9 @@ from groupkit.timeline.schema import client_name
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
-    from groupkit.sim.recorder import Recorder
+    from groupkit.timeline.timeline import Timeline
 
 UNCHANGED: Final = "reload() could not repeat the run with this code, so the cluster is unchanged."
-
-_renames: Final[WeakKeyDictionary[Recorder, dict[type, Rename]]] = WeakKeyDictionary()  # for the next reload
 
 
 def reload(cluster: Cluster, machine: Any = None, node: Any = None, *, brief: bool = False) -> list[str]:
@@ -94,22 +85,22 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None, *, brief: bo
     machine, node = without_type_arguments(machine), without_type_arguments(node)
     old = run_of(cluster)
     old.pump.begin_api_call("reload()", allow_halted=True)
-    if old.pump.in_turn:
-        raise RuntimeError("reload() cannot be scheduled with at(): call it from a cell or a task")
-    if why := why_no_reload(old):
-        steps = "close it, " if has_storage(old) else ""
-        steps += "" if old.files is None else "call groupkit.reload_files(), "
-        steps += "and make" if steps else "make"
-        raise ValueError(f"this cluster cannot be reloaded, because {why}: {steps} a new cluster instead")
+    _check_is_possible(old)
 
     follows_files = is_interactive() and machine is None and node is None
     try:
         with interruptible(), progress.shown("reload"), ExitStack() as undo:
-            calls = _first_calls(cluster)
-            reimport = _import_edits(old, calls, undo) if follows_files else NOTHING_IMPORTED
-            repetition = _Repetition(cluster, calls, machine, node)
+            first_calls = _first_calls(cluster)
+            reimport = _import_edits(old, first_calls, undo) if follows_files else NOTHING_IMPORTED
+            timeline, recording, fatal = cluster.timeline, cluster.recorder, fatal_request(old)
+            code = find_latest_code(old, recording, machine, node)
+            calls = ConvertedCalls(old, recording, first_calls, code, fatal)
+            calls.check()
+            outcome = OutcomeCheck(recording, code.factory, calls.comparable_text())
+            repeated = _build_cluster(cluster, timeline, code)
+            repetition = _Repetition(cluster, repeated, timeline=timeline, code=code, calls=calls, outcome=outcome)
             about_run = repetition.repeat(brief=brief)
-            about_files = _describe_files(reimport, old, repetition) if follows_files else []
+            about_files = _describe_files(reimport, code, old, run_of(repeated)) if follows_files else []
             undo.pop_all()
     except Exception as error:
         error.add_note(UNCHANGED)
@@ -122,6 +113,16 @@ def reload(cluster: Cluster, machine: Any = None, node: Any = None, *, brief: bo
     if in_script() and isinstance(unseen_error, AssertionError):  # A reload must not let a failed test pass.
         new.pump.errors.raise_in_waiters(unseen_error)
     return sentences
+
+
+def _check_is_possible(run: Run) -> None:
+    if run.pump.in_turn:
+        raise RuntimeError("reload() cannot be scheduled with at(): call it from a cell or a task")
+    if why := why_no_reload(run):
+        steps = "close it, " if has_storage(run) else ""
+        steps += "" if run.files is None else "call groupkit.reload_files(), "
+        steps += "and make" if steps else "make"
+        raise ValueError(f"this cluster cannot be reloaded, because {why}: {steps} a new cluster instead")
 
 
 def _first_calls(cluster: Cluster) -> list[Call]:
@@ -138,23 +139,24 @@ def _import_edits(run: Run, calls: list[Call], undo: ExitStack) -> Reimport:
     return import_again(modules, jupyter_shell(), undo)
 
 
-def _describe_files(reimport: Reimport, old: Run, repetition: _Repetition) -> list[str]:
+def _describe_files(reimport: Reimport, code: LatestCode, old: Run, new: Run) -> list[str]:
     """Says which files the reload has imported again."""
     sentences = describe_imports(reimport)
-    if sentences or old.files is None or not repetition.has_same_code():
+    if sentences or old.files is None or not code.is_same(old, new):
         return sentences
     return [NO_EDITS]
 
 
-def _latest_invariant(invariant: Any) -> Any:
-    if type(invariant) is partial and (function := newer_version(invariant.func)):
-        return partial(function, *invariant.args, **invariant.keywords)
-    return newer_version(invariant) or invariant
-
-
-def _attributes_of_machines(run: Run) -> set[str]:
-    hosts = [host for process in run.world.processes.values() for host in process.hosts.values()]
-    return {name for host in hosts if isinstance(host, RaftHost) for name in attributes(host.replica.machine)}
+def _build_cluster(cluster: Cluster, timeline: Timeline, code: LatestCode) -> Cluster:
+    """Returns a cluster at time 0 that has the settings of ``cluster`` and runs ``code``."""
+    settings: dict[str, Any] = {"invariants": code.invariants, "pace": cluster.clock.pace}
+    with _unregistered():
+        if code.passed is not None:
+            return rebuild_cluster(timeline, machine=code.machine, node=code.node, **settings)
+        # A subclass that only adds ``shows`` may be running under the recorded name, which is part of the digest.
+        if isinstance(protocol_of(cluster), RaftCluster):
+            return rebuild_same_group(timeline, machine=code.factory, node=None, **settings)
+        return rebuild_same_group(timeline, machine=None, node=code.factory, **settings)
 
 
 @contextmanager
@@ -169,59 +171,35 @@ def _unregistered() -> Iterator[None]:
 
 
 class _Repetition:
-    """Repeats the run of ``cluster`` in a new cluster. ``calls`` are its calls as they were first made.
+    """Repeats the run of the user's ``cluster`` in the temporary cluster ``repeated``.
 
-    ``machine`` and ``node`` are the arguments of ``reload``.
+    Call ``repeat`` once. If it raises an error, it has closed ``repeated``. Otherwise, call ``hand_over`` once.
     """
 
-    def __init__(self, cluster: Cluster, calls: list[Call], machine: Any, node: Any) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        repeated: Cluster,
+        *,
+        timeline: Timeline,
+        code: LatestCode,
+        calls: ConvertedCalls,
+        outcome: OutcomeCheck,
+    ) -> None:
+        # The earlier run. Only ``hand_over`` changes it, and ``cluster`` refers to the new run afterwards.
         self._cluster, self._old = cluster, run_of(cluster)
-        self._timeline, self._recording = cluster.timeline, cluster.recorder
-        self._fatal = fatal_request(self._old)
-
-        self._passed_code = machine if node is None else node
-        if self._passed_code is not None:
-            self._code = self._passed_code
-        else:
-            self._code = latest_definition(self._recording.machine)
-
-        invariants = self._latest_invariants()
-        check_arguments(self._old, self._code or self._recording.machine, invariants)
-
-        # A command can be older than its class even if the machine has not changed since the last reload.
-        recorded_code = None if has_converted_calls(self._recording) or latest_age() else self._recording.machine
-        self._renewer = Renewer(self._code, recorded_code, for_reload=True, renames=_renames.get(self._recording))
-        self._calls = self._renewed(calls)
-        self._check_commands()
-
-        comparer = self._renewer
-        if has_converted_calls(self._recording):  # The new run is compared with the last one, not with the first.
-            comparer = Renewer(self._code, recorded_code, for_reload=True)
-            comparer.renewed([call.arguments for call in calls_of(self._recording)])
-        self._outcome = OutcomeCheck(self._recording, self._code, comparer.text_of)
-        with _unregistered():
-            self._repeated = self._rebuild(machine, node, invariants)
-        self._new = run_of(self._repeated)
-        _renames[self._repeated.recorder] = self._renewer.renames
-        self._playback = Playback(self._repeated, self._recording, self._calls_to_repeat(), other_code=True)
+        self._timeline, self._recording = timeline, cluster.recorder
+        # The new run. Only the playback and ``_go_back`` make calls on it.
+        self._repeated, self._new = repeated, run_of(repeated)
+        self._code = code
+        self._calls = calls
+        self._outcome = outcome  # Compares the results of the two runs.
+        # The request that has made ``apply`` raise. The new run ends just before it, or at the present if it is None.
+        self._fatal = calls.fatal
+        self._playback = Playback(repeated, self._recording, calls.to_repeat(), other_code=True)
         self._requests = self._playback.requests = RepeatedRequests(self._recording)
-        self._calls_kept = len(self._calls)
-
-    def _rebuild(self, machine: Any, node: Any, invariants: Sequence[Any]) -> Cluster:
-        timeline, pace = self._timeline, self._cluster.clock.pace
-        if self._passed_code is not None:
-            return rebuild_cluster(timeline, machine=machine, node=node, invariants=invariants, pace=pace)
-        # A subclass that only adds ``shows`` may be running under the recorded name, which is part of the digest.
-        if isinstance(protocol_of(self._cluster), RaftCluster):
-            return rebuild_same_group(timeline, machine=self._code, node=None, invariants=invariants, pace=pace)
-        return rebuild_same_group(timeline, machine=None, node=self._code, invariants=invariants, pace=pace)
-
-    def _latest_invariants(self) -> Sequence[Any]:
-        """In a notebook, the file of an invariant may have been imported again, or its cell may have been rerun."""
-        invariants = self._recording.invariants
-        if self._old.files is not None or latest_age():
-            invariants = list(map(_latest_invariant, invariants))
-        return latest_from_cells(invariants) if is_interactive() else invariants
+        # How many of the recorded calls the new run has repeated. Only ``_go_back`` lowers it.
+        self._calls_kept = len(calls.all)
 
     def repeat(self, *, brief: bool) -> list[str]:
         """Runs the new cluster up to the point where it takes over, and returns sentences about the result."""
@@ -231,7 +209,7 @@ class _Repetition:
                 raise ValueError("machine returns machines that are in use: it must create a new one in each call")
             self._keep_outdated_classes()
             check_peers(self._old, self._new)
-            commands = [call.arguments for call in self._calls_to_repeat() if not is_query(call)]
+            commands = [call.arguments for call in self._calls.to_repeat() if not is_query(call)]
             unused_commands = UnusedCommands(self._old, self._new, classes_in(commands))
             unused_commands.check()
             try:
@@ -244,7 +222,7 @@ class _Repetition:
 
             changed_past = self._describe_past()
             unused_commands.check(has_past_changed=bool(changed_past))
-            sentences = [*self._renewer.notes, *changed_past, *self._describe_violations()]
+            sentences = [*self._calls.notes, *changed_past, *self._describe_violations()]
             if self._fatal is None:
                 self._queue_calls_of_fork()
             else:
@@ -265,18 +243,19 @@ class _Repetition:
             if not isinstance(error, SafetyViolated):  # It describes itself, and does not end the repetition.
                 for sentence in describe_failure(self._new, self._recording, None if brief else self._outcome):
                     error.add_note(sentence)
-            for note in () if brief else self._renewer.notes:
+            for note in () if brief else self._calls.notes:
                 error.add_note(note)
             raise
 
     def hand_over(self) -> list[str]:
         """Makes the new run that of the user's cluster, and returns sentences about what this has ended."""
+        self._calls.keep_renames(self._repeated.recorder)
         remember_aliases(self._old, self._new)
         self._playback.move_to(self._cluster)
         self._requests.notify(self._repeated)
         if self._fatal is None:
             continue_fork(self._old, self._new, self._playback)
-        if not self._has_equal_code():
+        if not self._code.is_equal(self._old, self._new):
             note_other_code(self._repeated.recorder)
         sentences = switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
         kept_until = Position(self._new.world.now, self._calls_kept)
@@ -284,40 +263,14 @@ class _Repetition:
 
     # -- the past
 
-    def _renewed(self, calls: list[Call]) -> list[Call]:
-        renewed = []
-        for call in calls:
-            arguments = self._renewer.renewed(call.arguments)
-            # A packed command opens as the current class, and is then packed without the fields that this class lacks.
-            if arguments is call.arguments and Packed not in classes_in(arguments):
-                renewed.append(call)
-            else:
-                converted = ConvertedCall(call.events, call.time, call.verb, arguments)
-                converted.first = call
-                renewed.append(converted)
-        return renewed
-
-    def _check_commands(self) -> None:
-        """Raises ``ValueError`` if the new code could silently ignore a command that is to be repeated."""
-        if self._renewer.failures:
-            raise ValueError(" ".join(self._renewer.failures))
-        if latest_age():  # Otherwise, no module has run again, so there is no need to read the commands.
-            calls = [call.first if isinstance(call, ConvertedCall) else call for call in self._calls_to_repeat()]
-            check_command_classes(self._old, classes_in([call.arguments for call in calls]))
-        check_stored_names(self._old, [call.arguments for call in self._calls_to_repeat()])
-
-    def _calls_to_repeat(self) -> list[Call]:
-        if self._fatal is None or self._fatal.client is not None:  # ``play_to_request`` drops the later calls itself.
-            return self._calls
-        return self._calls[: self._fatal.position_in(self._calls)]
-
     def _play(self) -> None:
         fatal = self._fatal
         if fatal is None:
             self._play_to(self._timeline.end, self._recording.events())
             pass_timeout_marks(self._old, self._new)
         elif fatal.client is None:
-            self._play_to(fatal.time, self._calls[fatal.position_in(self._calls)].events)
+            calls = self._calls.all
+            self._play_to(fatal.time, calls[fatal.position_in(calls)].events)
         else:
             self._playback.play_to_request(fatal.time, fatal.client)
 
@@ -356,8 +309,7 @@ class _Repetition:
         """Queues the recorded calls that a fork has yet to make."""
         if isinstance(earlier_playback := self._old.world.playback, Playback):
             self._playback.take_over(earlier_playback)
-            upcoming = self._renewed(first_upcoming_calls_of(self._recording))
-            self._check_commands()
+            upcoming = self._calls.convert_upcoming()
             self._playback.extend(upcoming)
             note_messages(self._recording, self._repeated.recorder, (), upcoming)
 
@@ -369,13 +321,13 @@ class _Repetition:
         ]
         self._calls_kept = len(self._repeated.recorder.inputs)
         self._playback.mark_changed()
-        for call in self._calls:
+        for call in self._calls.all:
             if call.verb == "client" and call.arguments[0] not in self._playback.clients:
                 self._playback.repeat(call)
         for number in sorted(self._new.clients.keys() - self._old.clients.keys()):
             self._playback.make("stop_client", number)
 
-        if fatal.client in self._new.clients and self.has_same_code():
+        if fatal.client in self._new.clients and self._code.is_same(self._old, self._new):
             self._playback.make("stop_client", fatal.client)
             sentences.append(
                 f"The machine is unchanged, so {client_name(fatal.client)} was stopped before it could send that "
@@ -383,23 +335,12 @@ class _Repetition:
             )
         return sentences
 
-    def has_same_code(self) -> bool:
-        """Whether the new run has the same machine or nodes as the earlier one."""
-        has_same_classes = classes_of_peers(self._new) == classes_of_peers(self._old)
-        return has_same_classes and not self._has_edits() and self._passed_code in (None, self._recording.machine)
-
-    def _has_equal_code(self) -> bool:
-        """Like ``has_same_code``, but also true if the cell with the classes has run again without an edit."""
-        if self._has_edits() or not isinstance(self._passed_code, type | None):  # A function may pass other arguments.
-            return self.has_same_code()
-        old, new = classes_of_peers(self._old), classes_of_peers(self._new)
-        return len(old) == len(new) and all(map(same_definition, old, new))
-
-    def _has_edits(self) -> bool:
-        # The classes can be the same after an edit, because ``%autoreload`` also updates the old machines.
-        return bool(code_change(self._old) or (self._old.files is not None and self._old.files.change))
-
     def _keep_outdated_classes(self) -> None:
         """If the reload has found no new classes, those that were outdated still are."""
-        if self._new.classes is not None and self._old.classes is not None and self.has_same_code():
+        if self._new.classes is not None and self._old.classes is not None and self._code.is_same(self._old, self._new):
             self._new.classes.inherit(self._old.classes)
+
+
+def _attributes_of_machines(run: Run) -> set[str]:
+    hosts = [host for process in run.world.processes.values() for host in process.hosts.values()]
+    return {name for host in hosts if isinstance(host, RaftHost) for name in attributes(host.replica.machine)}
