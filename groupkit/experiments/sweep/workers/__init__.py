@@ -17,6 +17,7 @@ Start with ``shipment.py`` and ``worker_sweep.py``.
 - ``digests.py``: computes a digest of each setting, and finds the groups.
 - ``pickles.py``: pickles values so that they refer to the worker's own modules.
 - ``adoption.py``: replaces the worker's settings, and handles those that could not be sent.
+- ``first_use.py``: guesses which of the settings that could not be sent a run has to fill itself.
 - ``mentions.py``: finds the variables that a scenario mentions.
 - ``placeholder.py``: notices whether a run uses a setting that could not be sent.
 - ``generators.py``: notices runs that draw the same random numbers.

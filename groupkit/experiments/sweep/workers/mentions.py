@@ -1,19 +1,16 @@
-"""Reads from the bytecode of a scenario which variables it mentions, and which others are assigned together with them.
+"""Reads from the bytecode of a scenario which variables it mentions.
 
-``adoption.py`` uses this for the settings that could not be sent. It is only a guess, since code can also reach a
+``first_use.py`` uses this for the settings that could not be sent. It is only a guess, since code can also reach a
 variable through ``getattr``. A wrong guess makes the worker refuse the sweep.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
 from functools import partial
 from types import CodeType, FunctionType
-from typing import Any, NamedTuple
+from typing import Any
 
-from groupkit.edits.user_files import user_imports
 from groupkit.experiments.explore.models.global_state import functions_of
-from groupkit.experiments.sweep.workers.settings import Key
 from groupkit.internal.bytecode import attributes_read, globals_read, globals_set, names_in_order
 
 
@@ -51,21 +48,3 @@ class Mentions:
 
 def _names_read(code: CodeType) -> tuple[str, ...]:
     return *globals_read(code), *attributes_read(code)
-
-
-class Companion(NamedTuple):
-    """A variable that a function assigns together with another one, as in ``global IS_OPEN, connection``."""
-
-    key: Key
-    is_read: bool  # That function also reads it, as it would a flag or a counter.
-
-
-def companions_of(keys: set[Key], modules: Iterable[str]) -> Iterator[Companion]:
-    """Yields the other variables that are assigned by each function of ``modules`` that assigns one of ``keys``."""
-    imports = user_imports()
-    for module in modules:
-        for function in imports[module].definitions.functions:
-            assigned = {Key(module, name) for name in globals_set(function.__code__)}
-            if assigned & keys:
-                read = globals_read(function.__code__)
-                yield from (Companion(key, key.attribute in read) for key in sorted(assigned - keys))
