@@ -127,3 +127,15 @@ def test_received_classes_and_functions_can_be_pickled_by_name_only_inside_the_b
         with by_value.received_in_main():
             assert pickle.loads(pickle.dumps(received)) == received
     assert worker.zero == "the worker's own" and not hasattr(worker, "Pay")
+
+
+def test_receiver_finds_only_the_variables_of_the_main_module_by_name_and_only_in_the_block():
+    main = ModuleType("__main__")
+    with patch.dict(sys.modules, __main__=main), patch.dict(by_value._received, clear=True):
+        exec(f"{CACHED}\ndef old(): pass\nkept = [Prices(), fib, old]\ndel old", vars(main))
+        data = by_value.dumps(main.kept)
+        sys.modules["__main__"] = receiver = ModuleType("__main__")
+        prices, fib, _ = pickle.loads(data)
+        with by_value.received_in_main():
+            assert (receiver.Prices, receiver.fib) == (type(prices), fib) and not hasattr(receiver, "old")
+        assert not hasattr(receiver, "Prices")
