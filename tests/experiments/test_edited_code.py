@@ -5,7 +5,7 @@ Each experiment passes on the first version of the files, and fails on each edit
 
 import pytest
 
-from tests.cluster.code_changes.edited_files import KernelWorkspace, simulated_workspace
+from tests.edits.edited_files import KernelWorkspace, simulated_workspace
 from tests.front_end import front_end
 
 pytestmark = pytest.mark.further

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.cluster.code_changes.edited_files import KernelWorkspace
+from tests.edits.edited_files import KernelWorkspace
 from tests.front_end import front_end
 
 pytestmark = pytest.mark.further

@@ -11,8 +11,8 @@ import pytest
 
 from groupkit import GroupTerminated
 from groupkit.plain.command_classes import CommandClasses
-from tests.cluster.code_changes.edited_files import KernelWorkspace, SimulatedWorkspace
 from tests.cluster.code_changes.rerun_cells import notebook_as_main, notes_of, remaining_notes
+from tests.edits.edited_files import KernelWorkspace, SimulatedWorkspace
 from tests.front_end import front_end
 from tests.seeds import seeds
 

@@ -17,7 +17,7 @@ from groupkit import Cluster, GroupTerminated
 from groupkit.cluster.network import run_of
 from groupkit.edits import saved_files, user_files
 from groupkit_widgets.dashboard.reload_notice import advice_for, reload_on_click
-from tests.cluster.code_changes.edited_files import (
+from tests.edits.edited_files import (
     DISPATCHES,
     EDITS,
     IMPORTS,

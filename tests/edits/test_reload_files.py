@@ -13,7 +13,7 @@ import pytest
 
 from groupkit import reload_files
 from groupkit.edits import data_files
-from tests.cluster.code_changes.edited_files import KernelWorkspace, simulated_workspace
+from tests.edits.edited_files import KernelWorkspace, simulated_workspace
 from tests.front_end import front_end
 from tests.seeds import seeds
 

@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from tests.cluster.code_changes.edited_files import KernelWorkspace, simulated_workspace
+from tests.edits.edited_files import KernelWorkspace, simulated_workspace
 from tests.front_end import front_end
 
 STATUS = "class Status(enum.Enum):\n    FREE = 1\n    SOLD = 2\n"

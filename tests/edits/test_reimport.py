@@ -10,8 +10,8 @@ import sys
 import pytest
 
 from groupkit.runtime.notebook.tracebacks import entries_of, without_own_frames
-from tests.cluster.code_changes.edited_files import KernelWorkspace, Workspace, simulated_workspace
-from tests.cluster.code_changes.projects import COMMANDS, Project
+from tests.edits.edited_files import KernelWorkspace, Workspace, simulated_workspace
+from tests.edits.projects import COMMANDS, Project
 from tests.front_end import front_end
 from tests.seeds import seeds
 
