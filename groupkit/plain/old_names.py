@@ -10,6 +10,9 @@ the second lambda on Python 3.11, but the first one on later versions::
 So each name is looked up in both numberings. If they disagree, the other names in the snapshot may show which one has
 been used. Otherwise, the snapshot is refused, because a guess could restore the wrong function.
 
+A disk records only the release that has created it. So on a disk that was created before 2.1, even a snapshot that 2.1
+has written can be refused.
+
 Version 2.2 differs from later ones only in the names of global lambdas; see ``current_names``.
 """
 

@@ -1,7 +1,9 @@
 """Gives each clock its own record of the latest time that the ``uuid`` module has seen.
 
-``uuid7``, ``uuid6`` and ``uuid1`` never go back behind that time. With a single record, the UUIDs of a new run would
-therefore continue from the virtual time at which the previous run has ended.
+``uuid7`` and ``uuid6`` never go back behind that time. With a single record, the UUIDs of a new run would therefore
+continue from the virtual time at which the previous run has ended.
+
+``uuid1`` does not follow the simulated clock where Python asks the operating system for its value.
 """
 
 from __future__ import annotations
