@@ -137,3 +137,8 @@ def test_reload_names_a_deleted_class_of_mutable_commands(notebook):
     notebook.run("del Pay")
     with pytest.raises(ValueError, match=r"^the class of a recorded command is missing \(.*'Pay'\): if you have rena"):
         notebook.run("cluster.reload()")
+
+
+def test_class_that_has_the_name_of_its_base_class_is_not_taken_for_its_replacement(notebook):
+    start(notebook, "from collections import namedtuple\nclass Pay(namedtuple('Pay', 'amount')): pass", "Pay", "Pay(1)")
+    assert notebook.peek("cluster['a'].node.machine.total") == 1

@@ -58,7 +58,7 @@ def test_remark_follows_the_verdict_if_fewer_than_a_quarter_were_answered(answer
 def test_pickled_pass_has_the_same_report(options):
     result = storm(1, peers=1, faults=[], seconds=3, **options)
     report = str(result)
-    assert "Requests answered:" in report
+    assert "Requests answered:" in report and ("groupkit.explore" in report) == ("node" in options)
     for _ in range(2):
         result = pickle.loads(pickle.dumps(result))
         assert str(result) == report

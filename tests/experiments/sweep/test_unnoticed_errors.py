@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import Cluster, CommandError, StateMachine, sweep
+from groupkit import Cluster, CommandError, StateMachine, run, sweep
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 
 
@@ -54,3 +54,7 @@ def test_row_has_its_results_and_the_error_exactly_if_the_scenario_has_not_notic
 def test_exception_of_the_scenario_itself_comes_first():
     runs = sweep(scenario, {"way": ["own error", "no bug"]}, 1, progress=False)
     assert runs.error[0].startswith("KeyError: 'own'")
+
+
+def test_crash_outside_a_sweep_concerns_no_row():
+    assert run(lambda: scenario(0, "caught")) == {"done": 1}
