@@ -33,6 +33,7 @@ async def run_with_failover():
     return cluster
 
 
+@pytest.mark.further(main=2)
 @pytest.mark.parametrize("seed", seeds(6))
 @virtual
 async def test_chosen_peer_leads_after_one_round_trip_to_a_majority(seed, caplog):

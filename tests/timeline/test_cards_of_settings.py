@@ -26,7 +26,8 @@ async def test_card_that_compares_latencies_says_if_clients_have_moved(clients, 
         cluster.client(rate=5, peer=peer)
     cluster.at(1.1, "kill", "a")
     await cluster.clock.advance(2)
-    assert ending in text_of(cluster.timeline.explain(at=1.5))
+    text = text_of(cluster.timeline.explain(at=1.5))
+    assert ending in text and "1.10–2.00 s" in text
 
 
 @virtual

@@ -34,6 +34,7 @@ async def test_repeated_fault_is_omitted_unless_it_is_part_of_a_kept_fault_of_a_
     assert "".join(sorted(other.timeline.faults().peer)) == hit
 
 
+@pytest.mark.further
 @virtual
 async def test_each_call_of_a_link_is_compared_with_only_one_fault(monkeypatch):
     cluster = Cluster(6)

@@ -13,6 +13,7 @@ from tests.seeds import seeds
 TWO = {"east": ["a", "b", "c"], "west": ["d", "e"]}
 
 
+@pytest.mark.further(main=3)
 @pytest.mark.parametrize("seed", seeds(10))
 @virtual
 async def test_setting_and_its_repair_never_name_another_place_than_the_call(seed):
