@@ -11,10 +11,11 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, NodeFailed
+from groupkit.exercises import Grade, Part
 from groupkit.internal.colours import colour_of_term
 from groupkit.pictures.shapes import Area, Label, Line
 from groupkit.pictures.svg import text_width
-from groupkit_lessons import changing_the_members, live_store, work_that_only_the_leader_does
+from groupkit_lessons import changing_the_members, live_store, payment_checks, work_that_only_the_leader_does
 from groupkit_lessons.base import FOLDED_OUTPUT
 from groupkit_lessons.majorities import PANEL_HEIGHT, Change, majorities_picture
 from groupkit_lessons.payment_diagram import MAX_STEPS, payment_picture
@@ -306,3 +307,36 @@ async def test_diagram_shows_the_crash_of_a_coordinator_that_has_raised_an_excep
     with pytest.raises(NodeFailed):
         await cluster.clock.advance(1)
     assert payment_picture(cluster.timeline).text.endswith("a to boss: vote(vote='yes')\n4. boss: crashes")
+
+
+@pytest.mark.parametrize(
+    "on_start, hint",
+    [
+        (lambda self: None, "sent nothing"),
+        (lambda self: self.asked and self.broadcast("decided", decision="abort"), "without storing"),
+        (lambda self: self.asked and self.decide("abort"), "Send it again"),
+    ],
+)
+@virtual
+async def test_rejected_restart_gets_only_the_hints_that_apply_and_then_a_diagram(on_start, hint, displayed, capsys):
+    names = lesson(16)
+    await names["lesson"].check_restart(variant(names["Coordinator"], on_start=on_start), names["Worker"])
+    printed, ((picture, _),) = capsys.readouterr().out, displayed
+    assert hint in printed and "has gone down" not in printed and printed.endswith("\nNot yet (see above)\n")
+    assert "2. boss to a and b: prepare" in picture.text, "a broadcast is a single arrow"
+
+
+@virtual
+async def test_diagram_is_that_of_the_first_part_that_the_grader_has_failed():
+    names = lesson(16)
+    cluster = Cluster({"boss": names["Coordinator"], "a": names["Worker"]})
+    parts = (
+        Part("one", True, ""),
+        Part("two", False, "It is wrong.\nThe run: any.", cluster),
+        Part("three", False, "No."),
+    )
+    failure = payment_checks.failure_in(Grade("two_phase_commit", parts))
+    assert failure.verdict == "Not yet: It is wrong." and failure.run.recorder is cluster.recorder
+    assert payment_checks.failure_in(Grade("two_phase_commit", parts[2:])) == ("Not yet: No.", None)
+    assert payment_checks.failure_in(Grade("two_phase_commit", parts[:1])) is None
+    assert "all peers share votes" in payment_checks.failure_in(Grade("any", parts[:1], shared="votes")).verdict
