@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 
-from groupkit import Node, storm
+from groupkit import Adapter, Node, storm
 from groupkit.__main__ import main
 from groupkit.experiments.storm.actions import in_time_order
 from groupkit.experiments.storm.plan import NodePlan
@@ -27,6 +27,14 @@ class AnswersOnce(Node):
         if not self.has_answered:
             self.has_answered = True
             self.answer(request, 1)
+
+
+class Wraps(Adapter):
+    def receive(self, sender, kind, message):
+        pass
+
+    def on_client_request(self, request, value):
+        self.answer(request, 1)
 
 
 def requests(random):
@@ -52,13 +60,14 @@ def test_remark_follows_the_verdict_if_fewer_than_a_quarter_were_answered(answer
     [
         {"node": AnswersOnce, "requests": requests, "invariants": []},
         {"node": AnswersOnce, "requests": requests, "invariants": [], "deep": True},
+        {"node": Wraps, "requests": requests, "invariants": []},
         {},
     ],
 )
 def test_pickled_pass_has_the_same_report(options):
     result = storm(1, peers=1, faults=[], seconds=3, **options)
     report = str(result)
-    assert "Requests answered:" in report and ("groupkit.explore" in report) == ("node" in options)
+    assert "Requests answered:" in report and ("groupkit.explore" in report) == (options.get("node") is AnswersOnce)
     for _ in range(2):
         result = pickle.loads(pickle.dumps(result))
         assert str(result) == report
