@@ -337,7 +337,7 @@ def test_large_value_that_a_cell_holds_itself_is_sent(workers, folders):
 def test_cached_function_of_a_cell_is_refused_only_while_its_cache_is_filled(workers, folders):
     study = Study(folders, "", "double(seed)", "cell", before="@functools.cache\ndef double(n): return 2 * n")
     assert study.values(workers) == study.values(None) == ["0", "2", "4"]
-    with pytest.raises(TypeError, match=r"what double has cached: call its cache_clear\(\) first"):
+    with pytest.raises(TypeError, match=r"what double has cached: call its cache_clear\(\) first, or move it into"):
         study.values(workers)
     study.run("double.cache_clear()")
     assert study.values(workers) == ["0", "2", "4"]
