@@ -13,8 +13,8 @@ from __future__ import annotations
 from math import inf
 
 from groupkit import Cluster, GroupkitError, ReplayDiverged, replay
-from groupkit.cluster.code_changes.run_switch import switch_run
 from groupkit.cluster.network import run_of
+from groupkit.cluster.reloading.run_switch import switch_run
 from groupkit.cluster.run import Position
 from groupkit.internal.printing import silence
 from groupkit.runtime.notebook.cells import outside_cells

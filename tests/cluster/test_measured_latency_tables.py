@@ -78,8 +78,9 @@ def test_fast_diagonal_counts_unless_a_link_to_a_used_place_is_faster(own, near,
 
 @pytest.mark.parametrize("cell", ["<0.001", "1 ms", "x"])
 def test_text_on_the_diagonal_of_a_used_place_is_refused(cell):
-    with pytest.raises(TypeError, match=f"between 'y' and 'y': latency must be a number of seconds, not '{cell}'"):
+    with pytest.raises(TypeError, match=f"between 'y' and 'y': latency must be a number of seconds, not '{cell}'") as e:
         latencies_for([["-", 0.04], [0.04, cell]])
+    assert "or leave the diagonal empty" in str(e.value)
     assert latencies_for([[0, 0.04, 0.05], [0.04, 0, 0.05], [0.05, 0.05, cell]], "xyz").between("a", "c") == (
         0.04,
         0.04,

@@ -17,7 +17,7 @@ from tests.repository import tree
 
 pytestmark = pytest.mark.habit
 
-MAX_MODULES_IN_A_CYCLE = 8
+MAX_MODULES_IN_A_CYCLE = 6
 MAX_IMPORTS_IN_FUNCTIONS = 5
 
 
@@ -75,7 +75,7 @@ def cycles_of(imports: list[Import]) -> list[list[str]]:
     return [sorted(modules) for modules in networkx.strongly_connected_components(graph) if len(modules) > 1]
 
 
-def test_no_cycle_in_cluster_has_more_than_eight_modules():
+def test_no_cycle_in_cluster_has_more_than_six_modules():
     too_large = [cycle for cycle in cycles_of(imports_in_cluster()) if len(cycle) > MAX_MODULES_IN_A_CYCLE]
     assert too_large == [], "move the shared code into a module below its users"
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.code_changes.way_back import advice_for_earlier_code, advice_for_earlier_command, halt_error
+from groupkit.cluster.code_changes.reload_advice import advice_for_earlier_code, advice_for_earlier_command, halt_error
 from groupkit.cluster.errors import GroupTerminated
 from groupkit.edits.user_files import user_imports
 from groupkit.plain import short_repr

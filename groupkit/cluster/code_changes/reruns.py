@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.code_changes.cell_invariants import note_lambdas
 from groupkit.cluster.code_changes.outdated import classes_of_peers, is_outdated
+from groupkit.cluster.code_changes.reload_advice import earlier_code_note
 from groupkit.cluster.code_changes.replaced_commands import follow_commands, stop_after_changes
-from groupkit.cluster.code_changes.way_back import earlier_code_note
 from groupkit.cluster.errors import GroupTerminated
 from groupkit.edits.code_watch import CodeWatch, notebook_watches, on_cell_boundary
 from groupkit.edits.used_files import used_files

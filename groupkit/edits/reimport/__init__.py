@@ -10,5 +10,5 @@ order*. Unlike ``%autoreload``, this code never changes an existing class or com
 - ``running.py``: runs the chosen modules.
 - ``names.py``: updates the variables that hold what was replaced, moved or removed.
 
-``../user_files.py`` notices the edits, and ``cluster/code_changes/reload_files.py`` describes the result.
+``../user_files.py`` notices the edits, and ``cluster/reloading/reload_files.py`` describes the result.
 """

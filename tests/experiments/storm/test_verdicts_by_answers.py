@@ -15,7 +15,7 @@ from unittest.mock import Mock
 import pytest
 
 from groupkit import StateMachine, storm
-from groupkit.experiments.storm import by_answers
+from groupkit.experiments.storm import answer_comparison
 from tests.seeds import seeds
 
 STATS = Counter()
@@ -244,7 +244,7 @@ def test_answer_that_mentions_the_machines_own_cache_is_not_called_shared():
             self.asked.add(key)
             return was_asked
 
-    assert by_answers.shared_answer(SaysWhetherCached, ["a", "b"], ["a"]) == ""
+    assert answer_comparison.shared_answer(SaysWhetherCached, ["a", "b"], ["a"]) == ""
 
 
 @pytest.mark.parametrize("machine, text", [(Measured, "all peers share STATS"), (Cached, "reads latest")])
@@ -285,7 +285,7 @@ def test_cache_is_not_tested_with_further_commands_if_the_machine_may_use_a_serv
 
 
 def test_storm_has_no_verdict_if_it_cannot_create_the_machines_that_answer(monkeypatch):
-    monkeypatch.setattr(by_answers, "find_failure", Mock(side_effect=OSError("too many connections")))
+    monkeypatch.setattr(answer_comparison, "find_failure", Mock(side_effect=OSError("too many connections")))
     result = stormed(Store)
     assert result.unknown and "answers were not compared" in result.harm and "too many connections" in result.harm
 

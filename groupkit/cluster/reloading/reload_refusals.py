@@ -6,10 +6,10 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.code_changes.aliases import missing_alias
 from groupkit.cluster.code_changes.cell_invariants import edited_in_cell
 from groupkit.cluster.code_changes.outdated import classes_of_peers, outdated_class
-from groupkit.cluster.code_changes.way_back import definitions_of, stale_code
+from groupkit.cluster.code_changes.reload_advice import definitions_of, stale_code
+from groupkit.cluster.reloading.aliases import missing_alias
 from groupkit.edits.dependencies import with_dependencies
 from groupkit.edits.used_code import earlier_code, modules_behind, used_values
 from groupkit.edits.user_files import is_missing, user_imports

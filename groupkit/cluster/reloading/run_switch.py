@@ -9,7 +9,7 @@ everything that refers to a run must do one of the following:
 - A future or an iterator fails, because the earlier run ends.
 - A cache is keyed by the run or its recorder, never by the cluster.
 
-``tests/cluster/code_changes/test_reloaded_handles.py`` checks this for each public class.
+``tests/cluster/reloading/test_reloaded_handles.py`` checks this for each public class.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 import pytest
 
-from groupkit.cluster.code_changes.same_definitions import same_definition
+from groupkit.cluster.reloading.same_definitions import same_definition
 from tests.front_end import front_end
 
 CELL = """

@@ -1,8 +1,9 @@
 """Tells a notebook's user how to continue after their state machine has raised an exception, or has changed.
 
-The way back is ``Cluster.reload``. It uses the machine's latest definition, and ends before a command that has made
-``apply`` raise, so it helps whether the machine or the command was wrong. The grey notes, the errors and the dashboard
-take their advice from this module, so that they agree. It offers a reload only if the cluster would accept one.
+The advice is to call ``Cluster.reload``. It uses the machine's latest definition, and ends before a command that has
+made ``apply`` raise, so it helps whether the machine or the command was wrong. The grey notes, the errors and the
+dashboard take their advice from this module, so that they agree. It offers a reload only if the cluster would accept
+one.
 """
 
 from __future__ import annotations

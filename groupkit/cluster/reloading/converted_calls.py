@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
-from groupkit.cluster.code_changes.aliases import check_stored_names
-from groupkit.cluster.code_changes.fatal_request import FatalRequest
-from groupkit.cluster.code_changes.latest_code import LatestCode
-from groupkit.cluster.code_changes.reload_refusals import check_command_classes
 from groupkit.cluster.recorded_calls import Call
+from groupkit.cluster.reloading.aliases import check_stored_names
+from groupkit.cluster.reloading.fatal_request import FatalRequest
+from groupkit.cluster.reloading.latest_code import LatestCode
+from groupkit.cluster.reloading.reload_refusals import check_command_classes
 from groupkit.cluster.replays.call_lists import ConvertedCall, calls_of, first_upcoming_calls_of, has_converted_calls
 from groupkit.edits.user_files import latest_age
 from groupkit.plain.class_versions import classes_in

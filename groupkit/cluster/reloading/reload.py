@@ -21,23 +21,23 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.cluster.code_changes.aliases import remember_aliases
-from groupkit.cluster.code_changes.carried_over import continue_fork, copy_wall_time_rows, pass_timeout_marks
-from groupkit.cluster.code_changes.converted_calls import ConvertedCalls
-from groupkit.cluster.code_changes.failed_reload import describe_failure
-from groupkit.cluster.code_changes.fatal_request import FatalRequest, fatal_request
-from groupkit.cluster.code_changes.followed_requests import RepeatedRequests
-from groupkit.cluster.code_changes.latest_code import LatestCode, find_latest_code
-from groupkit.cluster.code_changes.reload_files import NO_EDITS, describe_imports
-from groupkit.cluster.code_changes.reload_refusals import UnusedCommands, check_peers
 from groupkit.cluster.code_changes.reloadable import has_storage, why_no_reload
 from groupkit.cluster.code_changes.reruns import ignore_use
-from groupkit.cluster.code_changes.run_switch import switch_run
-from groupkit.cluster.code_changes.undone_functions import restore_functions
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.recorded_calls import Call
+from groupkit.cluster.reloading.aliases import remember_aliases
+from groupkit.cluster.reloading.converted_calls import ConvertedCalls
+from groupkit.cluster.reloading.failed_reload import describe_failure
+from groupkit.cluster.reloading.fatal_request import FatalRequest, fatal_request
+from groupkit.cluster.reloading.followed_requests import RepeatedRequests
+from groupkit.cluster.reloading.latest_code import LatestCode, find_latest_code
+from groupkit.cluster.reloading.reload_files import NO_EDITS, describe_imports
+from groupkit.cluster.reloading.reload_refusals import UnusedCommands, check_peers
+from groupkit.cluster.reloading.run_switch import switch_run
+from groupkit.cluster.reloading.undone_functions import restore_functions
+from groupkit.cluster.reloading.unrepeated_state import continue_fork, copy_wall_time_rows, pass_timeout_marks
 from groupkit.cluster.replays.call_lists import first_calls_of, is_query
 from groupkit.cluster.replays.meant_messages import note_messages
 from groupkit.cluster.replays.outcomes import OutcomeCheck

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.cluster.code_changes.cell_invariants import latest_from_cells
 from groupkit.cluster.code_changes.outdated import classes_of_peers, code_change
-from groupkit.cluster.code_changes.reload_refusals import check_arguments
 from groupkit.cluster.code_changes.reloadable import latest_definition
-from groupkit.cluster.code_changes.same_definitions import same_definition
+from groupkit.cluster.reloading.reload_refusals import check_arguments
+from groupkit.cluster.reloading.same_definitions import same_definition
 from groupkit.edits.user_files import latest_age
 from groupkit.plain.class_versions import newer_version
 from groupkit.runtime.event_loop.defaults import is_interactive

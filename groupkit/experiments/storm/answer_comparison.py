@@ -14,11 +14,11 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any, Final
 
-from groupkit.experiments.storm.only_written import is_only_written
 from groupkit.experiments.storm.twins.pair import Clock, Kind, MakeMachine, Outcome, Pair, answer_query, apply_command
 from groupkit.experiments.storm.twins.trials import Trial, draw_trials, restart_after_each
 from groupkit.experiments.storm.twins.verdict import ATTEMPTS, find_failure
 from groupkit.experiments.storm.twins.workload import Workload
+from groupkit.experiments.storm.write_only_objects import is_only_written
 from groupkit.plain import full_repr, short_repr
 from groupkit.plain.objects import set_state
 from groupkit.raft.machine import StateMachine
