@@ -210,6 +210,8 @@ def test_store_is_redrawn_truly_after_each_write(seed, kind, displayed, monkeypa
         assert f"Received: {count}." in caption and f"{late_fate.title()}: {late}." in caption
         assert ("The last 10" in caption) == (count > 10) and bool(news) == (term < max(terms))
         assert ("Stale!" in news) == (held < max(terms))
+        red_borders = [shape for shape in picture.shapes if isinstance(shape, Line) and shape.colour == "red"]
+        assert len(red_borders) == row.count("stale") + (held < max(terms)), "a stale report is red, also on the card"
         colours = [shape.colour for shape in picture.shapes if isinstance(shape, Area)]
         assert colours == [*map(colour_of_term, [held, *terms[-10:]])]
         assert_text_fits(picture)
