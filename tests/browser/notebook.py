@@ -28,7 +28,7 @@ SHOWN_TEXT = """(element => {
   return text;
 })"""
 # JupyterLab draws outputs shortly after it has received them. Whether all are drawn: plain text must be equal, and
-# other outputs must not be empty.
+# other outputs must not be empty, except for a note that has been removed.
 DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
   const plain = text => text.replace(/\\u001b\\[[0-9;]*m/g, '').replace(/\\s/g, '');
   const given = cell.model.outputs?.toJSON() ?? [];
@@ -36,6 +36,7 @@ DRAWN = f"""() => {PANEL}.content.widgets.every(cell => {{
   return given.length === drawn.length && given.every((one, place) => {{
     const kinds = Object.keys(one.data ?? {{}});
     const text = one.text ?? (kinds.length === 1 ? one.data['text/plain'] : undefined);
+    if (one.data?.['text/html'] === '') return !drawn[place].textContent.trim();
     if (text === undefined) return drawn[place].childNodes.length > 0;
     const whole = [text].flat().join('');
     return /[\\r\\b]/.test(whole) || plain({SHOWN_TEXT}(drawn[place])) === plain(whole);
