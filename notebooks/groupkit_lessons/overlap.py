@@ -1,6 +1,6 @@
 """Draws two sets of servers, to show whether they overlap: the quorums of lesson 9, and the majorities of lesson 14.
 
-The servers stand in a row. The first set is named above the row and the second below it, and a line leads from each
+The servers form one row. The first set is named above the row and the second below it, and a line leads from each
 name to each member. The upper half of a server has the colour of the first set, and the lower half that of the second,
 so a server that is in both sets has both colours.
 """
