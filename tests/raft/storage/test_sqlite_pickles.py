@@ -6,6 +6,7 @@ Accepted values are compared with the originals. A file that could run code must
 from __future__ import annotations
 
 import collections
+import copyreg
 import datetime
 import enum
 import heapq
@@ -35,9 +36,11 @@ from dateutil.relativedelta import relativedelta
 from packaging.version import Version
 from rich.table import Column
 from sortedcontainers import SortedDict, SortedList
+from tblib.pickling_support import pickle_exception
 
 from groupkit import Counter, Cursor, DamagedLog, Index, IndexRange, PeerId, SqliteLog, Term
 from groupkit.plain import Packed, checked, from_bytes, opened, to_bytes
+from groupkit.plain.states import States
 from groupkit.raft.disk_pickles import NotData, check_pickle
 from tests.raft.storage.disks import snapshot
 
@@ -100,6 +103,11 @@ def written(folder: Path, command: Any = 1, **fields: Any) -> Path:
     return disk.path
 
 
+def dumped(state: Any) -> bytes:
+    """Pickles a state in the same way as a state machine's snapshot."""
+    return States(Counter(), None).dump(state, lambda _: False)
+
+
 def read(path: Path, trusted: bool | None = False) -> tuple[Any, Any]:
     disk = SqliteLog(path, trusted=trusted)
     *_, entries, kept = disk.read()
@@ -117,7 +125,27 @@ def test_untrusted_sqlite_log_reads_commands_that_are_plain_data(command: Any, t
 @pytest.mark.further(main=4)
 @pytest.mark.parametrize("state", STATES)
 def test_untrusted_sqlite_log_reads_snapshots_of_common_types(state: Any, tmp_path: Path) -> None:
-    assert repr(read(written(tmp_path, data=to_bytes(state)))[1]) == repr(state)
+    assert repr(read(written(tmp_path, data=dumped(state)))[1]) == repr(state)
+
+
+class Overdrawn(Exception):
+    def __init__(self, account, amount):
+        super().__init__(f"{account} lacks {amount}")
+        self.amount = amount
+
+
+@pytest.mark.parametrize("error", [KeyError("a"), OSError(2, "missing", "f"), DamagedLog("torn"), Overdrawn("a", 3)])
+def test_snapshot_of_an_exception_does_not_depend_on_whether_dask_is_imported(error, monkeypatch):
+    monkeypatch.delitem(copyreg.dispatch_table, type(error), raising=False)
+    without_dask = dumped(error)
+    monkeypatch.setitem(copyreg.dispatch_table, type(error), pickle_exception)  # as `import distributed` does
+    assert dumped(error) == without_dask
+    assert repr(from_bytes(without_dask)) == repr(error)
+
+
+def test_snapshot_of_an_exception_uses_the_reducer_that_the_user_registered(monkeypatch):
+    monkeypatch.setitem(copyreg.dispatch_table, KeyError, lambda error: (KeyError, ("registered",)))
+    assert from_bytes(dumped(KeyError("a"))).args == ("registered",)
 
 
 def test_untrusted_sqlite_log_restores_the_state_of_random_generators(tmp_path: Path) -> None:
@@ -200,7 +228,7 @@ OF_LIBRARIES = [
 def test_sqlite_log_reads_objects_of_imported_packages_by_default_but_not_with_trusted_false(
     state: Any, tmp_path: Path
 ) -> None:
-    path = written(tmp_path, Packed([state]), data=to_bytes([state, STATES]))
+    path = written(tmp_path, Packed([state]), data=dumped([state, STATES]))
     assert repr(read(path, None)) == repr(([state], [state, STATES]))
     with pytest.raises(DamagedLog, match="trusted=True"):
         read(path, False)
