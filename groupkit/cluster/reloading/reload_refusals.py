@@ -15,6 +15,7 @@ from groupkit.edits.used_code import earlier_code, modules_behind, used_values
 from groupkit.edits.user_files import is_missing, user_imports
 from groupkit.nodes.node import Node
 from groupkit.plain.class_versions import newer_version, replaced_class
+from groupkit.plain.command_classes import is_built_in
 from groupkit.plain.user_code import is_library
 from groupkit.runtime.event_loop.defaults import is_interactive
 
@@ -50,12 +51,13 @@ class UnusedCommands:
         own_names = {base.__qualname__ for kind in classes_of_peers(new) for base in kind.__mro__}
         self._uses_other_class = bool(current - earlier - own_names)
         self._unused = ""
-        # If an alias has changed, the same commands have had a class of another name in the old run.
+        # If an alias has changed, the same commands have had a class of another name in the old run. A run never holds
+        # built-in classes, such as the ``Packed`` around a mutable command, so their absence is no sign of an alias.
         held = set() if old.command_classes is None else {kind.__qualname__ for kind in old.command_classes.held}
         former_names = held - {kind.__qualname__ for kind in kinds}
         for kind in kinds:
             names = {base.__qualname__ for base in kind.__mro__}
-            earlier_names = names if kind.__qualname__ in held else names | former_names
+            earlier_names = names if kind.__qualname__ in held or is_built_in(kind) else names | former_names
             if earlier_names & earlier and not names & current:
                 self._unused = kind.__qualname__
 

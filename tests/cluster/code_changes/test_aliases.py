@@ -37,7 +37,7 @@ IMPORTS = """
 from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
-from groupkit import StateMachine
+from groupkit import Counter, StateMachine
 """
 MACHINE = """
 class Bank(StateMachine):
@@ -228,4 +228,15 @@ def test_cluster_stops_or_applies_each_write_and_the_advice_leads_to_a_reload(
     assert notebook.has_alias
     notebook.remove_alias()
     notebook.follow_all_advice()
+    workspace.run("cluster.close()")
+
+
+@pytest.mark.parametrize(("number", "amount"), list(enumerate(["[1]", "Counter.Increment(1)"], start=len(CASES))))
+def test_built_in_class_inside_a_renamed_command_does_not_prevent_a_reload(workspace, number, amount):
+    notebook = Notebook(workspace, number, Kind(FROZEN, f"{{0}}({amount})", "command"), "same cell", Random(number))
+    notebook.has_table = True  # The earlier machine still refers to the earlier class.
+    notebook.start()
+    notebook.rename(with_alias=True)
+    assert notebook.reload() == ""
+    assert notebook.check() == ""
     workspace.run("cluster.close()")
