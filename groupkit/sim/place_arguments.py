@@ -59,7 +59,10 @@ class PlaceArgument:
         if self.counts:
             return sum(self.counts.values())
         if not self.names:
-            raise TypeError('a Cluster needs peers or places: write Cluster(3) or Cluster(places={"east": 3})')
+            raise TypeError(
+                "a Cluster needs peers or places, but peers is None and there are no places: write Cluster(3) or "
+                'Cluster(places={"east": 3})'
+            )
         if not self.lists:
             raise ValueError(f"all places are empty ({', '.join(self.names)}): at least one of them needs a peer")
         peers = [peer for listed in self.lists.values() for peer in listed]

@@ -64,7 +64,7 @@ async def test_default_name_of_a_new_peer_skips_the_places():
 @pytest.mark.parametrize(
     ("peers", "places", "error", "text"),
     [
-        (None, None, TypeError, r"needs peers or places: write Cluster\(3\)"),
+        (None, None, TypeError, r"needs peers or places, but peers is None.*: write Cluster\(3\)"),
         (None, {"east": 0, "west": []}, ValueError, r"all places are empty \(east, west\)"),
         (None, {"east": 2, "west": ["c"]}, TypeError, "a count for 'east' and a list for 'west'"),
         (None, {"east": 2, "west": -1}, ValueError, "must be a count of 0 or more, not -1"),
