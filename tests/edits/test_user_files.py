@@ -162,6 +162,13 @@ def test_edit_gets_one_note_and_the_reload_says_what_it_has_imported(workspace):
     assert workspace.run("cluster.reload()") == [NO_EDITS] and advice_for(workspace.value("cluster")) is None
 
 
+def test_reload_with_a_machine_does_not_claim_that_no_file_was_edited(workspace):
+    """Such a reload does not look for edits."""
+    start(workspace)
+    assert NO_EDITS not in " ".join(workspace.run("cluster.reload(machine=Shop)"))
+    assert workspace.run("cluster.reload()") == [NO_EDITS]
+
+
 def test_edit_during_the_cell_that_has_imported_the_file_is_noticed(workspace):
     workspace.save({"shop": SHOP})
     edit = f"__import__('pathlib').Path(shop.__file__).write_text({TENFOLD!r})"

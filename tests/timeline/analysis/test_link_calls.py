@@ -86,3 +86,18 @@ async def test_latencies_that_are_restored_in_another_order_are_one_call():
     for source, destination in "ac", "ab", "ca", "ba":
         cluster.link(source, destination).latency = 0.01
     assert cluster.timeline.faults()[["verb", "peer"]].values.tolist() == [["set_latency", "a"]]
+
+
+@virtual
+async def test_setting_that_restores_the_default_does_not_give_its_place_to_the_next_one():
+    assert await places_of_losses((0, "west"), (0, "east")) == ["west", "east"]
+
+
+@pytest.mark.parametrize("places", [{"east": 1, "west": 1}, {"east": 1, "west": 1, "north": 1}])
+@virtual
+async def test_excerpt_names_no_place_for_a_setting_of_all_links(places):
+    cluster = Cluster(places=places)
+    cluster.at(0.1, "set_loss", 0.3)
+    await cluster.clock.advance(0.4)
+    in_excerpt, in_run = cluster.timeline.last(0.2).faults(), cluster.timeline.faults()
+    assert in_excerpt.args.tolist() == in_run.args.tolist() and in_excerpt.place.isna().all()
