@@ -2,7 +2,7 @@
 
 After ``Add`` has been renamed to ``Plus``, each later reload needs ``Add = Plus`` if the class is in a file, or if the
 command is mutable, because its pickle holds only the name of the class. So that the error can name both classes, each
-reload remembers the aliases.
+reload remembers the aliases. ``UnusedCommands`` uses them too, to notice an alias that now refers to another class.
 """
 
 from __future__ import annotations
@@ -21,11 +21,23 @@ _new_names: Final[WeakKeyDictionary[Run, dict[str, str]]] = WeakKeyDictionary() 
 
 
 def remember_aliases(old: Run, new: Run) -> None:
-    """Notes the aliases that the classes of commands have now, and those that they had in earlier reloads."""
-    kinds = () if new.command_classes is None else new.command_classes.held
-    current = {alias: kind.__qualname__ for kind in kinds for alias in aliases_of(kind)}
+    """Notes the aliases that the classes of commands have now, and those that they had in earlier reloads.
+
+    A variable counts as an alias only if it was once the name of such a class, unlike ``Chosen`` in ``Chosen = Add``.
+    """
+    recorded = recorded_names(old)
+    current = {alias: kind.__qualname__ for kind in _held(new) for alias in aliases_of(kind) if alias in recorded}
     earlier = {alias: current.get(name, name) for alias, name in _new_names.get(old, {}).items()}
     _new_names[new] = earlier | current
+
+
+def recorded_names(run: Run) -> dict[str, str]:
+    """Maps each name under which commands were recorded to the name of the class that they have in ``run``."""
+    return _new_names.get(run, {}) | {kind.__qualname__: kind.__qualname__ for kind in _held(run)}
+
+
+def _held(run: Run) -> Iterable[type]:
+    return () if run.command_classes is None else run.command_classes.held
 
 
 def missing_alias(run: Run, alias: str) -> ValueError | None:

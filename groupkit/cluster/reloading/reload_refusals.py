@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.code_changes.cell_invariants import edited_in_cell
 from groupkit.cluster.code_changes.outdated import classes_of_peers, outdated_class
 from groupkit.cluster.code_changes.reload_advice import definitions_of, stale_code
-from groupkit.cluster.reloading.aliases import missing_alias
+from groupkit.cluster.reloading.aliases import missing_alias, recorded_names
 from groupkit.edits.dependencies import with_dependencies
 from groupkit.edits.used_code import earlier_code, modules_behind, used_values
 from groupkit.edits.user_files import is_missing, user_imports
 from groupkit.nodes.node import Node
-from groupkit.plain.class_versions import newer_version, replaced_class
-from groupkit.plain.command_classes import is_built_in
+from groupkit.plain.class_versions import aliases_of, newer_version, replaced_class
 from groupkit.plain.user_code import is_library
 from groupkit.runtime.event_loop.defaults import is_interactive
 
@@ -46,20 +45,22 @@ class UnusedCommands:
     stopped testing their class, so it is accepted if it names no other class instead, and leaves the past as it was.
     """
 
-    def __init__(self, old: Run, new: Run, kinds: Collection[type]) -> None:
+    def __init__(self, old: Run, new: Run, kinds: Iterable[type]) -> None:
         earlier, current = _names_of_used_classes(old), _names_of_used_classes(new)
         own_names = {base.__qualname__ for kind in classes_of_peers(new) for base in kind.__mro__}
         self._uses_other_class = bool(current - earlier - own_names)
         self._unused = ""
-        # If an alias has changed, the same commands have had a class of another name in the old run. A run never holds
-        # built-in classes, such as the ``Packed`` around a mutable command, so their absence is no sign of an alias.
-        held = set() if old.command_classes is None else {kind.__qualname__ for kind in old.command_classes.held}
-        former_names = held - {kind.__qualname__ for kind in kinds}
+        old_class_names = recorded_names(old)
         for kind in kinds:
             names = {base.__qualname__ for base in kind.__mro__}
-            earlier_names = names if kind.__qualname__ in held or is_built_in(kind) else names | former_names
-            if earlier_names & earlier and not names & current:
+            if names & current:
+                continue
+            if names & earlier:
                 self._unused = kind.__qualname__
+            # If an alias has changed, the same commands have had a class of another name in the old run.
+            for name in kind.__qualname__, *aliases_of(kind):
+                if old_class_names.get(name) in earlier:
+                    self._unused = name
 
     def check(self, *, has_past_changed: bool = False) -> None:
         """Raises ``ValueError`` if the new code seems to ignore the commands."""
