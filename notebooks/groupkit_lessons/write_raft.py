@@ -114,15 +114,16 @@ class Lesson(BaseLesson):
         return leader
 
     def run_exercise(self, exercise: Exercise, node: type[Node]) -> Grade | None:
-        """Checks one of your classes, and returns the report."""
+        """Checks one of your classes, and returns the report, unless it would show an undeserved pass."""
         grade = run_exercise(exercise, node)
         if grade is None:
             return None
+        # The grader would award no points. Section 6 is meant to inherit the rest of Raft, so that does not count.
+        if grade and (grade.shared or (grade.inherited and exercise is not exercises.raft)):
+            show_verdict(f"Not yet: {grade._sharing_text if grade.shared else grade.doubt}")
+            return None
         if not grade:
             verdict = SEE_TABLE
-        # The grader would award no points. Section 6 is meant to inherit the rest of Raft, so that does not count.
-        elif grade.shared or (grade.inherited and exercise is not exercises.raft):
-            verdict = f"Not yet: {grade._sharing_text if grade.shared else grade.doubt}"
         elif exercise is exercises.disk and "committed" in node.durable:
             verdict = (
                 "Right: this is safe, but you can save one attribute fewer.\n"

@@ -169,3 +169,10 @@ async def test_lesson_11_requires_the_election_timeout_to_depend_on_the_latency(
     node = variant(exercises.timeout.Start, election_timeout=rule)
     assert bool(await lesson(11)["lesson"].check_timeout(node, exercises.timeout.check(node))) == is_right
     assert ("Use self.latency" in capsys.readouterr().out) != is_right
+
+
+@pytest.mark.slow
+def test_lesson_11_shows_no_report_for_a_class_that_inherits_the_answer(capsys):
+    inheriting = type("MyVote", (Raft,), {})
+    assert lesson(11)["lesson"].run_exercise(exercises.vote, inheriting) is None
+    assert capsys.readouterr().out.startswith("Not yet: MyVote inherits grants_vote")
