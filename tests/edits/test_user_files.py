@@ -169,6 +169,15 @@ def test_reload_with_a_machine_does_not_claim_that_no_file_was_edited(workspace)
     assert workspace.run("cluster.reload()") == [NO_EDITS]
 
 
+def test_reload_after_an_edited_cell_does_not_say_that_no_file_was_edited(workspace):
+    subclass = "class Mine(Shop):\n    VERSION = {}"
+    start(workspace, "Mine", f"from shop import Add, Shop\n{subclass.format(1)}")
+    assert workspace.run("cluster.reload()") == [NO_EDITS]
+    workspace.run(subclass.format(2))
+    assert workspace.run("cluster.reload()") == []
+    assert workspace.value("cluster['a'].node.machine.VERSION") == 2
+
+
 def test_edit_during_the_cell_that_has_imported_the_file_is_noticed(workspace):
     workspace.save({"shop": SHOP})
     edit = f"__import__('pathlib').Path(shop.__file__).write_text({TENFOLD!r})"

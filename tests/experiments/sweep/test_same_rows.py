@@ -141,6 +141,9 @@ SAME = {
     "setting beside a lock": Case("LOCK, N = threading.Lock(), 1", "with config.LOCK: pass\nconfig.N", "config.N = 5"),
     "lazy connection": Case(LAZY, f"config.db(){SELECT}"),
     "lazy connection with a flag": Case(LAZY_WITH_FLAG, f"config.db(){SELECT}", "config.db()\nconfig.CALLS = 5"),
+    "lazy connection that sets an unused text": Case(
+        LAZY_WITH_FLAG, f"config.db(){SELECT}", "config.db()\nconfig.CALLS = 'five'"
+    ),
     "lazy connection that sets a variable": Case(LAZY_WITH_FLAG, f"config.db(){SELECT}, config.CALLS"),
     **{
         f"lazy connection with {closed} as its flag": Case(
