@@ -76,6 +76,13 @@ async def test_fix_suggested_for_an_asymmetric_latency_table_works(cells, advice
 
 
 @virtual
+async def test_unlabelled_table_with_an_empty_column_still_follows_the_peers():
+    table = pd.DataFrame(SECONDS).assign(**{"Unnamed: 3": np.nan})
+    cluster = Cluster(3, latency=table)
+    assert cluster.link("a", "c").latency == (0.11, 0.11)
+
+
+@virtual
 async def test_latency_table_ignores_spaces_and_empty_rows_and_columns():
     frame = pd.read_csv(StringIO(", a, b,\n a, -, 0.04,\nb , , ,\n,,,\n"), index_col=0)
     async with Cluster(2, latency=frame) as cluster:
