@@ -13,15 +13,15 @@ from groupkit import (
     GroupkitError,
     schedules,
 )
-from groupkit_lessons.base import BaseLesson, Predict, display, folded, listed, show_dashboard, subsets
-from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
-from groupkit_lessons.majorities import Change, majorities_picture
+from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard, subsets
+from groupkit_lessons.checks import async_verdict_of, show_verdict
+from groupkit_lessons.majorities import MajorityChooser, disjoint_majorities
 
 __all__ = ["Lesson"]
 
 PLAY_SECONDS: Final = 5
+CHANGES: Final = ("add f", "add f and g", "remove a", "replace a with f")
 
-Changes = Mapping[str, Iterable[str]]  # the voters after each change
 Replace = Callable[[Group, str, str], Awaitable[object]]
 Update = Callable[[Cluster, str], Awaitable[object]]
 
@@ -32,19 +32,18 @@ class Lesson(BaseLesson):
     def __init__(self) -> None:
         super().__init__()
         self.guess_changes = Predict(
-            "Which changes allow an old and a new majority with no peer in common?",
-            ["add d", "add d and e", "remove c", "replace c with d"],
+            "With which changes can an old and a new majority miss each other?",
+            CHANGES,
             multiple=True,
             why=dict.fromkeys(
-                ["add d", "add d and e", "remove c", "replace c with d"],
-                "Add up the sizes of the two majorities. They must overlap if the sum exceeds the number of peers "
-                "involved.",
+                CHANGES,
+                "As in lesson 9, the majorities always overlap if their sizes add up to more than the number of peers.",
             ),
             explain=dict.fromkeys(
-                subsets(["add d and e", "replace c with d"]),
-                "Two majorities with no peer in common could each elect a leader. Whether a change of two voters "
-                "allows this depends on the size of the cluster. A **single change** adds or removes only one voter, "
-                "and the majorities then always overlap. It must be committed before the next change begins.",
+                subsets(["add f and g", "replace a with f"]),
+                "Whether a change of two voters is safe depends on the size of the cluster. A **single change** adds "
+                "or removes only one voter, and the majorities then **always overlap**. It must be committed before "
+                "the next change begins.",
             ),
         )
         self.guess_joint = Predict(
@@ -126,27 +125,20 @@ class Lesson(BaseLesson):
         """Prints whether a rolling restart with this function avoids election timeouts."""
         show_verdict(await async_verdict_of(judge_update, update))
 
-    def check_majorities(self, first: Iterable[object], second: Iterable[object]) -> None:
-        """Prints whether these are majorities of the two lists, with no peer in common."""
-        show_verdict(verdict_of(judge_majorities, first, second))
+    def choose_majorities(self, game: str) -> None:
+        """Shows two majorities, with buttons that choose their peers. Pass "direct", "joint" or "two leaders"."""
+        self._replace_shown(None)  # Its voters are not those in the picture.
+        MajorityChooser(game).show()
 
-    def find_disjoint(self, before: Iterable[str], changes: Changes) -> dict[str, tuple[list[str], list[str]]]:
-        """Returns an old and a new majority with no peer in common, for each change that allows them."""
-        return {name: change.majorities() for name, change in changes_of(before, changes).items() if not change.shared}
-
-    def draw_majorities(self, before: Iterable[str], changes: Changes) -> None:
-        """Draws the old and the new majority that overlap least, for each change.
-
-        The picture answers a question, so it is folded if the student has skipped that, as with *Run All*.
-        """
-        output = majorities_picture(changes_of(before, changes)).output()
-        display(folded(output) if self.guess_changes.is_skipped else output, raw=True)
-
-    def reveal_changes(self, disjoint: Mapping[str, tuple[Sequence[str], Sequence[str]]]) -> None:
-        """Marks the prediction of the unsafe changes. Pass an old and a new majority for each of them."""
-        pairs = [f"`{' '.join(old)}` and `{' '.join(new)}` do not overlap" for old, new in disjoint.values()]
-        measured = "; ".join(pairs) or "all old and new majorities overlap"
-        self.guess_changes.reveal(list(disjoint), measured=f"{measured}.")
+    def reveal_changes(self, before: Iterable[str], changes: Mapping[str, Iterable[str]]) -> None:
+        """Marks the prediction of the unsafe changes. Pass the old voters, and the new voters of each change."""
+        unsafe = {}
+        for name, after in changes.items():
+            if majorities := disjoint_majorities(set(before), set(after)):
+                old, new = map(" ".join, majorities)
+                unsafe[name] = f"with “{name}”, the old majority `{old}` misses the new majority `{new}`"
+        measured = "; ".join(unsafe.values()) or "old and new majorities always overlap"
+        self.guess_changes.reveal(list(unsafe), measured=f"{measured}.")
 
     def reveal_joint(self, commits: Mapping[str, bool]) -> None:
         """Marks the prediction of who is needed. Pass whether the entry is committed without each peer."""
@@ -159,10 +151,6 @@ class Lesson(BaseLesson):
         """Marks the prediction of how the schedule ends, and shows the counters."""
         counters = listed(f"`{peer.id}` {peer.node.machine.value}" for peer in played.cluster)
         self.guess_rule.reveal(outcome_of(played), measured=f"the counters are {counters}.")
-
-
-def changes_of(before: Iterable[str], changes: Changes) -> dict[str, Change]:
-    return {name: Change.of(before, after) for name, after in changes.items()}
 
 
 def show_paused(cluster: Cluster) -> None:
@@ -253,14 +241,3 @@ def is_transfer_to_itself(call: Sequence[Any], peer: str) -> bool:
         case (_, _, "administer", asked, _, _, target, *_):
             return bool(asked == target == peer)
     return False
-
-
-def judge_majorities(first: Iterable[Any], second: Iterable[Any]) -> str:
-    first, second = set(first), set(second)
-    if Ellipsis in first | second:
-        return "Not written yet"
-    if not (first <= set("abcde") and len(first) >= 3):
-        return "Not yet: first is not a majority of a b c d e"
-    if not (second <= set("bcd") and len(second) >= 2):
-        return "Not yet: second is not a majority of b c d"
-    return f"Not yet: both contain {' '.join(sorted(first & second))}" if first & second else "Right"

@@ -1,79 +1,116 @@
-"""Finds and draws the old and the new majority that overlap least, for the membership changes of lesson 14."""
+"""``MajorityChooser``: lets a student of lesson 14 look for two majorities that miss each other.
+
+The picture judges only the peers that have been chosen. It never says whether another choice would succeed.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from math import ceil
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from groupkit.pictures.shapes import Area, Label, Shape, rectangle
-from groupkit_lessons import overlap
 from groupkit_lessons.base import listed
-from groupkit_lessons.overlap import Servers, overlap_shapes
-from groupkit_lessons.picture import WIDTH, Picture
+from groupkit_lessons.chooser import Chooser, Row
+from groupkit_lessons.overlap import Sentence, Servers, overlap_shapes, with_sentences
+from groupkit_lessons.picture import Picture
 
-TITLE_HEIGHT: Final = 24  # in pixels, like the other lengths
-GAP: Final = 8
-PANEL_HEIGHT: Final = TITLE_HEIGHT + overlap.HEIGHT + GAP
-MAX_PEERS_IN_HALF_WIDTH: Final = 7
+PEERS: Final = "abcde"
+
+Lists = Sequence[str]  # the lists of voters, such as "abc", of each of which a decision needs a majority
 
 
-class Change(NamedTuple):
-    """The voters before and after a change, each in alphabetical order."""
+class Game(NamedTuple):
+    """The names of the two majorities, and for each change the lists of voters that each of them uses."""
 
-    old: list[str]
-    new: list[str]
+    names: tuple[str, str]
+    changes: Mapping[str, tuple[Lists, Lists]]
 
-    @classmethod
-    def of(cls, old: Iterable[str], new: Iterable[str]) -> Change:
-        """Returns the change between two collections of names. A name that is repeated counts once."""
-        change = cls(sorted(set(old)), sorted(set(new)))
-        if not all(change):
-            raise ValueError(f"there must be at least one voter before and after a change, not {old!r} and {new!r}")
-        return change
+
+OLD_AND_NEW: Final = "Old majority", "New majority"
+GAMES: Final = {
+    "direct": Game(
+        OLD_AND_NEW,
+        {"add d": (["abc"], ["abcd"]), "add d and e": (["abc"], ["abcde"]), "replace c with d": (["abc"], ["abd"])},
+    ),
+    "joint": Game(
+        OLD_AND_NEW,
+        {"1: old list to both": (["abc"], ["abc", "abcde"]), "2: both to new list": (["abc", "abcde"], ["abcde"])},
+    ),
+    "two leaders": Game(("Majority for a", "Majority for b"), {"a adds e, and b removes a": (["abcde"], ["bcd"])}),
+}
+
+
+class MajorityChooser(Chooser):
+    """Each change starts with two majorities that overlap."""
+
+    def __init__(self, name: str) -> None:
+        if name not in GAMES:
+            raise ValueError(f"game must be one of {[*GAMES]}, not {name!r}")
+        self._game = game = GAMES[name]
+        self._change = Row("Change", game.changes, [*game.changes][:1], is_single=True)
+        self._majorities = [Row(caption, PEERS) for caption in game.names]
+        self._found: set[str] = set()  # the changes for which the student has made the majorities miss each other
+        self.on_change(self._change)
+        super().__init__([*self._majorities, self._change] if len(game.changes) > 1 else self._majorities)
 
     @property
-    def peers(self) -> list[str]:
-        """The voters that are removed, then those that stay, and then those that are added."""
-        return sorted({*self.old, *self.new}, key=lambda peer: (peer in self.new, peer not in self.old, peer))
+    def _lists(self) -> tuple[Lists, Lists]:
+        (change,) = self._change.selected
+        return self._game.changes[change]
 
-    def majorities(self) -> tuple[list[str], list[str]]:
-        """Returns an old and a new majority with as few peers in common as possible.
+    def on_change(self, row: Row) -> None:
+        """Resets the majorities for another change, or records that they miss each other."""
+        if row is self._change:
+            for majority, lists in zip(self._majorities, self._lists):
+                majority.enabled = set("".join(lists))
+                majority.selected = {peer for voters in lists for peer in voters[: majority_size(voters)]}
+        elif not self._shortfall() and not self._shared():
+            self._found |= self._change.selected
 
-        They take their members from opposite ends of ``peers``, so each uses as few of the shared voters as it can.
-        """
-        old_size, new_size = len(self.old) // 2 + 1, len(self.new) // 2 + 1
-        return sorted(self.peers[:old_size]), sorted(self.peers[-new_size:])
+    def picture(self) -> Picture:
+        """Draws the two sets of peers, and says whether each of them could elect its own leader."""
+        first, second = [
+            Servers(f"{name}: {' and '.join(map(requirement, lists))}", row.selected)
+            for name, lists, row in zip(self._game.names, self._lists, self._majorities)
+        ]
+        peers = {peer: peer for peer in PEERS if any(peer in row.enabled for row in self._majorities)}
+        if shortfall := self._shortfall():
+            outcome = Sentence(shortfall, "amber_text")
+        elif shared := self._shared():
+            outcome = Sentence(f"These majorities share {listed(shared)}, so only one can win a term.")
+        else:
+            outcome = Sentence("These majorities miss each other. Each can elect a leader!", "red", bold=True)
+        found = [change for change in self._game.changes if change in self._found]
+        progress = f"✓ Two leaders: {'; '.join(found)}." if found else "Can you make the majorities miss each other?"
+        choice = " ".join(f"{name}. Chosen: {listed(sorted(members))}." for name, members in (first, second))
+        sentences = [outcome, Sentence(progress, "leader2", bold=True)]
+        return with_sentences([*overlap_shapes(peers, first, second)], choice, sentences)
 
-    @property
-    def shared(self) -> list[str]:
-        """The peers that are in both ``majorities``."""
-        old, new = self.majorities()
-        return sorted({*old} & {*new})
+    def _shared(self) -> list[str]:
+        first, second = self._majorities
+        return sorted(first.selected & second.selected)
+
+    def _shortfall(self) -> str:
+        """Returns a sentence about the first selection that is not a majority, or "" if both are majorities."""
+        for name, lists, row in zip(self._game.names, self._lists, self._majorities):
+            for voters in lists:
+                if (count := len(row.selected.intersection(voters))) < majority_size(voters):
+                    return f"The {name.lower()} needs {requirement(voters)}, but has {count}."
+        return ""
 
 
-def majorities_picture(changes: Mapping[str, Change]) -> Picture:
-    """Draws a panel for each change, under its name."""
-    is_narrow = all(len(change.peers) <= MAX_PEERS_IN_HALF_WIDTH for change in changes.values())
-    columns = 2 if is_narrow else 1
-    width = (WIDTH + GAP) / columns - GAP
-    shapes: list[Shape] = []
-    sentences = []
-    for position, (name, change) in enumerate(changes.items()):
-        row, column = divmod(position, columns)
-        shapes += _panel(name, change, left=column * (width + GAP), top=row * PANEL_HEIGHT, width=width)
-        old, new = map(" ".join, change.majorities())
-        sentences.append(f"{name}: the old majority {old} and the new majority {new} share {listed(change.shared)}.")
-    return Picture(shapes, ceil(len(changes) / columns) * PANEL_HEIGHT, "\n".join(sentences))
+def majority_size(voters: Collection[str]) -> int:
+    return len(voters) // 2 + 1
 
 
-def _panel(name: str, change: Change, left: float, top: float, width: float) -> Iterator[Shape]:
-    old, new = change.majorities()
-    first = Servers(f"old majority: {len(old)} of {' '.join(change.old)}", old)
-    second = Servers(f"new majority: {len(new)} of {' '.join(change.new)}", new)
-    outcome, colour = ("must overlap", "quiet") if change.shared else ("no overlap", "red")
+def requirement(voters: str) -> str:
+    return f"{majority_size(voters)} of {' '.join(voters)}"
 
-    yield Area(rectangle(left, top, left + width, top + PANEL_HEIGHT - GAP / 2), "card")
-    yield Label(name, left + GAP, top + TITLE_HEIGHT / 2, "ink", "left", bold=True)
-    yield Label(outcome, left + width - GAP, top + TITLE_HEIGHT / 2, colour, "right", bold=not change.shared)
-    yield from overlap_shapes(change.peers, first, second, left=left, top=top + TITLE_HEIGHT, width=width)
+
+def disjoint_majorities(old: set[str], new: set[str]) -> tuple[list[str], list[str]] | None:
+    """Returns an old and a new majority that miss each other, or None if all such majorities overlap."""
+    if not (old and new):
+        raise ValueError(f"there must be a voter before and after a change, not {sorted(old)} and {sorted(new)}")
+    # The majorities take their members from opposite ends, so each uses as few of the shared voters as it can.
+    peers = [*sorted(old - new), *sorted(old & new), *sorted(new - old)]
+    first, second = sorted(peers[: majority_size(old)]), sorted(peers[-majority_size(new) :])
+    return (first, second) if set(first).isdisjoint(second) else None

@@ -1,122 +1,117 @@
-"""``QuorumChooser``: lets a student choose the servers of a write and of a read, and draws the two quorums."""
+"""``QuorumChooser``: lets a student of lesson 9 choose the servers of a write and of a read, and crash some of them.
+
+The picture says what happens, but never states the rule for the sizes. The student finds it in a grid of the sizes
+that have been tried.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from functools import partial
+from collections.abc import Iterator
 from typing import Final
 
-from ipywidgets import HTML, Button, HBox, VBox
-from ipywidgets import Label as Caption
+from groupkit.pictures.shapes import Area, Label, Shape, rectangle
+from groupkit_lessons.base import listed
+from groupkit_lessons.chooser import Chooser, Row
+from groupkit_lessons.overlap import Sentence, Servers, overlap_shapes, with_sentences
+from groupkit_lessons.picture import Picture
 
-from groupkit.internal.wording import counted
-from groupkit.pictures.shapes import Label
-from groupkit_lessons import overlap
-from groupkit_lessons.base import display, listed
-from groupkit_lessons.overlap import Servers, overlap_shapes
-from groupkit_lessons.picture import WIDTH, Picture
-from groupkit_widgets import exports
+SERVERS: Final = "abcde"
+GRID_LEFT: Final = 372  # in pixels, like the other lengths
+GRID_TOP: Final = 28
+CELL: Final = 17
+TASKS: Final = (
+    "Task 1 of 3: make the read miss the write.",
+    "Task 2 of 3: choose sizes that make this impossible.",
+    "Task 3 of 3: find such sizes that still work after two crashes.",
+    "✓ You have solved all three tasks.",
+)
 
-NAMES: Final = "abcde"
-SIZES: Final = (3, 4, 5)
-LINE_HEIGHT: Final = 20  # in pixels
 
-
-class QuorumChooser:
-    """A picture above three rows of buttons: for the number of servers, and for the members of each quorum.
-
-    Each quorum always has at least one member, and only members that exist.
-    """
+class QuorumChooser(Chooser):
+    """A write of 7 has finished. Then some servers crash, and then a read begins."""
 
     def __init__(self) -> None:
-        self._servers = NAMES[:3]
-        self._write, self._read = {"a", "b"}, {"c"}
-        self._image = HTML()
-        self._size_buttons = {size: new_button(str(size)) for size in SIZES}
-        self._write_buttons = {name: new_button(name) for name in NAMES}
-        self._read_buttons = {name: new_button(name) for name in NAMES}
+        self._write = Row("Write stores on", SERVERS, "ab")
+        self._read = Row("Read asks", SERVERS, "bc")
+        self._crashed = Row("Crashed since", SERVERS)
+        self._tried = {self._sizes}
+        self._solved = 0  # the number of tasks, which are solved in order
+        super().__init__([self._write, self._read, self._crashed])
 
-        for size, button in self._size_buttons.items():
-            button.on_click(partial(self._on_size, size))
-        for name in NAMES:
-            self._write_buttons[name].on_click(partial(self._on_member, self._write, name))
-            self._read_buttons[name].on_click(partial(self._on_member, self._read, name))
-        self._box = VBox([
-            self._image,
-            new_row("Write stores on", self._write_buttons.values()),
-            new_row("Read asks", self._read_buttons.values()),
-            new_row("Servers", self._size_buttons.values()),
-        ])  # fmt: skip
-        self._draw()
+    @property
+    def _sizes(self) -> tuple[int, int]:
+        return len(self._read.selected), len(self._write.selected)
 
-    def show(self) -> None:
-        """Displays the widgets, with a static copy for saved notebooks. A batch run gets only that copy."""
-        output: dict[str, object] = {**quorums_picture(self._servers, self._write, self._read).output()}
-        if not exports.in_document_cell():
-            output["application/vnd.jupyter.widget-view+json"] = self._box.get_view_spec()
-        display(output, raw=True)
+    @property
+    def _running(self) -> int:
+        return len(SERVERS) - len(self._crashed.selected)
 
-    def _on_size(self, size: int, _button: Button) -> None:
-        self._servers = NAMES[:size]
-        for quorum in self._write, self._read:
-            quorum.intersection_update(self._servers)
-            if not quorum:
-                quorum.add(self._servers[-1])
-        self._draw()
+    def on_change(self, row: Row) -> None:
+        """Records the sizes, and each task that the selections solve."""
+        if not all(self._sizes):
+            return
+        self._tried.add(self._sizes)
+        misses = self._read.selected.isdisjoint(self._write.selected | self._crashed.selected)
+        is_safe = not can_miss(*self._sizes)
+        survives = is_safe and max(self._sizes) <= self._running <= len(SERVERS) - 2
+        for task, is_solved in enumerate([misses, is_safe, survives]):
+            if is_solved and task == self._solved:
+                self._solved += 1
 
-    def _on_member(self, quorum: set[str], name: str, _button: Button) -> None:
-        # A click may have been on its way when its button was hidden.
-        if name in self._servers and quorum != {name}:
-            quorum ^= {name}
-        self._draw()
+    def picture(self) -> Picture:
+        """Draws the copies, the quorums and the grid, and says what follows for this read and for these sizes."""
+        (r, w), write, read, crashed = self._sizes, self._write.selected, self._read.selected, self._crashed.selected
+        copies = {server: f"{server}: {7 if server in write else 0}" for server in SERVERS}
+        first, second = Servers(f"write: W = {w}", write), Servers(f"read: R = {r}", read)
+        shapes = [*overlap_shapes(copies, first, second, crashed=crashed, width=GRID_LEFT - 30), *self._grid()]
+        choice = f"The write stores 7 on {listed(sorted(write))}, and the read asks {listed(sorted(read))}."
+        if r and w:
+            sentences = [self._about_read(), self._about_sizes(), self._about_crashes()]
+        else:
+            sentences = [Sentence("Choose at least one server for each quorum."), Sentence(""), Sentence("")]
+        return with_sentences(shapes, choice, [*sentences, Sentence(TASKS[self._solved], "leader2", bold=True)])
 
-    def _draw(self) -> None:
-        self._image.value = quorums_picture(self._servers, self._write, self._read).html
-        for size, button in self._size_buttons.items():
-            mark(button, f"{size}", "●○", is_selected=size == len(self._servers))
-        for quorum, buttons in (self._write, self._write_buttons), (self._read, self._read_buttons):
-            for name, button in buttons.items():
-                mark(button, name, "☑☐", is_selected=name in quorum)
-                button.layout.display = None if name in self._servers else "none"
-                button.tooltip = "A quorum needs at least one server" if quorum == {name} else ""
+    def _about_read(self) -> Sentence:
+        read = self._read.selected
+        if down := sorted(read & self._crashed.selected):
+            return Sentence(f"This read gets no reply from {listed(down)}, so it cannot finish.")
+        if shared := sorted(read & self._write.selected):
+            luck = ", but only by luck" if can_miss(*self._sizes) else ""
+            return Sentence(f"This read finds the 7 on {listed(shared)}{luck}.")
+        return Sentence("This read returns 0. It has missed the write!", "red", bold=True)
+
+    def _about_sizes(self) -> Sentence:
+        if can_miss(*self._sizes):
+            return Sentence("✗ Quorums of these sizes can miss each other.", "red")
+        return Sentence("✓ Quorums of these sizes always overlap.", "green")
+
+    def _about_crashes(self) -> Sentence:
+        r, w = self._sizes
+        if self._running < r:
+            return Sentence(f"Reads stop. So do writes, because a write first collects R = {r} copies.", "amber_text")
+        if self._running < w:
+            return Sentence(f"New writes stop, because they need W = {w} running servers.", "amber_text")
+        if not self._crashed.selected:
+            return Sentence("")
+        doubt = ", but may be wrong" if can_miss(r, w) else ""
+        return Sentence(f"Other reads and writes can still finish{doubt}.")
+
+    def _grid(self) -> Iterator[Shape]:
+        """Yields a cell for each pair of sizes, with a tick or a cross if the student has tried that pair."""
+        yield Label("R", GRID_LEFT + 2.5 * CELL, GRID_TOP - 20, "leader3", bold=True)
+        yield Label("W", GRID_LEFT - 22, GRID_TOP + 2.5 * CELL, "leader1", bold=True)
+        offsets = {size: (size - 0.5) * CELL for size in range(1, len(SERVERS) + 1)}
+        for r, right in offsets.items():
+            yield Label(str(r), GRID_LEFT + right, GRID_TOP - 7, "quiet", size=10.5)
+            yield Label(str(r), GRID_LEFT - 7, GRID_TOP + right, "quiet", size=10.5)
+            for w, down in offsets.items():
+                x, y, half = GRID_LEFT + right, GRID_TOP + down, CELL / 2 - 1
+                colour = "accent" if (r, w) == self._sizes else "idle"
+                yield Area(rectangle(x - half, y - half, x + half, y + half), colour, 0.3)
+                if (r, w) in self._tried:
+                    yield Label("✗", x, y, "red") if can_miss(r, w) else Label("✓", x, y, "green", bold=True)
 
 
-def new_button(text: str) -> Button:
-    return Button(description=text, layout={"width": "56px"})
-
-
-def new_row(caption: str, buttons: Collection[Button]) -> HBox:
-    return HBox([Caption(caption, layout={"width": "110px"}), *buttons])
-
-
-def mark(button: Button, text: str, symbols: str, *, is_selected: bool) -> None:
-    """Shows whether a button is selected, by its colour and by the first or the second of the two ``symbols``."""
-    button.description = f"{symbols[0 if is_selected else 1]} {text}"
-    button.button_style = "primary" if is_selected else ""
-
-
-def quorums_picture(servers: Sequence[str], write: set[str], read: set[str]) -> Picture:
-    """Draws the two quorums, and says what follows for this read and for all quorums of these sizes."""
-    if shared := sorted(write & read):
-        outcome = f"The quorums share {listed(shared)}, so this read sees the write."
-    else:
-        outcome = "The quorums share no server, so this read misses the write."
-    total = len(read) + len(write)
-    if total > len(servers):
-        rule = f"R + W = {total} > {len(servers)}, so all quorums of these sizes overlap."
-    else:
-        rule = f"R + W = {total} ≤ {len(servers)}, so quorums of these sizes can miss each other."
-    # A write first collects R copies, so it needs both quorums.
-    spare = len(servers) - max(len(read), len(write))
-    crashes = f"Writes survive {counted(spare, 'crashed server')}." if spare else "A single crash stops all writes."
-
-    first, second = Servers(f"write: W = {len(write)}", write), Servers(f"read: R = {len(read)}", read)
-    top = overlap.HEIGHT + LINE_HEIGHT
-    shapes = [
-        *overlap_shapes(servers, first, second, left=0, top=4, width=WIDTH),
-        Label(outcome, WIDTH / 2, top, "ink" if shared else "red", size=13, bold=True),
-        Label(rule, WIDTH / 2, top + LINE_HEIGHT, "ink", size=13),
-        Label(crashes, WIDTH / 2, top + 2 * LINE_HEIGHT, "ink", size=13),
-    ]
-    choice = f"The write stores on {listed(sorted(write))}, and the read asks {listed(sorted(read))}."
-    return Picture(shapes, top + 3 * LINE_HEIGHT - 6, "\n".join([choice, outcome, rule, crashes]))
+def can_miss(r: int, w: int) -> bool:
+    """Returns whether a read's and a write's quorum of these sizes can have no server in common."""
+    return r + w <= len(SERVERS)

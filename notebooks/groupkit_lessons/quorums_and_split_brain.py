@@ -3,20 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import combinations, product
 from math import inf
 from typing import Any, Final
 
-from groupkit import (
-    Cluster,
-    Node,
-    NodeFailed,
-    OutcomeUnknown,
-    explore,
-)
-from groupkit.check import Linearizable
+from groupkit import Cluster, Node, NodeFailed, OutcomeUnknown
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import async_verdict_of, is_right, own_or_solution, show_verdict
-from groupkit_lessons.number import READ, OneServer
+from groupkit_lessons.number import READ
 from groupkit_lessons.quorum_chooser import QuorumChooser
 
 __all__ = ["Lesson"]
@@ -33,7 +27,7 @@ class Lesson(BaseLesson):
         super().__init__()
         self._passed: set[type[Node]] = set()
         self.guess_sizes = Predict(
-            "With which sizes does a read always see a write that has finished?",
+            "There are now only **three** servers. With which sizes can a read never miss a finished write?",
             [f"R={r} W={w}" for r, w in SIZES],
             multiple=True,
             why={
@@ -44,9 +38,9 @@ class Lesson(BaseLesson):
                 "R=3 W=1": "The read collects every copy, including the new one.",
             },
             explain={
-                ("R=1 W=3", "R=2 W=2", "R=3 W=1"): "Whenever R + W > 3, the quorums **overlap**: the read uses a "
-                "server that stored the write. But with W = 3, a single crash stops all writes. If R and W are equal, "
-                "the smallest size that guarantees an overlap is a **majority**.",
+                ("R=1 W=3", "R=2 W=2", "R=3 W=1"): "With N servers, quorums always **overlap** if **R + W > N**. But "
+                "with W = 3, a single crash stops all writes. It also does with R = 3, because a write first collects "
+                "R copies. Of the safe sizes, **majorities** survive the most crashes: 2 of 3, or 3 of 5.",
             },
         )
         self.guess_reads = Predict(
@@ -119,12 +113,12 @@ class Lesson(BaseLesson):
         solution = type("WriteBack", node.__bases__, {"finish_read": finish_read})
         return own_or_solution(node, solution, node in self._passed)
 
-    def reveal_sizes(self, node: type[Node]) -> None:
-        """Searches for a stale read with each pair of sizes, and marks the prediction of those that have none."""
-        self.guess_sizes.reveal([f"R={r} W={w}" for r, w in SIZES if is_linearizable(node, r, w)])
+    def reveal_sizes(self) -> None:
+        """Tries all quorums of each pair of sizes, and marks the prediction of the sizes that always overlap."""
+        self.guess_sizes.reveal([f"R={r} W={w}" for r, w in SIZES if always_overlap(r, w)])
 
     def choose_quorums(self) -> None:
-        """Shows a picture of a write's and a read's quorum, with buttons that choose their servers."""
+        """Shows a picture of a write's and a read's quorum, with buttons that choose and crash servers."""
         QuorumChooser().show()
 
     def reveal_partition(self, cluster: Cluster, response: object) -> None:
@@ -150,11 +144,8 @@ def finish_read(self: Any, copy: Copy) -> None:
     self.send(self.peers, "put", key=self.key, copy=copy)
 
 
-def is_linearizable(node: type[Node], r: int, w: int) -> bool:
-    """Whether one write and one read are linearizable with these sizes, in whatever order their messages arrive."""
-    sized = type(node.__name__, (node,), {"R": r, "W": w})
-    requests = [("a", ("write", 7)), ("b", READ)]
-    return bool(explore(sized, requests=requests, invariants=[Linearizable(OneServer)], ordered=False, progress=False))
+def always_overlap(r: int, w: int) -> bool:
+    return all({*read} & {*write} for read, write in product(combinations("abc", r), combinations("abc", w)))
 
 
 def describe_copies(cluster: Cluster) -> str:

@@ -85,9 +85,7 @@ CHANGES = [
         "Both peers recognise",
     ),
     Change(13, "sleep(0.1)", "sleep(0.7)", ["it is refused"], r"writes: \d from . \(term \d\)\.", "has written first"),
-    Change(
-        14, 'before = "abc"', 'before = "abcx"', [NONE], "all old and new majorities overlap", "depends on the size"
-    ),
+    Change(14, 'before = "abcde"', 'before = "abcd"', [NONE], "majorities always overlap", "depends on the size"),
     Change(15, "disk=4", "disk=0.01", ["under 10 s"], r"or [5-9]\.\d s on average", "The election itself is quick"),
     Change(16, "sleep(0.45)", "sleep(0.85)", ["commit"], "had decided commit", "had sent its decision"),
     Change(17, "clients, settled", "two_clients, settled", ["nothing"], "'holds'", "cannot be split"),

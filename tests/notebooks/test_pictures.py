@@ -1,11 +1,10 @@
-"""Tests that the pictures of lessons 9, 13, 14 and 16 are true, whatever the student chooses.
+"""Tests that the pictures of lessons 13 and 16 are true, whatever the student chooses.
 
-The expected answers come from trying all sets of servers, from real clusters, and from the recorded DataFrames. Where
-possible, a test reads the drawn shapes rather than the picture's text.
+The expected answers come from real clusters and from the recorded DataFrames. Where possible, a test
+reads the drawn shapes rather than the picture's text.
 """
 
-from itertools import combinations, pairwise, product
-from math import dist
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -13,176 +12,17 @@ import pytest
 from groupkit import Cluster, NodeFailed
 from groupkit.exercises import Grade, Part
 from groupkit.internal.colours import colour_of_term
-from groupkit.pictures.shapes import Area, Label, Line
-from groupkit.pictures.svg import text_width
-from groupkit_lessons import changing_the_members, live_store, payment_checks, work_that_only_the_leader_does
+from groupkit.pictures.shapes import Area, Line
+from groupkit_lessons import live_store, payment_checks, work_that_only_the_leader_does
 from groupkit_lessons.base import FOLDED_OUTPUT
-from groupkit_lessons.majorities import PANEL_HEIGHT, Change, majorities_picture
 from groupkit_lessons.payment_diagram import MAX_STEPS, payment_picture
-from groupkit_lessons.picture import WIDTH
-from groupkit_lessons.quorum_chooser import QuorumChooser, quorums_picture
-from groupkit_widgets import exports, predict
 from tests.helpers import virtual
-from tests.notebooks.statements.common import answer, variant
+from tests.notebooks.drawn import assert_text_fits, displayed_outputs, labels_of  # noqa: F401
+from tests.notebooks.statements.common import variant
 from tests.notebooks.student import lesson
 from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
-
-VIEW = "application/vnd.jupyter.widget-view+json"
-
-
-@pytest.fixture
-def displayed(monkeypatch):
-    """Each output that has been displayed, with the options of that call."""
-    outputs = []
-    monkeypatch.setattr("IPython.display.display", lambda output, **options: outputs.append((output, options)))
-    monkeypatch.setattr(predict, "_guesses", {})
-    return outputs
-
-
-def nonempty_subsets(names):
-    return [set(subset) for size in range(1, len(names) + 1) for subset in combinations(names, size)]
-
-
-def labels_of(shapes):
-    return [shape for shape in shapes if isinstance(shape, Label)]
-
-
-def drawn_sets(shapes):
-    """Returns the servers in a row, and those to which a line leads from above and from below.
-
-    Asserts that exactly the same servers are coloured on that side, and that only those in both sets are emphasised.
-    """
-    centres = {label.text: (label.x, label.y + 1) for label in labels_of(shapes) if len(label.text) == 1}
-    ((_, row_y), *_) = centres.values()
-
-    def nearest(point):
-        return min(centres, key=lambda name: dist(centres[name], point))
-
-    lines = [shape for shape in shapes if isinstance(shape, Line)]
-    links = [line.points for line in lines if len(line.points) == 2]
-    above, below = ({nearest(end) for start, end in links if side * (start[1] - row_y) > 0} for side in (-1, 1))
-    halves = [shape.points for shape in shapes if isinstance(shape, Area) and shape.colour.startswith("term")]
-    coloured = {(nearest(points[2]), points[2][1] < row_y) for points in halves}
-    assert coloured == {(name, True) for name in above} | {(name, False) for name in below}
-    assert {nearest(line.points[0]) for line in lines if line.colour == "ink"} == above & below
-    return set(centres), above, below
-
-
-def assert_text_fits(picture):
-    for label in labels_of(picture.shapes):
-        width = 0.9 * text_width(label.text, label.size)  # The estimate is generous.
-        left = label.x - width * {"left": 0, "center": 0.5, "right": 1}[label.align]
-        assert 0 <= left <= WIDTH - width and label.size / 2 <= label.y <= picture.height - label.size / 2, label
-
-
-# -- lesson 9
-
-
-@pytest.mark.parametrize("servers", ["abc", "abcd", "abcde"])
-def test_quorums_are_drawn_and_described_truly_for_every_choice(servers):
-    quorums = nonempty_subsets(servers)
-    can_miss = {(len(write), len(read)) for write, read in product(quorums, quorums) if write.isdisjoint(read)}
-    for write, read in product(quorums, quorums):
-        picture = quorums_picture(servers, write, read)
-        assert drawn_sets(picture.shapes) == (set(servers), write, read)
-        text = " ".join(label.text for label in labels_of(picture.shapes))
-        assert f"write: W = {len(write)}" in text and f"read: R = {len(read)}" in text
-        assert ("misses the write" in text) == write.isdisjoint(read) == any(s.colour == "red" for s in picture.shapes)
-        assert ("can miss each other" in text) == ((len(write), len(read)) in can_miss)
-        assert_text_fits(picture)
-
-
-@pytest.mark.parametrize("servers", ["abc", "abcd", "abcde"])
-@virtual
-async def test_real_servers_survive_as_many_crashes_as_the_picture_says(servers):
-    for r, w in product(range(1, len(servers) + 1), repeat=2):
-        async with Cluster(len(servers), node=variant(lesson(9)["Quorum"], R=r, W=w)) as cluster:
-            survived = 0
-            for name in servers[1:]:
-                cluster.kill(name)
-                survived += await answer(cluster["a"], ("write", 7)) == "ok"
-        expected = f"survive {survived} crashed" if survived else "A single crash stops all writes"
-        assert expected in quorums_picture(servers, set(servers[:w]), set(servers[:r])).text
-
-
-@pytest.mark.parametrize("seed", seeds(3))
-def test_buttons_and_picture_follow_any_series_of_clicks(seed, displayed):
-    QuorumChooser().show()
-    ((output, _),) = displayed
-    chooser, random = QuorumChooser(), Random(seed)
-    image, *rows = chooser._box.children
-    assert VIEW in output and output["text/html"] == image.value
-    buttons = [row.children[1:] for row in rows]
-    servers, quorums = "abc", [{"a", "b"}, {"c"}]
-    for _ in range(60):
-        row = random.randrange(3)
-        button = random.choice(buttons[row])
-        button.click()
-        name = button.description[2:]
-        if row == 2:
-            servers = "abcde"[: int(name)]
-            quorums = [quorum & set(servers) or {servers[-1]} for quorum in quorums]
-        elif name in servers:
-            quorums[row] = quorums[row] ^ {name} or quorums[row]
-
-        selected = [{one.description[2:] for one in row if one.description[0] in "☑●"} for row in buttons]
-        assert selected == [*quorums, {str(len(servers))}]
-        assert all((one.description[0] in "☑●") == bool(one.button_style) for row in buttons for one in row)
-        assert "".join(one.description[2:] for one in buttons[0] if one.layout.display != "none") == servers
-        assert image.value == quorums_picture(servers, *quorums).html
-
-
-def test_export_gets_an_image_of_the_quorums_instead_of_the_buttons(displayed, monkeypatch):
-    monkeypatch.setattr(exports, "in_document_cell", lambda: True)
-    QuorumChooser().show()
-    ((output, _),) = displayed
-    assert set(output) == {"text/plain", "text/html", "image/png"}
-
-
-# -- lesson 14
-
-
-def majorities_of(voters):
-    return [subset for subset in nonempty_subsets(voters) if len(subset) - 1 <= len(voters) / 2 < len(subset)]
-
-
-def test_drawn_majorities_overlap_as_little_as_any_for_every_change_among_five_peers():
-    for old, new in product(nonempty_subsets("abcde"), repeat=2):
-        picture = majorities_picture({"change": Change.of(old, new)})
-        peers, first, second = drawn_sets(picture.shapes)
-        assert peers == old | new and first in majorities_of(old) and second in majorities_of(new)
-        least = min(len(one & other) for one, other in product(majorities_of(old), majorities_of(new)))
-        assert len(first & second) == least
-        assert ("must overlap" if least else "no overlap") in [label.text for label in labels_of(picture.shapes)]
-
-
-@pytest.mark.parametrize("before", ["ab", "abc", "abcx", "abcd", "abcxy", "abcuvwxyz"])
-def test_each_change_has_its_own_panel_and_the_disjoint_majorities_are_returned(before, displayed):
-    changes = {"add d": before + "d", "add d and e": before + "de", "replace c with d": before.replace("c", "d")}
-    members = changing_the_members.Lesson()
-    disjoint = members.find_disjoint(before, changes)
-    for name, after in changes.items():
-        pairs = [pair for pair in product(majorities_of(before), majorities_of({*after})) if not pair[0] & pair[1]]
-        assert tuple(map(set, disjoint[name])) in pairs if pairs else name not in disjoint
-
-    picture = majorities_picture(changing_the_members.changes_of(before, changes))
-    assert_text_fits(picture)
-    titles = [(label.x, label.y) for label in labels_of(picture.shapes) if label.text in changes]
-    assert all(dist(*pair) >= PANEL_HEIGHT for pair in combinations(titles, 2)) and len(titles) == 3
-    assert picture.text.count("share nobody") == len(disjoint)
-
-    members.draw_majorities(before, changes)
-    members.guess_changes.children[1].children[0].click()
-    members.draw_majorities(before, changes)
-    (skipped, _), (answered, _) = displayed
-    assert FOLDED_OUTPUT in skipped["text/html"] and answered == picture._repr_mimebundle_()
-
-
-def test_change_that_leaves_no_voter_is_refused():
-    with pytest.raises(ValueError, match=r"at least one voter before and after a change, not 'c' and ''"):
-        Change.of("c", "")
 
 
 # -- lesson 13

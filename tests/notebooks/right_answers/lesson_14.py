@@ -6,8 +6,6 @@ STYLES = [
     (0, BOTH_AT_ONCE, "await group.remove_voter(dead)\n    await group.add_voter(spare)"),
     (1, "cluster.leader() == peer", "cluster[peer].group.is_leader()"),
     (1, "other.id for other in cluster", "other.id for other in reversed([*cluster])"),
-    (2, '{"b", "c"}', '["b", "c"]'),
-    (2, '"d", "e"}\nsecond = {"b", "c"}', '"b", "e"}\nsecond = {"c", "d"}'),
 ]
 SURVIVORS = {
     0: {},

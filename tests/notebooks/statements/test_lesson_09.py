@@ -3,7 +3,10 @@
 import matplotlib.pyplot as plt
 import pytest
 
-from groupkit import Cluster
+from groupkit import Cluster, explore
+from groupkit.check import Linearizable
+from groupkit_lessons.number import READ, OneServer
+from groupkit_lessons.quorums_and_split_brain import SIZES, always_overlap
 from tests.helpers import others, virtual
 from tests.notebooks.statements.common import answer, variant
 from tests.notebooks.student import Student, lesson, says
@@ -45,12 +48,22 @@ async def test_lesson_09_runs_with_the_students_quorum_and_a_read_repairs_the_co
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("servers, r, w, crashes", [(3, 1, 3, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)])
+@pytest.mark.parametrize(
+    "servers, r, w, crashes", [(3, 1, 3, 0), (3, 3, 1, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)]
+)
 @virtual
 async def test_lesson_09_quorum_writes_tolerate_exactly_the_stated_number_of_crashes(servers, r, w, crashes):
-    says(9, "a single crash stops all writes", "Does a fourth server let you survive more crashes? Does a fifth?")
+    says(9, "a single crash stops all writes", "It also does with R = 3", "Four servers are safer than three")
     cluster = Cluster(servers, node=variant(lesson(9)["MyQuorum"], R=r, W=w))
     for name in others(cluster, "a")[: crashes + 1]:
         assert await answer(cluster["a"], ("write", 7)) == "ok"
         cluster.kill(name)
     assert await answer(cluster["a"], ("write", 7)) is None
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("r, w", SIZES)
+def test_lesson_09_search_finds_a_stale_read_with_exactly_the_sizes_that_can_miss_each_other(r, w):
+    node, requests = variant(lesson(9)["Quorum"], R=r, W=w), [("a", ("write", 7)), ("b", READ)]
+    search = explore(node, requests=requests, invariants=[Linearizable(OneServer)], ordered=False, progress=False)
+    assert bool(search) == always_overlap(r, w)

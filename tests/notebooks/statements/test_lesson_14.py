@@ -1,7 +1,5 @@
 """Tests what lesson 14 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-from itertools import combinations, product
-
 import pytest
 
 from groupkit import Counter, schedules
@@ -139,18 +137,14 @@ async def test_lesson_14_rolling_update_needs_fewer_leadership_transfers_if_the_
 
 
 @pytest.mark.further
-def test_lesson_14_three_pairs_of_old_and_new_majorities_are_disjoint():
-    says(14, "one of three possible answers")
-    pairs = product(combinations("abcde", 3), combinations("bcd", 2))
-    assert sum(set(first).isdisjoint(second) for first, second in pairs) == 3
-
-
-@pytest.mark.further
 @pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
 @virtual
 async def test_lesson_14_membership_bug_of_2015_commits_the_stated_voters_and_values_on_each_side(rule, of_b_and_c):
     says(14, "which removes `a`, and then `+100`", "`+e` and `+10` instead", "is not allowed to remove `a`")
+    says(14, "Neither entry reached `d`, so `d` and `e` elected `a` again")
     cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
+    assert cluster["a"].group.is_leader() and 2 not in [term for term, _ in cluster["d"].node.log]
+    assert [cluster[name].group.leader() for name in "ade"] == ["a"] * 3
     for peer in cluster:
         value = (await peer.group.query(Counter.Value(), "weak")).result
         assert ("".join(peer.group.voters()), value) == (of_b_and_c if peer.id in "bc" else ("abcde", 11))
