@@ -1,4 +1,4 @@
-"""``LiveStore``: draws the store of lesson 13 below a cell, and redraws it after each write."""
+"""Records what the store of lesson 13 does with each write, and draws it. ``LiveStore`` does so below a cell."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from groupkit.pictures.shapes import Area, Label, Line, Shape, rectangle
 from groupkit_lessons.base import folded
 from groupkit_lessons.picture import WIDTH, Picture
 
-HEIGHT: Final = 172  # in pixels, like the other lengths
+HEIGHT: Final = 100  # in pixels, like the other lengths; a taller picture would not fit above a prediction's result
 MARGIN: Final = 8
 TILE_WIDTH: Final = 45  # including the gap to the next tile
-TILE_TOP: Final = 112
-TILE_HEIGHT: Final = 36
+TILE_TOP: Final = 53
+TILE_HEIGHT: Final = 31
 MAX_TILES: Final = 10
 
 
@@ -38,17 +38,12 @@ class Report(NamedTuple):
     fate: Fate
 
 
-class LiveStore:
-    """Passes each write on to the student's store, and shows what that store did with it.
+class WatchedStore:
+    """Passes each write on to the student's store, and records in ``reports`` what that store did with it."""
 
-    The picture is an ordinary output that is replaced after each write, so a saved notebook has its latest state.
-    """
-
-    def __init__(self, store: Any, *, is_folded: bool = False) -> None:
-        self._store, self._is_folded = store, is_folded
-        self._reports: list[Report] = []
-        self._display_id = uuid4().hex
-        self._draw(update=False)
+    def __init__(self, store: Any) -> None:
+        self._store = store
+        self.reports: list[Report] = []
 
     @property
     def writes(self) -> list[tuple[str, int]]:
@@ -56,18 +51,31 @@ class LiveStore:
         return list(self._store.writes)
 
     def write(self, peer: str, term: int) -> None:
-        """Writes to the store, and redraws the picture."""
+        """Writes to the store."""
         earlier = self.writes
         self._store.write(peer, term)
         if self.writes == earlier:
             fate = Fate.REFUSED
         else:
             fate = Fate.STALE if any(other > term for _, other in earlier) else Fate.KEPT
-        self._reports.append(Report(str(peer), term, fate))
+        self.reports.append(Report(str(peer), term, fate))
+
+
+class LiveStore(WatchedStore):
+    """The picture is an ordinary output that is replaced after each write, so a saved notebook has its latest state."""
+
+    def __init__(self, store: Any, *, is_folded: bool = False) -> None:
+        super().__init__(store)
+        self._is_folded, self._display_id = is_folded, uuid4().hex
+        self._draw(update=False)
+
+    def write(self, peer: str, term: int) -> None:
+        """Writes to the store, and redraws the picture."""
+        super().write(peer, term)
         self._draw(update=True)
 
     def _draw(self, *, update: bool) -> None:
-        output = store_picture(self._reports).output()
+        output = store_picture(self.reports).output()
         shown = folded(output) if self._is_folded else output
         IPython.display.display(shown, raw=True, display_id=self._display_id, update=update)  # type: ignore[no-untyped-call]
 
@@ -82,13 +90,11 @@ def store_picture(reports: Sequence[Report]) -> Picture:
     totals = f"Received: {len(reports)}. Stale: {fates.count(Fate.STALE)}. Refused: {fates.count(Fate.REFUSED)}."
     caption = totals if len(reports) <= MAX_TILES else f"{totals} The last {MAX_TILES}:"
 
-    card = rectangle(MARGIN, 24, WIDTH - MARGIN, 64)
+    card = rectangle(MARGIN, 3, WIDTH - MARGIN, 30)
     shapes: list[Shape] = [
-        Label("The store holds", MARGIN, 12, "quiet", "left"),
         Area(card, colour_of_term(kept[-1].term) if kept else "card"),
-        Label(held, WIDTH / 2, 44, "on_term" if kept else "quiet", size=17, bold=True),
-        Label(news, WIDTH / 2, 78, "red" if is_stale else "ink", size=13, bold=True),
-        Label(caption, MARGIN, TILE_TOP - 12, "quiet", "left"),
+        Label(f"The store holds {held}", WIDTH / 2, 16, "on_term" if kept else "quiet", size=15, bold=True),
+        Label(news or caption, MARGIN, TILE_TOP - 11, "red" if is_stale else "ink", "left", bold=bool(news)),
     ]
     if is_stale:
         shapes.append(Line([*card, card[0]], "red", 3))
@@ -113,9 +119,9 @@ def _tile(report: Report, left: float) -> Iterator[Shape]:
     is_refused = report.fate is Fate.REFUSED
     text_colour = "ink" if is_refused else "on_term"
     yield Area(box, colour_of_term(report.term), 0.25 if is_refused else 1.0)
-    yield Label(report.peer, middle, TILE_TOP + 11, text_colour, size=13, bold=True)
-    yield Label(f"term {report.term}", middle, TILE_TOP + 26, text_colour, size=10.5)
+    yield Label(report.peer, middle, TILE_TOP + 9, text_colour, size=13, bold=True)
+    yield Label(f"term {report.term}", middle, TILE_TOP + 23, text_colour, size=10.5)
     if report.fate is not Fate.KEPT:
         colour = "ink" if is_refused else "red"
         yield Line([*box, box[0]], colour, 1.5 if is_refused else 2.5, dashed=is_refused)
-        yield Label(report.fate.value, middle, bottom + 11, colour, size=11, bold=True)
+        yield Label(report.fate.value, middle, bottom + 9, colour, size=11, bold=True)

@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import redirect_stdout
-from itertools import groupby, product
-from typing import Any
+from functools import partial
+from itertools import product
+from math import inf
+from typing import Any, Final
 
-from groupkit import (
-    Cluster,
-)
+from ipywidgets import FloatSlider
+
+from groupkit import Cluster
+from groupkit.internal.printing import silence
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
-from groupkit_lessons.live_store import LiveStore
+from groupkit_lessons.live_store import Fate, LiveStore, WatchedStore, store_picture
+from groupkit_lessons.puzzle import Attempt, Puzzle
 
 __all__ = ["Lesson"]
 
+STEP_SECONDS: Final = 0.1  # of the slider
+LATEST_WAKE_UP: Final = 1.2  # in seconds after the election
+LIMIT_FOUND: Final = (
+    "✓ You found the limit. Fencing takes effect with the new leader's first write, not with its election. "
+    "An earlier write is not stale, because it replaces no newer report."
+)
 
 Write = tuple[str, int]  # a peer and its term
+StartJob = Callable[[Cluster, WatchedStore], object]
 
 
 class Lesson(BaseLesson):
@@ -25,6 +36,9 @@ class Lesson(BaseLesson):
 
     def __init__(self) -> None:
         super().__init__()
+        self.slider = FloatSlider(LATEST_WAKE_UP, min=STEP_SECONDS, max=LATEST_WAKE_UP, step=STEP_SECONDS)
+        self.slider.description, self.slider.readout_format = "Wakes at", ".1f"
+        self._puzzle = Puzzle(self.slider)
         self.guess_job = Predict(
             "After that election, where does a copy of the job exist?",
             ["on the old leader", "on the new leader", "on both"],
@@ -36,35 +50,20 @@ class Lesson(BaseLesson):
             explain={
                 "on both": "A crash destroys the job, but a pause preserves it. To the other peers, the two faults "
                 "look the same.",
+                "on the new leader": "Unlike a frozen leader, one that is cut off keeps running. It notices that no "
+                "majority responds, steps down and stops its job. A crash also ends the job.",
             },
         )
         self.guess_stale = Predict(
-            "The job checks `is_leader()` before each write. How many stale writes will the store receive?",
-            [0, 1, "one for each missed report"],
+            "How many stale writes will the store receive?",
+            [0, 1, "several"],
             why={
-                0: "`is_leader()` reports what the peer believes. The job wakes up before the peer has read its "
-                "messages.",
-                "one for each missed report": "A frozen job prepares no reports, and it is stopped once its peer sees "
-                "the new term.",
+                0: "The job wakes up before its peer has read its messages, so `is_leader()` is still true.",
+                "several": "A frozen job prepares no reports, and it stops once its peer sees the new term.",
             },
             explain={
-                1: "The old report has overwritten the new one. **No check inside the job can prevent this,** "
-                "because a pause could also begin between the check and the write. Raft is not at fault: a commit "
-                "needs a majority, but a write to the store does not.",
-            },
-        )
-        self.guess_early = Predict(
-            "What happens to the old leader's write?",
-            ["it is kept", "it is refused"],
-            why={
-                "it is refused": "The cluster knows of the new term, but the store has not seen it yet.",
-                "it is kept": "The store has already seen the new term.",
-            },
-            explain={
-                "it is kept": "This write is not stale, because it replaces no newer report. **Fencing takes effect "
-                "with the new leader's first write,** not with its election.",
-                "it is refused": "The new leader has written first, so the old leader's write is stale. **Fencing "
-                "takes effect with the new leader's first write,** not with its election.",
+                1: "**No check inside the job can prevent this.** A pause could also begin between the check and the "
+                "write.",
             },
         )
 
@@ -106,14 +105,12 @@ class Lesson(BaseLesson):
 
     def reveal_stale(self, store: Any) -> None:
         """Marks the prediction of the stale writes."""
-        measured = describe_writes(store.writes)
-        self.guess_stale.reveal(self.count_stale(store), measured=measured)
+        self.guess_stale.reveal(self.count_stale(store))
 
-    def reveal_early(self, writes: Sequence[Write], old: str) -> None:
-        """Marks the prediction about the old leader's write. Pass the writes that were kept after the election."""
-        result = "it is kept" if old in dict(writes) else "it is refused"
-        measured = f"after the election, {describe_writes(writes)}"
-        self.guess_early.reveal(result, measured=measured)
+    async def choose_wake_up(self, start_job: StartJob, kind: type) -> None:
+        """Shows a slider for the time at which the old leader wakes up, and what a store of this class then keeps."""
+        self._replace_shown(None)
+        await self._puzzle.show(partial(try_wake_up, start_job, kind, {}))
 
 
 class FencedStore:
@@ -131,9 +128,38 @@ class FencedStore:
         self.writes.append((peer, term))
 
 
-def describe_writes(writes: Iterable[Write]) -> str:
-    series = [f"{len([*same])} from `{peer}` (term {term})" for (peer, term), same in groupby(writes)]
-    return f"the store kept these writes: {', then '.join(series) or 'none'}."
+async def try_wake_up(start_job: StartJob, kind: type, tried: dict[int, bool], seconds: float) -> Attempt:
+    """Thaws the old leader this long after the election. ``tried`` records by step whether its write was refused."""
+    store = WatchedStore(kind())
+    with silence():  # The store prints when it refuses a write.
+        async with Cluster(3, seed=7, pace=inf) as cluster:
+            await cluster.clock.advance(5)
+            start_job(cluster, store)
+            old = await cluster.when().leader_elected()
+            await cluster.clock.sleep(1.2)
+            cluster.freeze(old)
+            await cluster.when().leader_changed()
+            count = len(store.reports)
+            cluster.at(seconds, "thaw", old)
+            await cluster.clock.sleep(LATEST_WAKE_UP + STEP_SECONDS)
+    fates = [report.fate for report in store.reports[count:] if report.peer == old]
+    verdict = f"{old} wakes up {seconds:.1f} s after the election, and "
+    if fates:
+        tried[round(seconds / STEP_SECONDS)] = Fate.REFUSED in fates
+        verdict += f"its write is {'refused' if Fate.REFUSED in fates else 'kept'}.\n{describe_progress(tried)}"
+    else:
+        verdict += "writes nothing."
+    return Attempt(verdict, store_picture(store.reports).svg)
+
+
+def describe_progress(tried: Mapping[int, bool]) -> str:
+    """Returns the rule once two neighbouring steps have had different results, and until then what is known."""
+    kept = max((step for step, is_refused in tried.items() if not is_refused), default=None)
+    refused = min((step for step, is_refused in tried.items() if is_refused), default=None)
+    if kept is None or refused is None:
+        return f"Can you get it {'kept' if kept is None else 'refused'}?"
+    known = f"It is kept at {kept * STEP_SECONDS:.1f} s, and refused at {refused * STEP_SECONDS:.1f} s."
+    return f"{known}\n{LIMIT_FOUND if refused == kept + 1 else 'Where is the limit?'}"
 
 
 def judge_store(kind: type) -> str:

@@ -43,13 +43,14 @@ def test_store_is_redrawn_truly_after_each_write(seed, kind, displayed, monkeypa
         tiles.append(["abc"[term % 3], f"term {term}", *[late_fate] * (term < max(terms))])
 
         picture, (peer, held) = pictures[-1], store.writes[-1]
-        _, card, news, caption, *row = [label.text for label in labels_of(picture.shapes)]
-        assert card == f"the report of {peer}, from term {held}" and shown.writes == store.writes
+        card, line, *row = [label.text for label in labels_of(picture.shapes)]
+        assert card == f"The store holds the report of {peer}, from term {held}" and shown.writes == store.writes
         assert row == [text for tile in tiles[-10:] for text in tile]
         late = sum(len(tile) == 3 for tile in tiles)
-        assert f"Received: {count}." in caption and f"{late_fate.title()}: {late}." in caption
-        assert ("The last 10" in caption) == (count > 10) and bool(news) == (term < max(terms))
-        assert ("Stale!" in news) == (held < max(terms))
+        assert f"Received: {count}." in picture.text and f"{late_fate.title()}: {late}." in picture.text
+        assert ("Received" in line) == (term == max(terms)), "a late report is described instead of the totals"
+        assert ("The last 10" in line) == (count > 10 and term == max(terms))
+        assert ("Stale!" in line) == (held < max(terms))
         red_borders = [shape for shape in picture.shapes if isinstance(shape, Line) and shape.colour == "red"]
         assert len(red_borders) == row.count("stale") + (held < max(terms)), "a stale report is red, also on the card"
         colours = [shape.colour for shape in picture.shapes if isinstance(shape, Area)]

@@ -17,7 +17,7 @@ WIDGET = "application/vnd.jupyter.widget-view+json"
 SUMMARY = re.compile(r"<details><summary[^>]*>(.*?)</summary>")
 LIVE = re.compile("data-gk-still|groupkit-note")  # a widget's image for saved notebooks, and a note during a wait
 # For each lesson, how many of its questions are answered by a table, a figure or a report.
-OUTPUTS = {4: 1, 5: 2, 6: 1, 7: 1, 8: 1, 9: 2, 13: 2, 17: 1}
+OUTPUTS = {4: 1, 5: 2, 6: 1, 7: 1, 8: 1, 9: 2, 13: 1, 17: 1}
 
 
 def static_outputs(page, code):

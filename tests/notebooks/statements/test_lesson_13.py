@@ -37,7 +37,7 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
     await reader.run("def replace_leader")
     await reader.run("class MyStore")
 
-    reader.reads("The job stopped when its server crashed", "The old report has overwritten the new one")
+    reader.reads("The job stopped when its server crashed", "No check inside the job can prevent this")
     for _ in TWICE:
         kept = await experiment("cluster.restart(old)")
         assert kept == sorted(kept) and len(set(kept)) == 2
@@ -54,15 +54,6 @@ async def test_lesson_13_pause_but_not_crash_causes_a_stale_write_which_fencing_
         kept = await experiment("fence = ")
         assert kept == sorted(kept) and kept[-1] == 2 and reader["cluster"].clock.paused
         assert count("fenced") == 1
-
-    reader.reads("This write is not stale", "while the new leader is still preparing its first report")
-    await reader.run("reveal_early")
-    first, *later = [peer for peer, _ in reader["store"].writes[reader["count"] :]]
-    assert (
-        first == reader["old"]
-        and set(later) == {reader["cluster"].leader()}
-        and reader["lesson"].count_stale(reader["store"]) == 0
-    )
 
 
 def test_lesson_13_experiments_use_the_students_store_once_it_passes():
