@@ -85,7 +85,7 @@ async def test_lesson_17_duelling_proposers_choose_no_value_unless_they_wait_for
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name, verdict", [("Paxos", "holds"), ("Unfaithful", "broken")])
+@pytest.mark.parametrize("name, verdict", [("Paxos", "holds"), ("Willing", "broken")])
 def test_lesson_17_ballots_above_a_chosen_one_carry_its_value_only_if_promises_are_kept(name, verdict):
     says(17, "Once a value is chosen, every higher ballot proposes that value")
 
