@@ -1,4 +1,4 @@
-"""``Puzzle``: a slider that reruns an experiment, and shows its picture and its verdict in place."""
+"""``Puzzle``: a slider or a column of buttons that reruns an experiment, and shows its picture and verdict."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import io
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ipywidgets import HTML, FloatSlider, IntSlider, VBox
+from ipywidgets import HTML, FloatSlider, HBox, IntSlider, ToggleButtons, VBox
 
 from groupkit_lessons.base import display
 from groupkit_lessons.checks import not_yet
@@ -19,10 +19,16 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 RUNNING: Final = "Running the experiment…"
+# A compact column. Radio buttons would not work with the keyboard, because JupyterLab takes the arrow keys.
+OPTIONS_STYLE: Final = """<style>
+.gk-options { flex: 0 0 158px; }
+.gk-options .jupyter-button { display: block; width: 100%; height: 20px; line-height: 20px; margin: 2px 0; padding: 0; }
+.gk-options .jupyter-button.mod-active { background: var(--jp-brand-color1); color: var(--jp-ui-inverse-font-color1); }
+</style>"""
 
 
 class Attempt(NamedTuple):
-    """The result of an experiment for one value of the slider."""
+    """The result of an experiment for one value of the control."""
 
     verdict: str
     svg: str
@@ -32,29 +38,32 @@ Experiment = Callable[[Any], Awaitable[Attempt]]
 
 
 class Puzzle:
-    """Reruns an experiment whenever the student releases a slider.
+    """Reruns an experiment whenever the student changes the value of a control.
 
     A new value cancels the run for the previous one, so an experiment must open its cluster with ``async with``. It
     must not print or use pyplot, because no cell is running that could show the output.
     """
 
-    def __init__(self, slider: IntSlider | FloatSlider) -> None:
-        self._slider = slider
+    def __init__(self, control: IntSlider | FloatSlider | ToggleButtons) -> None:
+        self._control = control
         self._picture, self._verdict = HTML(), HTML()
-        # After Shift+Enter, JupyterLab shows only the end of a tall output, so the slider is below the picture.
-        self._box = VBox([self._picture, slider, self._verdict])
+        # After Shift+Enter, JupyterLab shows only the end of a tall output, so the control is never above the picture.
+        rows = [self._picture, control]
+        if isinstance(control, ToggleButtons):
+            rows = [HBox([control.add_class("gk-options"), self._picture, HTML(OPTIONS_STYLE)])]
+        self._box = VBox([*rows, self._verdict])
         self._rerun: asyncio.Task[Attempt] | None = None
         self._on_move: Callable[[Any], object] | None = None
 
     async def show(self, experiment: Experiment) -> None:
-        """Runs the experiment for the slider's current value, and displays the puzzle below the running cell."""
+        """Runs the experiment for the control's current value, and displays the puzzle below the running cell."""
         self._cancel()
         if self._on_move is not None:
-            self._slider.unobserve(self._on_move, "value")
+            self._control.unobserve(self._on_move, "value")
         loop = asyncio.get_running_loop()
         # Some kernels call the observer on another thread.
         self._on_move = lambda change: loop.call_soon_threadsafe(self._restart, experiment)
-        self._slider.observe(self._on_move, "value")
+        self._control.observe(self._on_move, "value")
         self._display(await self._run(experiment))
 
     def _cancel(self) -> None:
@@ -67,12 +76,12 @@ class Puzzle:
         self._rerun = asyncio.create_task(self._run(experiment))
 
     async def _run(self, experiment: Experiment) -> Attempt:
-        value = self._slider.value
+        value = self._control.value
         try:
             attempt = await experiment(value)
         except Exception as error:
             attempt = Attempt(not_yet(error), "")
-        if value == self._slider.value:  # A student's code can catch the cancellation, and so finish late.
+        if value == self._control.value:  # A student's code can catch the cancellation, and so finish late.
             self._picture.value, self._verdict.value = as_image(attempt.svg), as_text(attempt.verdict)
         return attempt
 
@@ -82,7 +91,7 @@ class Puzzle:
             if attempt.svg:
                 picture = {"text/plain": "", "text/html": as_image(attempt.svg)}
                 display(exports.with_png(picture, attempt.svg), raw=True)
-            display(self._slider)
+            display(self._control)
             print(attempt.verdict)
             return
         output = {
@@ -111,4 +120,5 @@ def as_image(svg: str) -> str:
 
 def as_text(text: str) -> str:
     """Returns the HTML that shows text as if a cell had printed it."""
-    return f'<pre style="margin: 0; line-height: 1.4; white-space: pre-wrap">{html.escape(text)}</pre>'
+    style = "margin: 0; line-height: 1.4; white-space: pre-wrap; word-break: normal"
+    return f'<pre style="{style}">{html.escape(text)}</pre>'

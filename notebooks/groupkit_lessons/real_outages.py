@@ -5,21 +5,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from math import inf
 from numbers import Real
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from groupkit import (
-    Cluster,
-    CommandError,
-    ConsensusConfig,
-    Counter,
-    Rules,
-    Timeline,
-)
+from ipywidgets import ToggleButtons
+
+from groupkit import Cluster, CommandError, ConsensusConfig, Counter, Rules, Timeline
+from groupkit.internal.wording import counted
 from groupkit_lessons.base import BaseLesson, Mystery, Predict, listed, show_figures
 from groupkit_lessons.checks import async_verdict_of, is_right, show_verdict, verdict_of
+from groupkit_lessons.puzzle import Attempt, Puzzle, draw_svg
 
 __all__ = ["Lesson"]
 
@@ -28,6 +26,12 @@ NATS_SYNC_DELAY: Final = 120
 LEAD_SECONDS: Final = 1.5  # for which the dashboard shows a healthy cluster before the incident
 TAIL_SECONDS: Final = 20  # for which a run continues after its repair
 MAX_STORY_SECONDS: Final = 300
+OFFERED_CURES: Final = (
+    *[("election_timeout", seconds) for seconds in (0.5, 2, 5, 10)],
+    ("pre_vote", True),
+    ("check_quorum", True),
+    *[("sync_delay", seconds) for seconds in (0, 1, NATS_SYNC_DELAY)],
+)
 
 Story = Callable[[Cluster], Awaitable[object]]
 
@@ -44,6 +48,11 @@ class Incident(NamedTuple):
         """When the recording and the playback end. The last fault is the repair, which can have effects of its own."""
         repair, *_ = self.faults[-1]
         return float(repair + TAIL_SECONDS)
+
+    @property
+    def settings(self) -> dict[str, float]:
+        """The four settings with which the failure happened."""
+        return {"election_timeout": 1, "pre_vote": False, "check_quorum": False, "sync_delay": self.sync_delay}
 
 
 INCIDENTS: Final = MappingProxyType({
@@ -132,7 +141,8 @@ class Lesson(BaseLesson):
         await clock.advance(incident.start - LEAD_SECONDS)
         clock.pause(until="await")
         clock.pace = 1
-        self.watch(cluster, show=("ring", "timeline"))
+        # The timeline holds the latest change, which before the power cut is the setting of the disks at the start.
+        self.watch(cluster, show=("ring", "logs" if incident.sync_delay else "timeline"))
         self._shown_case = case
         return cluster
 
@@ -186,18 +196,35 @@ class Lesson(BaseLesson):
         verdict = verdict_of(judge_cause, run, answers)
         report = None
         if is_right(verdict):
-            plot_overview(run)
+            run.plot(figsize=(5, 3.8), closeups=False)  # This fits above the verdict, also beside the dashboard.
             card = run.explain()
             report = {"text/plain": repr(card), "text/html": f"<details>{CARD_SUMMARY}{card._repr_html_()}</details>"}
         show_verdict(verdict, report)
+
+    async def choose_cure(self, case: str) -> None:
+        """Shows a list of changes to one setting, beside a plot that compares the changed run with the original."""
+        original = await self.record(case)
+        cures = {f"{name}={value}": {name: value} for name, value in OFFERED_CURES}
+        options = [(text, cure) for text, cure in cures.items() if not cure.items() <= INCIDENTS[case].settings.items()]
+        control = ToggleButtons(options=[("no change", {}), *options])
+        await Puzzle(control).show(partial(self._try_cure, case, original))
+
+    async def _try_cure(self, case: str, original: Timeline, cure: Mapping[str, float]) -> Attempt:
+        async with await self._start_incident(case, cure) as cluster:
+            await cluster.clock.advance(INCIDENTS[case].end)
+        runs = {"original": original, "changed": cluster.timeline} if cure else {"original": original}
+        lines = [f"{name.title()}: {describe_harm(run)}." for name, run in runs.items()]
+        for setting, value in cure.items():
+            is_cured, reason = is_harmless(case, cluster.timeline), why_it_fails(case, setting, value)
+            lines.append("✓ This fixes the failure." if is_cured else f"✗ {reason}")
+        return Attempt("\n".join(lines), draw_svg(partial(draw_comparison, runs), figsize=(3.2, 2)))
 
     async def check_cure(self, case: str, cure: object) -> None:
         """Repeats a failure with one changed setting, and prints whether that has fixed it, or why it has not."""
         show_verdict(await async_verdict_of(self._judge_cure, case, cure))
 
     async def _judge_cure(self, case: str, cure: object) -> str:
-        original: dict[str, float] = {"election_timeout": 1, "pre_vote": False, "check_quorum": False}
-        original["sync_delay"] = INCIDENTS[case].sync_delay
+        original = INCIDENTS[case].settings
         names = list(original)
         if cure is Ellipsis:
             return "Not written yet"
@@ -216,14 +243,11 @@ class Lesson(BaseLesson):
             return "Not yet: with this delay, a power cut just after an acknowledgement loses that write"
 
         run = await self.record(case, **cure)
-        plot_overview(run)
-        outages, lost = run.outages()["duration"], count_lost(run)
-        measured = f"Outages: {len(outages)}, {outages.sum():.1f} s in total. Lost writes: {lost}"
-        if lost or (len(outages) and case != "nats"):
-            return f"Not yet. {measured}\n{why_it_fails(case, setting, value)}"
+        if not is_harmless(case, run):
+            return f"Not yet: {describe_harm(run)}.\n{why_it_fails(case, setting, value)}"
         if case == "etcd" and value < 4.1:
             return "Not yet: this run was lucky. A timer can still expire while the leader is silent"
-        return f"Right. {measured}"
+        return f"Right: {describe_harm(run)}"
 
     async def check_loss(self, story: Story) -> None:
         """Shows your run in the dashboard, and prints whether one power cut has lost a committed write in it."""
@@ -276,6 +300,31 @@ def count_lost(run: Timeline) -> int:
     return sum(run.commands()["outcome"] == "reverted")
 
 
+def is_harmless(case: str, run: Timeline) -> bool:
+    """Whether a run has met the goal of its case. No setting can prevent the outage of a power cut."""
+    return not count_lost(run) and (case.startswith("nats") or run.outages().empty)
+
+
+def describe_harm(run: Timeline) -> str:
+    outages = run.outages()["duration"]
+    return f"{counted(len(outages), 'outage')} ({outages.sum():.1f} s), {counted(count_lost(run), 'lost write')}"
+
+
+def draw_comparison(runs: Mapping[str, Timeline], ax: Any) -> None:
+    """Draws the commit index of c in each run, and the run's outages as bars below the curves."""
+    highest = max(run.committed()["c"].max() for run in runs.values())
+    for row, ((name, run), colour) in enumerate(zip(runs.items(), ["grey", "tab:blue"]), start=1):
+        start = run.leadership()["start"].min()  # A longer timeout delays the first election, and with it the faults.
+        committed, outages = run.committed(resets=False)["c"], run.outages()
+        ax.step(committed.index - start, committed, where="post", color=colour, label=name)
+        bars = [*zip(outages["start"] - start, outages["duration"])]
+        ax.broken_barh(bars, (-0.12 * row * highest, 0.08 * highest), color=colour, linewidth=0)
+    ax.set_yticks([-0.14 * highest, 0, highest], ["outages", "0", f"{highest:.0f}"])
+    ax.set(xlabel="seconds", ylim=(-0.28 * highest, 1.05 * highest))
+    ax.set_ylabel("commit index", labelpad=-25)
+    ax.legend(loc="upper left", frameon=False, fontsize="small")
+
+
 def problem_with_setting(name: str, value: object) -> str:
     """Says why a value does not fit one of the four settings, or returns "" if it does."""
     if name in ("pre_vote", "check_quorum"):
@@ -283,14 +332,6 @@ def problem_with_setting(name: str, value: object) -> str:
     if isinstance(value, bool) or not isinstance(value, Real):
         return f"{name} must be a number of seconds, such as 2, not {value!r}"
     return "" if 0 <= float(value) < inf else f"{name} must be finite and must not be negative, not {value!r}"
-
-
-def plot_overview(run: Timeline) -> None:
-    """Plots a run without close-ups, so that its heading and the verdict below it fit on a laptop's screen together.
-
-    A wider figure would be scaled down beside the dashboard, which would make its text hard to read.
-    """
-    run.plot(figsize=(5, 3.8), closeups=False)
 
 
 def draw_commits(run: Timeline) -> None:

@@ -5,10 +5,12 @@ from math import inf, nan
 
 import matplotlib.pyplot as plt
 import pytest
+from matplotlib.figure import Figure
 from pandas.testing import assert_frame_equal
 
 from groupkit import Counter, Timeline
-from groupkit_lessons import base, checks, real_outages
+from groupkit_lessons import base, checks, puzzle, real_outages
+from groupkit_widgets.dashboard.static_image import focus_on_screen
 from tests.helpers import virtual
 from tests.notebooks.clicking_student import clicking_student
 from tests.notebooks.definitions import definitions
@@ -162,10 +164,10 @@ async def test_lesson_15_refuses_to_play_an_unknown_case_or_an_invalid_setting(c
     [
         ("etcd", {"election_timeout": 1.0}, "election_timeout was already 1"),
         ("etcd", {"election_timeout": 0.4}, "must be from 0.5 to 10 s"),
-        ("etcd", {"election_timeout": 0.5}, "Not yet. Outages"),
+        ("etcd", {"election_timeout": 0.5}, "Not yet: 1 outage"),
         ("etcd", {"election_timeout": 10}, "Right"),
         ("etcd", {"election_timeout": 10.5}, "must be from 0.5 to 10 s"),
-        ("etcd", {"sync_delay": 20}, "Not yet. Outages"),
+        ("etcd", {"sync_delay": 20}, "Not yet: 1 outage"),
         ("etcd", {"sync_delay": -1}, "sync_delay must be finite and must not be negative, not -1"),
         ("nats", {"sync_delay": 120}, "sync_delay was already 120"),
         ("nats", {"sync_delay": 0.2}, "just after an acknowledgement"),
@@ -173,8 +175,7 @@ async def test_lesson_15_refuses_to_play_an_unknown_case_or_an_invalid_setting(c
     ],
 )
 @virtual
-async def test_lesson_15_judges_a_setting_at_each_limit(case, cure, verdict, monkeypatch):
-    monkeypatch.setattr(real_outages, "plot_overview", lambda run: None)
+async def test_lesson_15_judges_a_setting_at_each_limit(case, cure, verdict):
     with captured_output() as printed:
         await real_outages.Lesson().check_cure(case, cure)
     assert verdict in printed.getvalue()
@@ -231,3 +232,60 @@ def test_lesson_15_playback_waits_for_play_and_then_stops_where_the_checked_run_
         student.read()
         assert student.shown.clock.now == pytest.approx(run.end) and student.shown.clock.autopause
         assert [*student.shown.timeline.outages()["start"]] == [*run.outages()["start"]] != []
+
+
+@pytest.mark.slow(ci=3)
+@pytest.mark.parametrize(
+    "case, fixes",
+    [
+        ("cloudflare", {"pre_vote=True"}),
+        ("etcd", {"election_timeout=5", "election_timeout=10"}),
+        ("nats", {"sync_delay=0"}),
+    ],
+)
+@virtual
+async def test_lesson_15_each_offered_change_is_plotted_and_judged_like_the_written_cure(case, fixes, monkeypatch):
+    lesson, puzzles, plots = real_outages.Lesson(), [], []
+
+    async def show(game, experiment):
+        puzzles.append((game._control, experiment))
+
+    monkeypatch.setattr(puzzle.Puzzle, "show", show)
+    monkeypatch.setattr(
+        real_outages, "draw_svg", lambda draw, figsize: plots.append(Figure().subplots()) or draw(plots[-1])
+    )
+    await lesson.choose_cure(case)
+    ((control, experiment),) = puzzles
+    assert control.label == "no change" and len(control.options) == 9
+    original = await lesson.record(case)
+
+    for label, value in control.options:
+        verdict, _ = await experiment(value)
+        cure = {} if label == "no change" else eval(f"dict({label})")
+        runs = [original, await lesson.record(case, **cure)] if cure else [original]
+        assert ("✓" in verdict, "✗" in verdict) == (label in fixes, bool(cure) and label not in fixes)
+        with captured_output() as printed:
+            await lesson.check_cure(case, cure)
+        assert printed.getvalue().startswith("Right") == (label in fixes) and "already" not in printed.getvalue()
+
+        for run, text, curve, bars in zip(runs, verdict.splitlines(), plots[-1].lines, plots[-1].collections):
+            outages, lost = run.outages(), len(run.commands().query("outcome == 'reverted'"))
+            assert re.findall(r"[\d.]+(?= )", text) == [
+                str(len(outages)),
+                f"{outages['duration'].sum():.1f}",
+                str(lost),
+            ]
+            offset = run.end - real_outages.INCIDENTS[case].end  # In the plot, both runs have their faults at one time.
+            drawn = [time + offset for bar in bars.get_paths() for time in bar.get_extents().intervalx]
+            assert drawn == pytest.approx([*outages[["start", "end"]].to_numpy().flat], abs=0.2)
+            assert curve.get_ydata()[-1] == run.committed()["c"].iloc[-1]
+        assert [curve.get_label() for curve in plots[-1].lines] == ["original", "changed"][: len(runs)]
+
+
+@pytest.mark.parametrize("case", real_outages.INCIDENTS)
+@virtual
+async def test_lesson_15_dashboard_does_not_open_with_a_timeline_that_holds_an_earlier_time(case, monkeypatch):
+    shown = []
+    monkeypatch.setattr(base, "show_dashboard", lambda cluster, show: shown.extend(show))
+    cluster = await real_outages.Lesson().play(case)
+    assert ("timeline" in shown) == (focus_on_screen(cluster) is None)
