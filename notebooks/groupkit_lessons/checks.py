@@ -25,19 +25,18 @@ MAX_VISIBLE_LINES: Final = 3  # The first line of a longer verdict may be off th
 SEE_TABLE: Final = "Not yet: the table above shows what went wrong"
 
 
-def show_verdict(verdict: str, report: object = None, diagram: object = None) -> None:
-    """Shows the cell's figures, the report, the verdict and the diagram. The report and the diagram are optional.
+def show_verdict(verdict: str, *reports: object) -> None:
+    """Shows the cell's figures, the reports and then the verdict.
 
-    The report is an object that Jupyter can display, or a dict that is keyed by MIME type. After a long verdict or a
-    diagram, a last line repeats whether the answer is right.
+    A report is an object that Jupyter can display, a dict that is keyed by MIME type, or None for no report. After a
+    long verdict, a last line repeats whether the answer is right.
     """
     show_figures()
-    if report is not None:
-        display(report, raw=isinstance(report, dict))
+    for report in reports:
+        if report is not None:
+            display(report, raw=isinstance(report, dict))
     print(verdict)
-    if diagram is not None:
-        display(diagram)
-    if diagram is not None or len(verdict.splitlines()) > MAX_VISIBLE_LINES:
+    if len(verdict.splitlines()) > MAX_VISIBLE_LINES:
         print("Right (see above)" if is_right(verdict) else "Not yet (see above)")
 
 

@@ -1,8 +1,8 @@
 """The payments with which lesson 16 tests a coordinator, in addition to the grader of ``two_phase_commit``.
 
-The grader decides whether a coordinator is safe. The *scenarios* here cover what the lesson asks for beyond that: a
-prompt abort, no exception after a restart, and recovery. Two more scenarios recognise common bugs that the grader has
-found, so that the verdict can name the hint for them.
+The grader decides whether a coordinator is safe. The *scenarios* here cover what the lesson asks for beyond that: any
+number of workers, a prompt abort, no exception after a restart, and recovery. Three more scenarios recognise common
+bugs that the grader has found, so that the verdict can name the hint for them.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ class Failure(NamedTuple):
 async def coordinator_failure(boss: type[Node], worker: type[Node], grade: Grade) -> Failure | None:
     """Returns what is wrong with an answer to the first task, whose grade is ``grade``, or None if it is right."""
     if not grade:
-        common_bug = await first_failure([timer_after_commit, late_votes_after_abort], boss, worker)
-        return common_bug or failure_in(grade)
+        common_bugs = [timer_after_commit, repeated_votes, late_votes_after_abort]
+        return await first_failure(common_bugs, boss, worker, workers="abc") or failure_in(grade)
     if grade.doubt:  # The grader would award no points.
         return Failure(f"Not yet: {grade.doubt}", None)
-    scenarios: list[Scenario] = [no_vote, partial(votes_after_restart, no=[]), partial(votes_after_restart, no=["a"])]
+    scenarios: list[Scenario] = [two_workers, no_vote, *(partial(votes_after_restart, no=no) for no in ([], ["a"]))]
     return await first_failure(scenarios, boss, worker)
 
 
@@ -66,10 +66,13 @@ def failure_in(grade: Grade) -> Failure | None:
     return Failure(f"Not yet: {grade._sharing_text}", None) if grade.shared else None
 
 
-async def first_failure(scenarios: Iterable[Scenario], boss: type[Node], worker: type[Node]) -> Failure | None:
-    """Plays each scenario on a new cluster with two workers, until one returns a verdict or a server raises."""
+async def first_failure(
+    scenarios: Iterable[Scenario], boss: type[Node], worker: type[Node], workers: str = "ab"
+) -> Failure | None:
+    """Plays each scenario on a new cluster with these workers, until one returns a verdict or a server raises."""
+    peers = {"boss": boss, **dict.fromkeys(workers, worker)}
     for scenario in scenarios:
-        async with Cluster({"boss": boss, "a": worker, "b": worker}, latency=LATENCY, seed=1, pace=inf) as trial:
+        async with Cluster(peers, latency=LATENCY, seed=1, pace=inf) as trial:
             try:
                 verdict = await scenario(trial)
             except NodeFailed as error:
@@ -101,9 +104,28 @@ async def timer_after_commit(trial: Cluster) -> str | None:
     return None
 
 
+async def repeated_votes(trial: Cluster) -> str | None:
+    with suppress(NodeFailed):  # The grader's report shows the error.
+        trial.link("c", "boss").latency = 0.8
+        trial["boss"].request(["c"])
+        await trial.clock.advance(1.5 * LATENCY)  # the votes are in flight
+        for message in trial.in_flight():
+            if delay := {"a": LATENCY, "b": 1.2 * LATENCY}.get(message.src):
+                trial.duplicate_message(message, after=delay)
+        await trial.clock.advance(LATENCY)  # two votes have arrived, but not their copies
+        was_undecided = trial["boss"].node.decision is None
+        await trial.clock.advance(LATENCY)
+        if was_undecided and trial["boss"].node.decision == "commit":
+            return (
+                'Not yet: a "yes" arrives twice, and your coordinator then commits,\n'
+                'although the "no" of c is still on its way. See hint 1.'
+            )
+    return None
+
+
 async def late_votes_after_abort(trial: Cluster) -> str | None:
     with suppress(NodeFailed):  # The grader's report shows the error.
-        for name in "ab":
+        for name in "abc":
             trial.link(name, "boss").latency = 1.3
         trial["boss"].request([])
         await trial.clock.advance(1.2)  # the timer has expired, and the votes are in flight
@@ -117,6 +139,14 @@ async def late_votes_after_abort(trial: Cluster) -> str | None:
                 'late votes make it decide "commit". Which attributes are durable? See hints 3 and 4.'
             )
     return None
+
+
+async def two_workers(trial: Cluster) -> str | None:
+    trial["boss"].request([])
+    await trial.clock.advance(5)
+    if trial["boss"].node.decision == "commit":
+        return None
+    return 'Not yet: there are two workers, and both vote "yes", but your\ncoordinator does not commit. Use self.others'
 
 
 async def no_vote(trial: Cluster) -> str | None:
@@ -138,7 +168,7 @@ async def votes_after_restart(trial: Cluster, no: list[str]) -> str | None:
     except NodeFailed as error:
         return (
             "Not yet: your coordinator fails if the votes arrive just after a restart.\n"
-            f"The crash has reset self.request to None.\n{error}"
+            f"A crash resets what is not durable, such as self.request.\n{error}"
         )
     return None
 
@@ -194,10 +224,7 @@ async def recovery(
     if decisions["boss"] and set(decisions.values()) == {had_decided or decisions["boss"]}:
         return None
     goal = f"All should {had_decided}" if had_decided else "All should reach the same decision"
-    lines = [
-        f"Not yet: boss crashed {when}, and restarted. {goal}.",
-        "; ".join(f"{name}: {decision or 'no decision'}" for name, decision in decisions.items()),
-    ]
+    lines = [f"Not yet: boss crashed {when}, and restarted. {goal}."]
     if down:
         lines.append(f"{down} has gone down, so it cannot vote. Does boss still have a timeout?")
     if not any(trial.timeline.messages().query("src == 'boss'")["sent"] >= crashed):

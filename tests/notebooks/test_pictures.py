@@ -4,8 +4,11 @@ The expected answers come from real clusters and from the recorded DataFrames. W
 reads the drawn shapes rather than the picture's text.
 """
 
+from functools import partialmethod
 from itertools import pairwise
+from math import inf
 from random import Random
+from unittest.mock import patch
 
 import pytest
 
@@ -13,7 +16,7 @@ from groupkit import Cluster, NodeFailed
 from groupkit.exercises import Grade, Part
 from groupkit.internal.colours import colour_of_term
 from groupkit.pictures.shapes import Area, Line
-from groupkit_lessons import live_store, payment_checks, work_that_only_the_leader_does
+from groupkit_lessons import live_store, payment_checks, payment_diagram, work_that_only_the_leader_does
 from groupkit_lessons.base import FOLDED_OUTPUT
 from groupkit_lessons.payment_diagram import MAX_STEPS, payment_picture
 from tests.helpers import virtual
@@ -98,7 +101,7 @@ async def payment(boss, seed):
 
 def arrows_in(text):
     """Yields the sender, the receiver and the label of each arrow that a diagram's text lists."""
-    for line in text.splitlines()[1:]:
+    for line in text.splitlines()[1:-1]:
         ends, _, label = line.partition(". ")[2].split("; ")[0].partition(": ")
         sender, _, receivers = ends.partition(" to ")
         yield from ((sender, receiver, label) for receiver in receivers.split(" and ") if receivers)
@@ -128,6 +131,76 @@ async def test_diagram_has_each_message_decision_and_crash_of_a_payment_in_order
     assert_text_fits(picture)
 
 
+def careless_coordinator(needed, decides_once):
+    """Returns a coordinator that commits once it has counted this many "yes" messages."""
+
+    class Careless(lesson(16)["Coordinator"]):
+        count = 0
+
+        def on_vote(self, sender, vote):
+            self.count += vote == "yes"
+            if vote == "no" or self.count == needed:
+                self.decide("commit" if vote == "yes" else "abort")
+
+        def decide(self, decision):
+            self.decision = self.decision if decides_once else None
+            super().decide(decision)
+
+    return Careless
+
+
+@pytest.mark.parametrize("seed", seeds(40))
+@virtual
+async def test_diagram_draws_only_what_has_arrived_in_order_of_time_and_ends_at_the_first_conflict(seed):
+    random, arrivals, states = Random(seed), [], []
+
+    def watched(node):
+        """Returns a subclass that lists each message that it handles."""
+
+        def on_message(self, sender, kind, **fields):
+            arrivals.append((cluster.clock.now, (sender, self.id, kind)))
+            getattr(node, f"on_{kind}")(self, sender, **fields)
+            states.append((cluster.clock.now, self.id, self.decision))
+
+        def decide(self, decision):
+            node.decide(self, decision)
+            states.append((cluster.clock.now, self.id, self.decision))
+
+        kinds = [kind for kind in ("prepare", "vote", "decided") if hasattr(node, f"on_{kind}")]
+        return variant(node, decide=decide, **{f"on_{kind}": partialmethod(on_message, kind=kind) for kind in kinds})
+
+    boss = careless_coordinator(random.choice([2, 3]), random.random() < 0.5)
+    peers = {"boss": watched(boss), **dict.fromkeys("ab", watched(lesson(16)["Worker"]))}
+    cluster = Cluster(peers, latency=(0.05, 0.2), seed=seed)
+    for name in "ab":
+        cluster.link(name, "boss").duplicate = 0.6
+    cluster["boss"].request(random.choice([[], ["a"]]))
+    await cluster.clock.advance(random.choice([0.2, 0.25, 0.3, 2]))  # The run may end while copies are in flight.
+    first_times = {decision: time for time, _, decision in reversed(states) if decision}
+    end = max(first_times.values()) if len(first_times) == 2 else inf
+
+    with patch.object(payment_diagram, "MAX_STEPS", 100):
+        picture = payment_picture(cluster.timeline)
+    arrows = [(src, dst, label.partition("(")[0]) for src, dst, label in arrows_in(picture.text) if "way" not in label]
+    assert arrows == [message for time, message in arrivals if time <= end]
+    assert picture.text.splitlines()[1] == "1. boss: gets the request"
+    final = {name: decision for time, name, decision in states if time <= end}
+    assert all(f"{name}: {final.get(name) or 'no decision'}" in picture.text.splitlines()[-1] for name in peers)
+    *marked, foot = [label.text for label in labels_of(picture.shapes) if label.colour == "red"]
+    assert bool(marked) == (end < inf) and foot == "The check fails here"
+    assert all(text in picture.text.splitlines()[-2] for text in marked), "the conflict is in the last step"
+    messages = cluster.timeline.messages()
+    assert messages["arrived"].notna().equals(messages["fate"].isin(["delivered", "duplicate"]))
+
+
+@pytest.mark.parametrize("needed, has_hint", [(2, False), (3, True)])
+@virtual
+async def test_verdict_blames_a_repeated_vote_only_if_the_coordinator_commits_at_its_arrival(needed, has_hint):
+    grade = Grade("two_phase_commit", (Part("votes", False, "It is wrong."),))
+    failure = await payment_checks.coordinator_failure(careless_coordinator(needed, True), lesson(16)["Worker"], grade)
+    assert ("hint 1" in failure.verdict) == has_hint
+
+
 @virtual
 async def test_diagram_leaves_out_the_middle_of_a_run_with_endless_retries():
     names = lesson(16)
@@ -135,7 +208,7 @@ async def test_diagram_leaves_out_the_middle_of_a_run_with_endless_retries():
     cluster["boss"].request([])
     cluster.at(0.15, "kill", "boss")
     await cluster.clock.advance(60)
-    lines = payment_picture(cluster.timeline).text.splitlines()[1:]
+    lines = payment_picture(cluster.timeline).text.splitlines()[1:-1]
     numbers = [int(line.partition(".")[0]) for line in lines if line[0].isdigit()]
     ((last_shown, next_shown),) = [pair for pair in pairwise(numbers) if pair[1] > pair[0] + 1]
     assert len(numbers) == MAX_STEPS and f"steps {last_shown + 1} to {next_shown - 1} are left out" in lines[last_shown]
@@ -143,13 +216,15 @@ async def test_diagram_leaves_out_the_middle_of_a_run_with_endless_retries():
 
 
 @virtual
-async def test_diagram_shows_the_crash_of_a_coordinator_that_has_raised_an_exception():
+async def test_diagram_names_the_exception_that_a_coordinator_has_raised():
     boss = variant(lesson(16)["Coordinator"], on_vote=lambda self, sender, vote: 1 / 0)
     cluster = Cluster({"boss": boss, "a": lesson(16)["Worker"]})
     cluster["boss"].request([])
     with pytest.raises(NodeFailed):
         await cluster.clock.advance(1)
-    assert payment_picture(cluster.timeline).text.endswith("a to boss: vote(vote='yes')\n4. boss: crashes")
+    assert payment_picture(cluster.timeline).text.endswith(
+        "3. a to boss: vote(vote='yes'); boss: raises ZeroDivisionError\nThe check fails here. a: no decision"
+    )
 
 
 @pytest.mark.parametrize(
@@ -161,11 +236,11 @@ async def test_diagram_shows_the_crash_of_a_coordinator_that_has_raised_an_excep
     ],
 )
 @virtual
-async def test_rejected_restart_gets_only_the_hints_that_apply_and_then_a_diagram(on_start, hint, displayed, capsys):
+async def test_rejected_restart_gets_only_the_hints_that_apply_and_a_diagram(on_start, hint, displayed, capsys):
     names = lesson(16)
     await names["lesson"].check_restart(variant(names["Coordinator"], on_start=on_start), names["Worker"])
     printed, ((picture, _),) = capsys.readouterr().out, displayed
-    assert hint in printed and "has gone down" not in printed and printed.endswith("\nNot yet (see above)\n")
+    assert hint in printed and "has gone down" not in printed and printed.startswith("Not yet: ")
     assert "2. boss to a and b: prepare" in picture.text, "a broadcast is a single arrow"
 
 

@@ -202,7 +202,8 @@ async def test_spacetime_does_not_draw_a_duplicate_that_is_in_flight_as_delivere
     cluster = Cluster(2, node=Lowest, latency=0.1)
     cluster.link("a", "b").duplicate = 1
     await cluster.clock.advance(0.35)
-    assert "duplicate" in set(cluster.timeline.messages()["fate"])
+    assert "duplicate" in [fate for fate, _ in cluster.recorder.fates.values()]
+    assert set(cluster.timeline.messages()["fate"]) == {"delivered", "on its way"}
     ax = plot.spacetime(cluster.timeline, ax=Figure().subplots(), start=0.29, end=0.5)
     assert [text.get_text() for text in ax.get_legend().get_texts()] == ["still in flight"]
 
