@@ -1,8 +1,11 @@
 """Tests what lesson 3 and its answers say about its runs. The expected values come from the quoted sentences."""
 
+from contextlib import suppress
+
 import pytest
 
-from groupkit import KeyValue, plot
+from groupkit import CommandError, KeyValue, plot
+from groupkit_lessons import wait_for_a_change
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -126,3 +129,41 @@ async def test_lesson_03_customer_sees_the_rice_only_if_read_after_waits():
     start = reader["servers"].clock.now
     await reader["order_rice"]()
     assert reader["page"].value == "After order 2, b has {'rice': 2}" and reader["servers"].clock.now > start + 1
+
+
+def shop_that(checks, call, order, catches):
+    async def shop(group, ordered):
+        if checks and not group.is_online():
+            return "closed"
+        with suppress(*catches):
+            if call:
+                await getattr(group, call)(order or ordered, timeout=1)
+        return "confirmed"
+
+    return shop
+
+
+@pytest.mark.slow(ci=6)
+@pytest.mark.parametrize("careful", [False, True])
+@pytest.mark.parametrize("catches", [(), (CommandError,)])
+@pytest.mark.parametrize("order", [None, KeyValue.Append("tea", 1)])
+@pytest.mark.parametrize("call", [None, "feed", "execute"])
+@pytest.mark.parametrize("checks", [False, True])
+@virtual
+async def test_lesson_03_verdict_is_short_and_gives_only_a_cause_that_its_run_shows(
+    checks, call, order, catches, careful, monkeypatch
+):
+    clusters, start_case = [], wait_for_a_change.start_case
+
+    async def remember(case):
+        clusters.append(await start_case(case))
+        return clusters[-1]
+
+    monkeypatch.setattr(wait_for_a_change, "start_case", remember)
+    verdict = await wait_for_a_change.judge_shop(shop_that(checks, call, order, catches), careful)
+    assert verdict.startswith("Right") == (checks and call == "feed" and not order and not careful)
+    assert ("never submits" in verdict) == (call is None) and ("orders coffee" in verdict) == bool(call and order)
+    assert len(verdict) < 180 and ("Use feed" in verdict) == (checks and call == "execute" and not (order or careful))
+    if "Another leader" in verdict:
+        run = clusters[-1].timeline
+        assert run.leadership()["leader"].iloc[-1] != "a" and "tea" not in str(clusters[-1]["a"].node.log)
