@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations_with_replacement, product
 from typing import Any
@@ -258,7 +259,8 @@ def judge_practice(question: Situation, can_win: Any, last_safe: object) -> str:
     if can_win is Ellipsis or not isinstance(last_safe, int):
         return "Not yet: write names for can_win, and a number for last_safe"
     elections, entries = question.elections(), question.entries()
-    names = {letter for letter in "".join(can_win).lower() if letter.isalnum()}
+    text = can_win if isinstance(can_win, str) else " ".join(can_win)
+    names = {letter for word in re.findall(r"[^\W_]+", text.lower()) if word != "and" for letter in word}
     if unknown := names.difference(elections.index):
         return f"Not yet: there is no peer {min(unknown)!r}"
     for peer, row in elections.iterrows():

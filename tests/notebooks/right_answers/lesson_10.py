@@ -5,6 +5,8 @@ STYLES = [
     (0, "theirs[-1] > mine[-1]", "max(theirs) > max(mine)"),
     (0, "theirs[-1] > mine[-1]", "int(theirs.pop() > mine.pop())"),
     (2, '"a b d"', '"D, A, B"'),
+    (2, '"a b d"', '"a, b and d"'),
+    (2, '"a b d"', '"abd"'),
     (2, '"a b d"', '["a", "b", "d"]'),
 ]
 NEEDED_CELLS = {2: ["question = Situation.random"]}
