@@ -11,6 +11,7 @@ from random import Random
 import pytest
 
 from groupkit_lessons.base import SAW_OTHER_CLUSTER
+from groupkit_widgets.predict import FOLDED, Predict
 from tests.notebooks.clicking_student import clicking_student, code_cells_of, is_marked_right
 from tests.notebooks.dashboard_clicks import clicks_on_peers_and_links, fault, play, write
 from tests.notebooks.lesson_cells import LESSONS, REVEAL
@@ -93,3 +94,18 @@ def test_wrong_choice_is_marked_if_the_click_came_after_it_and_also_when_the_exp
         student.read_cell(election - 1)
         student.click(fault("kill", "e"), write(student.shown))
         assert all("✗ You chose" in student.read_cell(election) for _ in range(2))
+
+
+@pytest.mark.further
+def test_excused_choice_gets_the_result_its_reply_and_one_instruction_without_a_fold(monkeypatch):
+    outputs, answer_of = [], Predict._answer
+    monkeypatch.setattr(Predict, "_answer", lambda *arguments: outputs.append(answer_of(*arguments)) or outputs[-1])
+    with clicking_student(1) as student:
+        outage = student.position_of("reveal_outage")
+        prepare(student, outage)
+        follower = "b" if student.shown.leader() != "b" else "c"
+        student.click(fault("kill", follower), fault("restart", follower))
+        printed = answer(student, outage, "less than 0.1 s")
+    assert "The result was “more than 0.5 s”" in printed and printed.endswith(f"{SAW_OTHER_CLUSTER}\n")
+    assert "Why not “less than 0.1 s”? You can see the crash" in printed and printed.count("rerun") == 1
+    assert FOLDED not in outputs[-1]["text/html"]

@@ -159,15 +159,20 @@ class Predict(VBox):
             heading, footer = f"<b>{verdict}</b>", _paragraph(verdict)
             self._guess.locked, self._guess.revealed_in = True, _execution_count()
             self._draw_guess()
-        paragraphs = [heading, f"<i>{_markup_lines(self._question)}</i>"]
-        if measured is not None:
-            paragraphs.append(f"<b>In this run:</b> {_markup_lines(str(measured))}")
-        paragraphs += self._feedback(actual) if is_choice else [NOT_A_CHOICE]
-        output = _output(paragraphs, colour, footer)
+        output = self._answer(heading, measured, self._feedback(actual) if is_choice else [NOT_A_CHOICE], colour, footer)
         if is_choice and chosen is None and not in_document_cell():
             summary = f'<summary style="cursor: pointer">{FOLDED}</summary>'
             output["text/html"] = f"<details>{summary}{output['text/html']}</details>"
         self._display_answer(output)
+
+    def _answer(
+        self, heading: str, measured: object, feedback: list[str], colour: str = BLUE, footer: str = ""
+    ) -> dict[str, str]:
+        """Returns the output of ``reveal``, which is keyed by MIME type."""
+        paragraphs = [heading, f"<i>{_markup_lines(self._question)}</i>"]
+        if measured is not None:
+            paragraphs.append(f"<b>In this run:</b> {_markup_lines(str(measured))}")
+        return _output([*paragraphs, *feedback], colour, footer)
 
     def _feedback(self, actual: frozenset[str]) -> list[str]:
         """Returns the replies to the student's mistakes and then the explanation, as paragraphs of HTML."""

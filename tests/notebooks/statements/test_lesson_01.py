@@ -60,7 +60,7 @@ async def test_lesson_01_killed_leader_is_replaced_and_catches_up_as_a_follower_
         assert cluster[cluster.leader()].group.term() > term
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
         assert len(cluster.timeline.outages().query(f"end > {crash}")) == 1
-        reader.reads("the health line names the peer that is down")
+        reader.reads("the **health line** above the ring names the peer that is down")
         health = health_of(cluster.timeline)
         assert health.level == HURT and f"{reader['old_leader']} is down" in health.rests[0]
 
