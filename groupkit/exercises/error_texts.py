@@ -50,14 +50,14 @@ def _student_frames(error: BaseException | None) -> list[traceback.FrameSummary]
 def line_of(error: BaseException | None, with_file: bool = False) -> str:
     """Returns the innermost location of the student's code in the traceback, such as " (line 7)", or "" if none."""
     frames = _student_frames(error)
-    if not frames:
-        return ""
-    innermost = frames[-1]
-    if cell := re.search(r"cell \d+$", innermost.filename):  # a cell of a submitted notebook
-        place = cell[0]
-    else:
-        place = os.path.basename(innermost.filename) if with_file else ""
-    return f" ({place}, line {innermost.lineno})" if place else f" (line {innermost.lineno})"
+    return f" ({location(frames[-1].filename, frames[-1].lineno, with_file)})" if frames else ""
+
+
+def location(filename: str, line: int | None, with_file: bool) -> str:
+    """Describes a line of the student's code, as in "line 7", "cell 2, line 7" or "util.py, line 7"."""
+    if cell := re.search(r"cell \d+$", filename):  # a cell of a submitted notebook
+        return f"{cell[0]}, line {line}"
+    return f"{os.path.basename(filename)}, line {line}" if with_file else f"line {line}"
 
 
 def _with_student_method(text: str, error: BaseException | None) -> str:

@@ -1,4 +1,4 @@
-"""Fixtures that save time: one loads submissions in the test process, and one shortens the built-in exercises."""
+"""Fixtures that save time: they load submissions in the test process, and provide short exercises."""
 
 import sys
 
@@ -8,6 +8,7 @@ from groupkit.exercises.grading import file_grading
 from groupkit.exercises.grading.catalogue import ALL
 from groupkit.exercises.grading.file_formats import read
 from groupkit.exercises.grading.loading import LoadedFile
+from tests.exercises.doubling import EXERCISE
 
 KEEP_FIRST_RUNS = """
 from groupkit.exercises.grading.catalogue import ALL
@@ -42,3 +43,14 @@ def load(tmp_path, monkeypatch):
     for name in set(sys.modules) - before:
         if str(getattr(sys.modules[name], "__file__", "")).startswith(str(tmp_path)):
             del sys.modules[name]
+
+
+@pytest.fixture
+def course(tmp_path, monkeypatch):
+    """Changes to a folder that contains the exercise of ``doubling.py``, and returns it. Its name contains spaces."""
+    folder = tmp_path / "a course on consensus"
+    folder.mkdir()
+    (folder / "doubling_task.py").write_text(EXERCISE, encoding="utf-8")
+    monkeypatch.chdir(folder)
+    yield folder
+    sys.modules.pop("doubling_task", None)

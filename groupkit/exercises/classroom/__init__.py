@@ -9,4 +9,7 @@ used:
 - ``class_grading.py``: grades each file with ``grading/``, and decides which of a student's files counts.
 - ``tables.py``: writes the CSV tables of grades and of files.
 - ``gradebooks.py``: builds the tables to import into Moodle and Canvas.
+- ``reports.py``: writes each student's report to a file.
+
+``gradescope.py`` is used when one file is graded. It builds the results of a Gradescope autograder.
 """

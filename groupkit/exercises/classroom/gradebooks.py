@@ -53,15 +53,29 @@ def for_canvas(graded: Graded, assignment: str) -> ImportTable:
     """
     if not all(submission.id for submission, _ in graded):
         return ImportTable([], ["The submissions are anonymous, so Canvas cannot import the grades: use SpeedGrader."])
-    if any(GROUP_NAME.fullmatch(submission.name) for submission, _ in graded):
-        return ImportTable(
-            [], ["In a file name like team_1_23_456, the student's ID could be 1 or 23: use SpeedGrader."]
-        )
+    if doubtful := _with_doubtful_ids([submission for submission, _ in graded]):
+        example = min(doubtful[0].files, default=doubtful[0].student)
+        return ImportTable([], [f"In {example}, {doubtful[0].id} could be part of a group's name: use SpeedGrader."])
     header = ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", assignment]
     rows = [[submission.student, submission.id, "", "", "", points] for submission, points in graded if points]
     return ImportTable(
         [header, *rows], ["A group's row has only one member's ID: check the other members' grades after the import."]
     )
+
+
+def _with_doubtful_ids(submissions: list[Submission]) -> list[Submission]:
+    """Returns the Canvas submissions whose ID may be the end of a group's name, as in lab_2_102_9002_vote.py.
+
+    This is suspected if the ID is shorter than usual, and the next two numbers could be an ID and an upload number.
+    """
+
+    def has_spare_number(submission: Submission) -> bool:
+        matches = [re.search(rf"_{submission.id}_(\d+)_(\d+)_", file) for file in submission.files]
+        return any(int(match[1]) < int(match[2]) for match in matches if match)
+
+    usual_length = min((len(one.id) for one in submissions if not has_spare_number(one)), default=3)
+    short = [one for one in submissions if len(one.id) < usual_length]
+    return short or [one for one in submissions if GROUP_NAME.fullmatch(one.name)]
 
 
 def for_moodle(graded: Graded, worksheet: Sequence[Participant] | None) -> ImportTable:

@@ -24,6 +24,7 @@ from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, own
 DEEPEST: Final = 3  # how many levels of nested archives are unpacked
 UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 OF_THE_SYSTEM: Final = "a hidden file, or one of the system"
+REPORT_LIST: Final = ".groupkit-reports"  # a file that marks a folder of reports; see ``reports.py``
 
 
 @dataclass
@@ -35,6 +36,7 @@ class Submission:
     files: dict[str, Path] = field(default_factory=dict)  # name in the download -> path of the copy
     aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded: name -> reason
     other_names: dict[str, list[str]] = field(default_factory=dict)  # the possible original names of each file
+    upload: str = ""  # Canvas's number for one of the files
 
     @property
     def name(self) -> str:
@@ -57,6 +59,8 @@ def find(source: Path, folder: Path, exercise: str, layout: str = "", assignment
     """
     folder = with_long_paths(folder)
     everything = unpack(source, folder / "all") if source.is_file() else list_files(source)
+    report_folders = {name[:-1] for name in everything if name[-1] == REPORT_LIST and name[:-1]}  # from earlier runs
+    everything = {name: path for name, path in everything.items() if name[:-1] not in report_folders}
     files = {name: path for name, path in everything.items() if not is_ignored(name)}
     if not files:
         raise UnclearLayout(f"there are no files in {str(source)!r}")
@@ -88,13 +92,14 @@ def _copy_by_student(files: dict[Name, Path], owner_of: dict[Name, Owner], folde
         for student, id in students
     }
     paths = {key: UniquePaths(folder / str(number)) for number, key in enumerate(students)}
-    for name, (student, id, file, aside) in sorted(owner_of.items()):
+    for name, (student, id, file, aside, upload) in sorted(owner_of.items()):
         if not name[-1]:  # an empty folder
             continue
         submission, shown = submissions[student, id], "/".join(name)
         if aside:
             submission.aside[shown] = aside
         else:
+            submission.upload = upload or submission.upload
             _add_file(submission, paths[student, id], shown, file or name[-1:], files[name])
     return list(submissions.values())
 

@@ -89,8 +89,13 @@ class LoadedFile:
         self.left_out = LeftOut(self._namespace, *self._student_folders, self._run_written)
         sys.path[:0] = self._student_folders
 
-    def load(self, blocks: list[Block]) -> Self:
-        """Runs the code, with the student's own checks, experiments and sleeps disabled. Returns ``self``."""
+    def load(self, blocks: list[Block], graded: Exercise | None = None) -> Self:
+        """Runs the code, with the student's own checks, experiments and sleeps disabled. Returns ``self``.
+
+        A student may write the solution at the end of the exercise's own file. The file's copy of the exercise is then
+        replaced with ``graded``, so that the solution inherits from the lecturer's ``Start``.
+        """
+        self._graded = graded
 
         def check(exercise: Exercise, *solution: type, seed: int = 1) -> Grade:
             self.checked.append((exercise, solution))
@@ -230,6 +235,8 @@ class LoadedFile:
     def _collect_classes(self, place: str, classes: dict[str, ast.ClassDef]) -> None:
         """Records any new ``Node`` subclasses. ``classes`` holds the class definitions in the statement just run."""
         for name, value in resolved_variables(self._namespace).items():
+            if self._graded and isinstance(value, Exercise) and value.name == self._graded.name:
+                self._namespace[name] = self._graded  # see ``load``
             if not isinstance(value, type) or not issubclass(value, Node) or value in self._first_attributes:
                 continue
             self._first_attributes[value] = dict(vars(value))

@@ -27,18 +27,25 @@ class FileResult(NamedTuple):
     grade: dict[str, Any]  # the grade as JSON. Its "score" is None if the file was not graded
     content: Content  # what the file contains
     imports: Sequence[str] = ()  # the student's other files that it imports
+    summary: str = ""  # ``printed`` without the parts
+    part_reports: Sequence[str] = ()  # the text of each part
 
 
 def as_result(grade: Grade, file: str, notes: Sequence[str] = (), content: Content = "solution") -> FileResult:
     """Returns the ``FileResult`` for a file that received this grade."""
+    grade = grade._without_inputs()
     parts = [{"name": part.name, "passed": part.passed, "text": part.text} for part in grade.parts]
+    if grade._is_weighted:
+        parts = [{**facts, "weight": part._weight} for facts, part in zip(parts, grade.parts)]
     data = {"exercise": grade.exercise, "passed": bool(grade), "score": grade.score, "parts": parts}
     missed = [f"Not reached: {situation}" for part in grade.parts for situation in part.missed]
     warned = [f"Warning: {text}" for text in grade.warnings]
     data.update(file=file, classes=list(grade.classes), notes=[*missed, *warned, *notes])
     if grade.taken:
         data["taken"] = list(grade.taken)
-    return FileResult(0 if grade else FAILED, "\n".join([str(grade), f"File: {file}", *notes]), data, content)
+    footer = [f"File: {file}", *notes]
+    printed, summary = "\n".join([str(grade), *footer]), "\n".join([grade._headline, *grade._notes, *footer])
+    return FileResult(0 if grade else FAILED, printed, data, content, (), summary, [str(part) for part in grade.parts])
 
 
 def ungraded(exercise: Exercise, why: str, file: str = "", content: Content = "unclear") -> FileResult:

@@ -67,6 +67,26 @@ def test_number_in_a_canvas_team_name_is_not_taken_for_a_student_id(tmp_path):
     assert not for_canvas(graded(tmp_path, ["team_1_23_456_a.py", "owls_24_457_a.py"]), "Sheet 2").rows
 
 
+@pytest.mark.parametrize(
+    "names, doubtful",
+    [
+        (["owls_101_9001_vote.py", "lab_2_102_9002_vote.py"], "lab_2_102_9002_vote.py"),
+        (["owls_101_9001_11_raft.py", "lab_12_102_9002_11_raft.py"], "lab_12_102_9002_11_raft.py"),
+        (["owls_5001_9001_vote.py", "cs_101_5002_9002_vote.py"], "cs_101_5002_9002_vote.py"),
+        (["owls_1_101_9001_vote.py", "lab_2_102_9002_vote.py"], "lab_2_102_9002_vote.py"),
+        (["ann_101_9001_20261001_vote.py", "bob_102_9002_20261002_vote.py"], ""),  # files named after student numbers
+        (["ann_101_9001_20261001_vote.py", "bob_102_9002_vote.py"], ""),
+        (["ann_99_9001_11_raft.py", "bob_102_9002_vote.py"], ""),
+    ],
+)
+def test_canvas_gradebook_is_withheld_only_if_an_id_may_belong_to_a_group_name(names, doubtful, tmp_path):
+    rows, (note,) = for_canvas(graded(tmp_path, names), "Sheet 2")
+    if doubtful:
+        assert not rows and note.startswith(f"In {doubtful}, {doubtful.split('_')[1]} could be part of a group's name")
+    else:
+        assert [row[1] for row in rows[1:]] == [name.split("_")[1] for name in names]
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("brief_grading")
 def test_class_command_needs_a_valid_moodle_worksheet_to_export_group_grades(tmp_path, monkeypatch, capsys):

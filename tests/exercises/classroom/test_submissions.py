@@ -107,7 +107,7 @@ def test_class_command_writes_a_canvas_gradebook_and_lists_every_submitted_file(
     assert command.main(["class", "disk", "all.zip", "--assignment", "Sheet 2"]) == 0
     assert "Layout: Canvas, 4 students" in capsys.readouterr().out
     _, ann, *others = table("grades.csv")
-    assert ann == ["ann", "10", "", "", "ann_101_3_mine.py", "Mine", "101", ""]
+    assert ann == ["ann", "10", "", "", "ann_101_3_mine.py", "Mine", "101", "", "passed", "passed", "passed"]
     for row, why in zip(others, ["too large", "office document", "several files contain a solution"], strict=True):
         assert row[1] == "" and why in row[2]
     assert [row[0] for row in table("grades-files.csv")[1:]] == sorted(files)
@@ -163,11 +163,11 @@ def test_class_command_continues_after_submissions_that_exit_flood_stdout_or_exh
     table = tmp_path / "grades.csv"
     assert command.main(["class", "disk", str(folder), "--csv", str(table), "--points", "6"]) == 0
     printed = capfd.readouterr()
-    assert "6 submissions, 1 of them without a grade" in printed.out and "[6/6] " in printed.err
+    assert "6 submissions, 2 of them without a grade" in printed.out and "[6/6] " in printed.err
     with open(table, encoding="utf-8-sig", newline="") as file:
         rows = {row["student"]: row for row in csv.DictReader(file)}
     points = {name: row["points"] for name, row in rows.items()}
-    assert points == {"'=1+1": "6", "ends": "0", "floods": "6", "fills": "6", "wrong": "2", "paper": ""}
+    assert points == {"'=1+1": "6", "ends": "", "floods": "6", "fills": "6", "wrong": "2", "paper": ""}
     assert "Does your code end the process?" in rows["ends"]["first mistake"]
     assert rows["wrong"]["first mistake"].startswith("a vote: Election Safety does not hold")
     assert "is a PDF" in rows["paper"]["first mistake"]

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.feedback import CaseFacts
+from groupkit.exercises.printed import forget_prints, printed_in_case
 from groupkit.exercises.small_cases import Bench, Case, SmallCases, facts_of_exception, raised
 from groupkit.nodes.node import Node
 
@@ -150,6 +151,7 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
     bench = Bench(solution, "a", "abcd")
     answers: dict[str, Any] = {}
     for kind, ballot, value, proposer in events:
+        forget_prints()
         if kind == "crash":
             bench.restart()
             answers = {}
@@ -199,7 +201,7 @@ def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: boo
             if facts:
                 earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
                 history = [f"{'then' if number else 'after'} {one}" for number, one in enumerate(before)]
-                facts = facts._replace(state=tuple(history or ["a new acceptor"]))
+                facts = facts._replace(state=tuple(history or ["a new acceptor"]), printed=printed_in_case())
                 case = Case("crashes" if crashes else "messages", f"{earlier} {event}: {mistake}.", facts=facts)
                 return case.with_hint(inputs.hint)
             later = past.after(event, answers)

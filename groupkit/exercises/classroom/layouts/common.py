@@ -33,6 +33,7 @@ class Owner(NamedTuple):
     id: str  # the student's ID on the platform, or ""
     file: Name  # the file's original name, as chosen by the student
     aside: str = ""  # why the file is not graded, or ""
+    upload: str = ""  # the number that Canvas has given to the file, or ""
 
 
 def first_few(names: Iterable[str]) -> str:

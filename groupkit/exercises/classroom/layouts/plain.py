@@ -26,6 +26,7 @@ FILE_WORDS: Final = frozenset({
     "answer", "assignment", "code", "config", "data", "exercise", "final", "helper", "homework", "main", "mine", "my",
     "note", "notebook", "old", "report", "solution", "submission", "task", "test", "untitled", "util",
 })  # fmt: skip
+GRADESCOPE_METADATA: Final = "submission_metadata.yml"  # in an export, it is next to the folders of the submissions
 
 
 def owners_by_file(files: Collection[Name]) -> dict[Name, Owner]:
@@ -34,13 +35,14 @@ def owners_by_file(files: Collection[Name]) -> dict[Name, Owner]:
     owner_of = {}
     for name in without_class_lists(files):
         path = name[wrappers:]
-        if len(path) == 1 and not is_empty_folder(name):
+        if len(path) == 1 and not is_empty_folder(name) and path[0] != GRADESCOPE_METADATA:
             owner_of[name] = Owner(student=PurePosixPath(path[0]).stem, id="", file=path)
     return owner_of
 
 
 def owners_by_folder(files: Collection[Name]) -> dict[Name, Owner]:
     """Returns the owners, assuming that each folder is named after a student. Files outside these have no owner."""
+    files = [name for name in files if name[-1] != GRADESCOPE_METADATA]
     return _owners_of_folders(files, wrapper_depth(files, keep=2))  # keep STUDENT/FILE
 
 

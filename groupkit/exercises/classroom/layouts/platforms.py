@@ -184,7 +184,7 @@ class _Canvas(_OneAttempt):
         | (?P<student>[^_]+(_[^_\d]+)*?) (_LATE|_late)? _(?P<id>\d+)
         )
         _
-        ( \d+_                    # the number of the upload,
+        ( (?P<upload>\d+)_        # the number of the upload,
         | (?=(text|link)\.html$)  # which a typed text or a link does not have
         )
         (?P<file>.+)
@@ -197,9 +197,8 @@ class _Canvas(_OneAttempt):
 
     def _owner(self, part: _Part) -> Owner:
         match = part.match
-        if match["anonymous"]:
-            return part.owner(student=match["anonymous"], file=match["file"])
-        return part.owner(student=match["student"], id=match["id"], file=match["file"])
+        owner = part.owner(student=match["anonymous"] or match["student"], id=match["id"] or "", file=match["file"])
+        return owner._replace(upload=match["upload"] or "")
 
 
 class _Blackboard(Platform):
