@@ -17,7 +17,7 @@ from types import FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
 from groupkit.internal.annotations import signature_of
-from groupkit.internal.bytecode import attributes_set, global_paths, imports
+from groupkit.internal.bytecode import attributes_set, global_paths, imports, reads_without_calling
 from groupkit.internal.lazy_imports import LAZY_IMPORT, LazyName, variable
 from groupkit.internal.new_builtins import FROZENDICT
 from groupkit.internal.warning_types import NodeWarning, RepeatabilityWarning
@@ -173,9 +173,10 @@ def _likely_mistakes(cls: type[Node], where: str, function: FunctionType, attrib
         yield NodeWarning(f"groupkit gives self.{name} to every node: choose another name for {where}")
     for used, *_ in global_paths(code):
         # A builtin such as ``max`` causes no warning, even if there is a ``self.max``. The exception is ``id``, which
-        # is assumed to mean ``self.id``.
+        # is assumed to mean ``self.id`` unless it is called.
         is_attribute = not hasattr(builtins, used) and (hasattr(cls, used) or used in attributes)
-        if used not in function.__globals__ and (used == "id" or is_attribute):
+        means_own_id = used == "id" and reads_without_calling(code, used)
+        if used not in function.__globals__ and (means_own_id or is_attribute):
             yield NodeWarning(f"{where} uses {used} without self: write self.{used}")
     for used, module in modules_used(function).items():
         if module in NONDETERMINISTIC_MODULES and not (issubclass(cls, Adapter) and module in ("time", "random")):

@@ -643,3 +643,17 @@ async def test_add_peer_is_rejected_for_a_cluster_of_node_classes() -> None:
     cluster = Cluster(2, node=Node)
     with pytest.raises(TypeError, match=r"all peers are created with the cluster: Cluster\(4, node=\.\.\.\)"):
         cluster.add_peer()
+
+
+def test_calling_the_built_in_id_does_not_warn_unless_id_is_also_used_as_a_value() -> None:
+    class Calls(Node):
+        def on_client_request(self, request, value):
+            self.waiting = {id(request): [id(part) for part in value]}
+
+    class Both(Node):
+        def on_client_request(self, request, value):
+            self.answer(request, (id(request), id))
+
+    Cluster(1, node=Calls).close()
+    with pytest.warns(Warning, match="Both.on_client_request uses id without self"):
+        Cluster(1, node=Both).close()
