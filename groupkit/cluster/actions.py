@@ -7,8 +7,8 @@ following list, items in square brackets are optional:
 - ``("submit", peer, method, commands, [timeout])``, where ``method`` is "execute", "feed", "execute_many" or
   "feed_many".
 - ``("query", peer, query, [consistency, [timeout]])``.
-- ``("request", peer, value, [key, [timeout]])``. Requests with the same ``key`` are attempts at the same operation. If
-  there is a timeout but no key, ``key`` is None.
+- ``("request", peer, value, [key, [timeout, [client]]])``. Requests with the same ``client`` and ``key`` are attempts
+  at the same operation. An omitted item is None if a later one is present.
 - ``("administer", peer, add, remove, target, [timeout])`` changes the voters, or transfers leadership to ``target``.
 - ``("add_peer", name)`` and ``("leave", peer)``.
 - ``("link", a, b, "loss", 0.3)``, and every fault verb, such as ``("kill", peer)``.
@@ -39,8 +39,8 @@ class Someone(Enum):
 
 LEADER: Final = Someone.LEADER
 EVERYBODY: Final = Someone.EVERYBODY
-# For each verb that may end with a timeout: the number of arguments between the peer and that timeout.
-ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "query": 2, "request": 2, "administer": 3}
+# For each verb of a group that may end with a timeout: the number of arguments between the peer and that timeout.
+ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "query": 2, "administer": 3}
 
 
 class PeerCall(NamedTuple):
@@ -74,6 +74,9 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
 
     ``arguments`` are the action's arguments after the peer's name.
     """
+    if verb == "request":
+        named = {name: value for name, value in zip(("key", "timeout", "client"), arguments[1:]) if value is not None}
+        return PeerCall("request", arguments[:1], named)
     has_timeout = verb in ARGUMENTS_BEFORE_TIMEOUT and len(arguments) > ARGUMENTS_BEFORE_TIMEOUT[verb]
     if has_timeout and (call := peer_call(verb, arguments[:-1])):
         return call._replace(named={**call.named, "timeout": arguments[-1]})
@@ -84,9 +87,6 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
         # Omit the default, "strong", so that the printed line is simply ``group.query(query)``.
         has_default_consistency = arguments[1:] == ("strong",)
         return PeerCall("group.query", arguments[:1] if has_default_consistency else arguments, {})
-    if verb == "request":
-        key = arguments[-1] if len(arguments) > 1 else None
-        return PeerCall("request", arguments[:1], {} if key is None else {"key": key})
     if verb == "leave":
         return PeerCall("group.leave", (), {})
     if verb == "administer":

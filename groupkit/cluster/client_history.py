@@ -94,13 +94,17 @@ def failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
                 yield FailedOperation(client, call, ret, input, outcome)
 
 
-def failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Operation]:
+def failed_node_requests(
+    recorder: Recorder, requests: Requests, named: Mapping[int, tuple[str, Any]]
+) -> Iterator[Operation]:
     """Yields the requests to a cluster of nodes that had no effect, and so are not part of the normal history.
 
     Most failures are found in the rows, but two kinds of refusal are not recorded there and come from ``requests``. An
     operation's ``counts`` is False if it was refused, and no node has answered it or is still holding it.
+    ``named`` is ``NodeProtocol.named_requests``.
     """
-    failures, other_writes = _failures_in_rows(recorder.rows, default_client="client")
+    clients = {position - recorder.dropped_rows: client for position, (client, _) in named.items()}
+    failures, other_writes = _failures_in_rows(recorder.rows, default_client="client", clients=clients)
     # The first kind: a node refused the request after the client had given up.
     for number, (client, submitted, values) in other_writes.items():
         if not requests.operation_of_attempt[number].counts:
@@ -115,24 +119,25 @@ def failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Ope
 
 
 def _failures_in_rows(
-    rows: Sequence[Row], *, weak: bool = True, default_client: str | None = None
+    rows: Sequence[Row], *, weak: bool = True, default_client: str | None = None, clients: Mapping[int, str] = {}
 ) -> tuple[list[_Failure], _Writes]:
     """Returns the failures that ``rows`` record, and the writes (commands or requests) with no recorded failure.
 
-    A write without a "caller" row is attributed to ``default_client`` or, if that is None, to its peer.
+    A write without a "caller" row is attributed to the client that ``clients`` has for the index of its row, or else to
+    ``default_client`` or, if that is None, to its peer.
     """
     failures: list[_Failure] = []
     callers: dict[int, str] = {}  # call number -> client, for calls that have not begun yet
     writes: _Writes = {}
     queries: dict[int, tuple[str, float, Any]] = {}  # unanswered queries: number -> (client, time, query)
     committed_counts = committed_parts(rows)  # number -> how many leading commands of a lost batch were committed
-    for row in rows:
+    for index, row in enumerate(rows):
         match row:
             case (_, "caller", _, number, client):
                 callers[number] = client_name(client)
             # For a request to a node, or to a peer that is down, the row's kind is "call" instead of "command".
             case (time, "command" | "call", peer, number, "submitted", (_, commands)):
-                writes[number] = callers.pop(number, default_client or peer), time, commands
+                writes[number] = callers.pop(number, clients.get(index, default_client or peer)), time, commands
             case (time, "command" | "call", _, number, "offline" | "lost" | "refused" as end, _) if number in writes:
                 client, submitted, commands = writes.pop(number)
                 uncommitted = commands[committed_counts.get(number, 0) :]

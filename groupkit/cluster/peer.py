@@ -85,7 +85,9 @@ class Peer(HelpfulHandle):
         builder: GroupBuilder = self._protocol.groups(self._network, self.id)
         return builder
 
-    def request(self, value: Any, timeout: float | None = None, key: Any = None) -> Wait[Any]:
+    def request(
+        self, value: Any, timeout: float | None = None, key: Any = None, *, client: str | None = None
+    ) -> Wait[Any]:
         """Send a client request to this peer, and return a future that resolves to the response.
 
         This method is for protocols of your own. With groupkit's Raft, use ``group.execute`` or ``group.query``.
@@ -106,6 +108,9 @@ class Peer(HelpfulHandle):
               the difference could be a retry counter, as when an unanswered ``("inc", 1)`` becomes ``("inc", 2)``.
             - The client has moved on to another request since it received the response, and the two values differ in
               more than just their numbers.
+        client : str, optional
+            The name of the client, which appears as ``request.client`` in the node, and in ``cluster.history()``. The
+            default is "client". Each client has its own keys, so a retry must repeat both ``client`` and ``key``.
 
         Raises
         ------
@@ -117,7 +122,7 @@ class Peer(HelpfulHandle):
             If the peer goes down before it responds, or the timeout expires.
         """
         try:
-            answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key)
+            answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key, client)
         except Exception:
             self._note_call()  # For a valid request, the protocol object has already done this.
             raise

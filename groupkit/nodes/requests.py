@@ -27,23 +27,21 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any
 
 from groupkit.plain import short_repr
 from groupkit.plain.equality import same_value
-
-SECOND_CLIENT: Final = "client (own key)"  # see ``Request``
 
 
 class Request:
     """A client's request, as it is passed to ``on_client_request``.
 
-    ``client`` is the name of the node that sent the request, or "client" for code outside the simulation. ``key``
-    distinguishes the requests of that client. Together, they identify an operation, so a client that retries a request
-    uses the same key.
+    ``client`` is the name of the node that sent the request. For code outside the simulation, it is the ``client=``
+    of ``peer.request``, or "client" by default. ``key`` distinguishes the requests of that client. Together, they
+    identify an operation, so a client that retries a request uses the same key.
 
-    If a request from outside has no key, it is assigned a new number as its key. If a later request passes that same
-    number as an explicit key, it counts as a different operation, and its ``client`` is "client (own key)".
+    If a request from outside has no key, it is assigned a new number as its key. If that client later passes the same
+    number as an explicit key, this counts as a different operation, and " (own key)" is appended to its ``client``.
     """
 
     __slots__ = ("attempt", "client", "key", "open", "value")
@@ -128,7 +126,7 @@ class Requests:
         self.attempts: dict[int, Attempt] = {}  # the attempts that are waiting for a reply, by number
         self.operation_of_attempt: dict[int, RequestOperation] = {}
         self.tried = 0  # the number of the last attempt
-        self._default_keys: dict[int, None] = {}  # the keys generated for outside requests, in ascending order
+        self._default_keys: dict[int, str] = {}  # each generated key of an outside request, ascending, and its client
         self.answers = 0  # how many operations were answered
         self._last_call = self._last_answer = -1.0  # the history's latest start time and answer time
         self._change_sets: list[dict[RequestOperation, None]] = []  # one for each call of ``follow``
@@ -146,18 +144,18 @@ class Requests:
         for changed in self._change_sets:
             changed[operation] = None
 
-    def identify(self, key: Any) -> tuple[str, Any]:
+    def identify(self, client: str, key: Any) -> tuple[str, Any]:
         """Returns the client name and key for the newest outside attempt. ``key`` is the user's key, or None.
 
         Nodes tell requests apart by this pair, so a request without a key must get a pair that no other request uses.
         """
         if key is not None:
-            return SECOND_CLIENT if key in self._default_keys else "client", key
+            return f"{client} (own key)" if self._default_keys.get(key) == client else client, key
         key = max(self.tried, next(reversed(self._default_keys), 0))
-        while (True, "client", key) in self.operations:
+        while (True, client, key) in self.operations:
             key += 1
-        self._default_keys[key] = None
-        return "client", key
+        self._default_keys[key] = client
+        return client, key
 
     def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
         """Notes one try of a request. The first try starts an operation. ``attempt`` is explained in ``Request``."""
@@ -195,7 +193,7 @@ class Requests:
         return False
 
     def name_client(self, attempt: int, name: str) -> None:
-        """Sets the client name that the history shows for an outside ``attempt``. Nodes still see "client"."""
+        """Sets the client name that the history shows for an outside ``attempt``. Nodes do not see this name."""
         self.operation_of_attempt[attempt].client = name
 
     def received(self, request: Request) -> None:
@@ -308,6 +306,15 @@ def check_key(key: object) -> None:
         hash(key)
     except TypeError:
         raise TypeError(f"the key of a request is text, a number or a tuple of them, not {short_repr(key)}") from None
+
+
+def checked_client(client: object) -> str:
+    """Returns the ``client=`` of a request as a plain string, or raises an error if it is not a name."""
+    if not isinstance(client, str):
+        raise TypeError(f"client must be a name such as 'ann', not {short_repr(client)}")
+    if not client:
+        raise ValueError("client must be a name such as 'ann', not ''")
+    return str.__str__(client)
 
 
 def check_request(request: object, verb: str) -> None:

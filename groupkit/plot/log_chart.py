@@ -135,7 +135,8 @@ def _check_log(timeline: Timeline) -> None:
         missing.append("they have no integer `term`")
     if "log" in shown:
         missing.append(
-            "their `log` is recorded as a plain value, because it has a different form or is listed in `shows`"
+            "their `log` is recorded as a plain value, because it has a different form (or, in a run that was saved by "
+            "2.3 or earlier, because it is listed in `shows`)"
         )
     raise ValueError(
         "this plot needs nodes with a `term` and a `log`, which must be a list of (term, command), but "

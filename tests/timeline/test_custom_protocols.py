@@ -158,11 +158,11 @@ def test_outages_and_downtime_are_refused_if_the_nodes_show_no_leader(attributes
         ({"log": [(1, "x")]}, "they have no integer `term`"),
         (
             {"log": ["x"]},
-            "they have no integer `term`, and their `log` is recorded as a plain value, because .* `shows`",
+            "they have no integer `term`, and their `log` is recorded as a plain value, because .* `shows`.",
         ),
         (
-            {"log": [(1, "x")], "term": 1, "shows": ("log",)},
-            "their `log` is recorded as a plain value, because .* `shows`",
+            {"log": ["x"], "term": 1, "shows": ("log",)},
+            "their `log` is recorded as a plain value, because .* `shows`.",
         ),
         ({"term": 1}, "they have no `log`"),
     ],

@@ -90,7 +90,7 @@ class StormAction(tuple[Any, ...]):
         match self.call:
             case ("submit", _, _, commands):
                 return tuple(commands)
-            case ("query" | "request", _, value):
+            case ("query" | "request", _, value, *_):
                 return (value,)
         return ()
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.invariant_checks.invariants import name_of
@@ -33,8 +33,15 @@ def pass_report(storm: Storm) -> str:
         *[f"note: {note}" for note in storm.note.splitlines()],
         *([] if twins is None else twins.not_compared()),
     ]
-    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm, activity), _settings(plan)]
+    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm, activity)]
+    closing += [*not_tried(plan.untried if isinstance(plan, NodePlan) else ()), _settings(plan)]
     return join_sections(remarks(opening), labelled(_counts(storm, activity)), remarks(closing))
+
+
+def not_tried(untried: Sequence[str], retries: str = "retries=True", down: str = "down=1") -> list[str]:
+    """Returns the line for ``NodePlan.untried``, if there is one. ``retries`` and ``down`` say how to add these."""
+    texts = {"retries": f"retries ({retries})", "down": f"a lasting failure ({down})", "peers": "five peers"}
+    return [f"Not tried: {', '.join(texts[name] for name in untried)}."] if untried else []
 
 
 def _verdict(storm: Storm) -> list[str]:

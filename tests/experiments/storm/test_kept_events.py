@@ -163,3 +163,64 @@ def test_of_two_queries_that_are_answered_together_only_the_one_with_the_right_s
     rows = [(float(number), "query", "a", number, "strong", Register.Read()) for number in (1, 2)]
     rows += [(4.0, "answer", "a", number, 7) for number in (1, 2)]
     assert named_numbers(rows, check.Operation("a", 2.0, 4.0 + 1e-9, ("read",), 7)) == [2]
+
+
+class Restless(Node):
+    """Changes its role all the time. It breaks the invariant long after it has received ``needed`` requests."""
+
+    shows = ("term",)
+    needed = 1
+
+    def __init__(self):
+        self.role, self.term, self.leader, self.received, self.is_broken = "follower", 0, None, 0, False
+
+    def on_start(self):
+        self.term += 1
+        self.broadcast("hello", term=self.term)
+        self.after(0.02, self.on_start)
+
+    def on_hello(self, sender, term):
+        pass
+
+    def on_client_request(self, request, value):
+        self.received += 1
+        if self.received == self.needed:
+            self.after(4, self.go_wrong)
+
+    def go_wrong(self):
+        self.is_broken = True
+
+
+class NeedsEight(Restless):
+    needed = 8
+
+
+class AsksOnce(Node):
+    def on_start(self):
+        self.send_request("a", "tea", key=1)
+
+    def on_hello(self, sender, term):
+        pass
+
+    def on_answer(self, sender, key, value):
+        pass
+
+
+def is_intact(nodes):
+    return not any(getattr(node, "is_broken", False) for node in nodes)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(
+    ("node", "shrink", "kept"), [(Restless, True, 1), (NeedsEight, True, 6), (NeedsEight, False, 0)]
+)
+def test_shrunk_report_keeps_the_requests_that_the_violation_needs(node, shrink, kept):
+    options = {"peers": 1, "seconds": 2, "faults": [], "invariants": [is_intact], "shrink": shrink}
+    result = storm(1, node=node, requests=lambda random: "tea", **options)
+    assert " ".join(str(result).split()).count("client -> a request 'tea'") == kept and "omitted" in str(result)
+
+
+@pytest.mark.further
+def test_report_keeps_the_only_request_of_a_client_that_is_a_node():
+    result = storm(1, peers={"a": Restless, "x": AsksOnce}, faults=[], invariants=[is_intact])
+    assert "x -> a client_request(client='x', key=1, value='tea'" in events_of(result)
