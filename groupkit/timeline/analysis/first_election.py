@@ -15,7 +15,7 @@ Both time limits are extended by the configuration's ``bootstrap_delay``.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from groupkit.timeline.analysis.outage_causes import FIRST_ELECTION, is_fatal
 from groupkit.timeline.analysis.timers import election_time, election_timeouts
@@ -59,12 +59,14 @@ class FirstElection:
             return False
 
         # A period that starts with the recording may have begun earlier, in rows that were dropped.
-        start = 0.0 if period.start == self._run_start else period.start
-        end = period.until(now)
-        if end - start > longest_ordinary_election(self._meta):
-            return False
+        return self.why_counted(0.0 if period.start == self._run_start else period.start, period.until(now)) is None
 
-        faults = self._faults.begun_between(period.start, end)
+    def why_counted(self, start: float, end: float) -> Literal["long", "long wait", "disturbed"] | None:
+        """Returns why a first election from ``start`` to ``end`` is an outage, or None if it is ordinary."""
+        if end - start > longest_ordinary_election(self._meta):
+            return "long"
+        if self._attempts.has_call_before(end - longest_ordinary_wait(self._meta)):
+            return "long wait"
+        faults = self._faults.begun_between(max(start, self._run_start), end)
         is_disturbed = any(is_fatal(fault) and fault.start < end for fault in faults)
-        allowed_wait = 0.0 if is_disturbed else longest_ordinary_wait(self._meta)
-        return not self._attempts.has_call_before(end - allowed_wait)
+        return "disturbed" if is_disturbed and self._attempts.has_call_before(end) else None

@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from groupkit.internal.wording import listed
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.downtime import blame, mechanisms, operations
+from groupkit.timeline.analysis.first_election import FirstElection, longest_ordinary_wait
+from groupkit.timeline.analysis.outage_causes import FIRST_ELECTION
+from groupkit.timeline.analysis.outages import attempts_of, fault_history_of
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.spans import role_spans
 from groupkit.timeline.content.times import duration_text
@@ -36,7 +39,7 @@ def onset(analysis: Analysis) -> Account:
     if outage.is_partial:
         return Account([recorded, "the outage was already under way when this recording began"])
     if old is None:
-        return Account([recorded])
+        return Account([recorded, _why_first_election_counts(analysis)])
 
     new = [
         span
@@ -63,6 +66,23 @@ def onset(analysis: Analysis) -> Account:
         leader = code(old.leader)
         clauses.append(f"this cost the leader {leader} its majority, since other voters had already given up on it")
     return Account(clauses, [span for span in new if span.kind in DISABLING or span.blocks_links])
+
+
+def _why_first_election_counts(analysis: Analysis) -> str:
+    """Says why a first election is an outage, although an ordinary one is not. Returns "" for any other outage."""
+    run, outage = analysis.evidence.run, analysis.outage
+    if outage.reason != FIRST_ELECTION.reason:
+        return ""
+    opening = "this first election counts as an outage because"
+    match FirstElection(run, fault_history_of(run), attempts_of(run)).why_counted(outage.start, outage.end):
+        case "long":
+            return f"{opening} it took more than three election timeouts"
+        case "long wait":
+            return f"{opening} it went on for more than {longest_ordinary_wait(run.meta):g} s after a request was made"
+        case "disturbed":
+            return f"{opening} a request and a fault both occurred during it, whether or not the fault delayed it"
+        case None:
+            return ""
 
 
 def voter_change(analysis: Analysis, peer: str, time: float) -> str:

@@ -11,6 +11,7 @@ from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.analysis.derived_rows import applied_of, losses_of
 from groupkit.timeline.analysis.downtime import impact, mechanisms
 from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
+from groupkit.timeline.analysis.request_outcomes import client_settings_of
 from groupkit.timeline.content.bars.reverts import Reverted, largest_of, loss_sentence
 from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.findings.window import duration_of
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.attempts import Failure
     from groupkit.timeline.analysis.downtime.evidence import Evidence
     from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
+    from groupkit.timeline.recording import Recording
 
 OUTCOMES: Final = {
     "timed out": "timed out, and may have been applied",
@@ -37,9 +39,15 @@ OUTCOMES: Final = {
 }
 
 
-def client_name(wait: Outage) -> str:
-    """Returns a name such as "client 1", even for requests that did not come from ``cluster.client()``."""
-    return wait.client or f"a caller at {code(wait.peer)}"
+def client_name(run: Recording, wait: Outage) -> str:
+    """Returns a name such as "client 1 in west", even for requests that did not come from ``cluster.client()``."""
+    if not wait.client:
+        return f"a caller at {code(wait.peer)}"
+    settings = client_settings_of(run).get(wait.client)
+    if settings is None or settings.peer is None:  # A client that may use any peer has no place.
+        return wait.client
+    places = [place for place, peers in run.meta.get("places", {}).items() if wait.peer in peers]
+    return f"{wait.client} in {code(places[0])}" if places else wait.client
 
 
 def failed_requests(evidence: Evidence, failures: Iterable[Failure]) -> Iterator[str]:
@@ -82,7 +90,7 @@ def during_outage(evidence: Evidence, outage: Outage) -> Iterator[str]:
 def _longest_wait(evidence: Evidence, outage: Outage, wait: Outage, count: int) -> Iterator[str]:
     verb = "had no success for" if wait.has_failed else "waited"
     bound = "at least " if wait.open or wait.is_partial else ""
-    clause = f"{client_name(wait)} {verb} {bound}{duration_text(duration_of(wait))}"
+    clause = f"{client_name(evidence.run, wait)} {verb} {bound}{duration_text(duration_of(wait))}"
     if count > 1:
         clause += f" (the longest of {count} waits)"
 
