@@ -104,6 +104,36 @@ def test_run_with_far_fewer_timely_writes_never_has_clearly_less_downtime_or_a_b
         assert not re.search(r"\d\d+ more commits", heading)
 
 
+def degradations(kind, random):
+    """Returns the steps of three runs in which the service is slow, or fails immediately, to different degrees."""
+    for _ in range(3):
+        size, end = random.choice([0.03, 0.1, 0.2, 0.3]), random.choice([7, 10, 16])
+        if kind == "slow links":
+            yield [(5, "set_latency", size), (end, "set_latency", 0.01)]
+        elif kind == "slow disks":
+            yield [*((5, "slow_disk", peer, size) for peer in "abc"), (end, "recover")]
+        else:
+            yield [(5, "kill", "b"), (end, "restart", "b")]
+
+
+@pytest.mark.slow(ci=3)
+@pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.parametrize("kind", ["slow links", "slow disks", "instant failures"])
+def test_estimate_for_a_closed_loop_client_ranks_runs_as_a_steady_rate_does(kind, seed):
+    random = Random(f"{kind} {seed}")
+    every, within = random.choice([0.02, 0.05, 0.2]), random.choice([0.1, 0.15])
+
+    def on_time(faults, **timing):
+        run = record([(4, {"peer": "b", **timing}), *faults], seed, 17, pipelining=True)
+        return run.summary(within).write_on_time
+
+    shares = [(on_time(faults, rate=5), on_time(faults, every=every)) for faults in degradations(kind, random)]
+    for measured, estimated in shares:
+        assert estimated == pytest.approx(measured, abs=0.12)
+    for (good, good_estimate), (bad, bad_estimate) in permutations(shares, 2):
+        assert bad > good - 0.1 or bad_estimate < good_estimate
+
+
 @pytest.mark.further(main=6)
 @pytest.mark.parametrize("seed", seeds(60))
 def test_first_election_is_an_outage_if_a_request_waits_too_long_or_a_peer_fails_during_it(seed):
@@ -136,6 +166,55 @@ def test_all_views_show_a_slow_first_election_and_blame_no_fault_that_left_a_maj
     assert headline.texts[0] == f"Peer a elected after an outage of {length:.1f} s"
     assert headline.cause.startswith("The outage began at the start: no leader had been elected yet.")
     assert f"Outage of {length:.2f} s" in str(run.explain())
+
+
+@pytest.mark.parametrize(
+    ("steps", "timeout", "reason"),
+    [
+        ([(0, {"rate": 5}), (1, "kill", "c")], 2, "a request and a fault both occurred during it, whether or not"),
+        ([(0, {"rate": 5}), (1, "kill", "c")], 5, "it went on for more than 4 s after a request was made"),
+        ([(0, "set_loss", 0.99)], 2, "it took more than three election timeouts"),
+    ],
+)
+def test_card_of_a_first_election_says_why_it_counts(steps, timeout, reason):
+    card = " ".join(str(record(steps, election_timeout=timeout).explain(at=0.5)).split())
+    assert f"This first election counts as an outage because {reason}" in card
+
+
+@pytest.mark.further(main=1)
+@pytest.mark.parametrize("seed", seeds(8))
+@virtual
+async def test_fork_without_a_harmless_kill_counts_its_first_election_as_the_original_does(seed):
+    cluster = Cluster(5, seed=seed)
+    cluster.client(rate=5)
+    cluster.at(1, "kill", "e")
+    await cluster.clock.advance(8)
+    other = fork(cluster.timeline, without="all")
+    await other.clock.advance(8 - other.clock.now)
+    heading = comparison_headline(other.timeline, comparison_of(other.timeline)).texts[0]
+    assert other.timeline.outages().empty
+    assert f": {other.timeline.leadership().start[0]:.1f} s of outage" in heading
+
+
+def test_heading_of_a_fork_that_has_no_leader_yet_names_its_change():
+    heading = heading_of_fork(record([(0, {"rate": 5}), (5, "kill", "a")]), timeout=30)
+    assert re.match(r"[^:]*election_timeout=30[^:]*: no leader yet, although the original had one after", heading)
+
+
+@virtual
+async def test_card_names_the_place_of_a_client_that_has_one():
+    cluster = Cluster(places={"east": 2, "west": 1}, leader="a")
+    await cluster.clock.advance(1)
+    cluster.client(peer="west", timeout=1)
+    cluster.kill("a")
+    await cluster.clock.advance(8)
+    assert "Client 1 in west had no success" in str(cluster.timeline.explain())
+
+    cluster.clients[0].stop()
+    cluster.client(timeout=1)
+    cluster.freeze("b", "c")
+    await cluster.clock.advance(20)
+    assert "Client 2 had no success" in str(cluster.timeline.explain())
 
 
 @pytest.mark.parametrize(("timeout", "reasons"), [(2, ["kill"]), (8, ["start", "kill"])])

@@ -17,10 +17,11 @@ from groupkit.timeline.recording import Recording
 
 def counted_waits(run: Recording, start: float, end: float) -> list[Outage]:
     """Returns the counted waits that touch the interval from ``start`` to ``end``, without clipping them to it."""
-    return [wait for wait in client_outages_since(run, start, end) if not _is_for_ordinary_election(run, wait)]
+    return [wait for wait in client_outages_since(run, start, end) if not is_for_ordinary_election(run, wait)]
 
 
-def _is_for_ordinary_election(run: Recording, wait: Outage) -> bool:
+def is_for_ordinary_election(run: Recording, wait: Outage) -> bool:
+    """Whether a client outage is only a short wait for an ordinary first election."""
     if not _is_for_first_election(run, wait):
         return False
     # A client can stay stuck long after an ordinary election, for example if its timeout is below the latency.
