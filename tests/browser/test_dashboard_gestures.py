@@ -74,7 +74,7 @@ def test_message_menu_describes_drops_delays_and_duplicates_a_message(notebook):
     script = copied(nb)
     assert f"cluster.drop_message({one})  # the " in script and "same seed and same calls before, same number" in script
     assert f"cluster.delay_message({two}, 2.5)  # " in script and f"cluster.duplicate_message({three})  # " in script
-    assert script.startswith("await cluster.clock.sleep(")
+    assert script.startswith("# Paste this") and "\nawait cluster.clock.sleep(" in script
 
 
 def test_message_in_flight_can_be_focused_and_dropped_by_keyboard(notebook):

@@ -70,7 +70,7 @@ async def test_new_entry_at_the_same_index_and_the_end_of_the_log_are_not_lost()
     await group.when().log().reaches(replaced)
     with pytest.raises(CommandLost):
         await group.when().committed().reaches(replaced)
-    assert vars(replaced) == {}
+    assert not any(name for name in vars(replaced) if not name.startswith("_"))
     assert pickle.dumps(replaced) == pickle.dumps(Index(1))
 
 
@@ -113,3 +113,20 @@ async def test_error_names_the_replaced_end_of_a_batch_whose_beginning_survived(
     with pytest.raises(CommandLost, match=text) as lost:
         await group.when().committed().reaches(fed)
     assert list(map(id, lost.value.commands)) == list(map(id, commands[kept:]))
+
+
+@pytest.mark.further
+@virtual
+async def test_lost_write_is_reported_however_many_feeds_follow_it_but_only_in_its_own_cluster():
+    cluster, twin = Cluster(3, machine=Counter, leader="a"), Cluster(3, machine=Counter, leader="b")
+    await cluster.when().leader_elected()
+    cluster.isolate("a")
+    first, *_ = [await cluster["a"].group.feed(FED) for _ in range(1100)]
+    await cluster.clock.advance(8)
+    await cluster["b"].group.execute(OTHER)
+    with pytest.raises(CommandLost):
+        await cluster["b"].group.when().committed().reaches(first)
+
+    await twin["b"].group.transfer_leadership("c")
+    await twin["b"].group.execute(OTHER)
+    await twin["b"].group.when().committed().reaches(first)

@@ -11,6 +11,7 @@ from groupkit.machines import example_command
 from groupkit_widgets.dashboard.actions import Actions
 from groupkit_widgets.dashboard.group_actions import VERBS
 from groupkit_widgets.dashboard.machines import MACHINES
+from tests.widgets.dashboard.wire import code_of_click
 
 
 def run_on_five_peers(what, **options):
@@ -34,10 +35,10 @@ def run_on_five_peers(what, **options):
 )
 def test_python_code_for_a_clicked_fault_starts_with_a_sleep_only_if_time_has_passed(verb, args, line):
     async def what(cluster, actions):
-        reported = actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
+        reported = code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
         assert reported.splitlines()[-1] == line
         assert reported.startswith("await cluster.clock.sleep(")
-        again = actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
+        again = code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
         assert again == line  # no time has passed in between
 
     run_on_five_peers(what)
@@ -47,7 +48,7 @@ def test_code_generated_from_dashboard_clicks_reproduces_the_same_faults_at_the_
     async def by_hand(cluster, actions):
         lines = []
         for verb, args in (("kill", ["a"]), ("cut", ["b", "c"]), ("restart", ["a"]), ("heal", [])):
-            lines.append(actions.do(cluster, {"do": "verb", "verb": verb, "args": args}))
+            lines.append(code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args}))
             await cluster.clock.sleep(0.75)
         return "\n".join(lines), [row for row in cluster.recorder.rows if row[1] == "fault"]
 
@@ -79,7 +80,7 @@ def test_clicks_set_the_pace_and_pause_step_and_resume_the_clock():
         assert cluster.clock.pace == 0.1
         actions.do(cluster, {"do": "pause"})
         before = cluster.clock.now
-        assert "step()" in actions.do(cluster, {"do": "step"})
+        assert "step()" in code_of_click(actions, cluster, {"do": "step"})
         await cluster.clock.step()
         assert cluster.clock.now > before
         actions.do(cluster, {"do": "pace", "pace": -1})
@@ -140,10 +141,10 @@ def test_write_click_raises_lookup_error_if_every_peer_is_down():
 
 def test_clicks_start_random_faults_with_a_seed_and_end_them_with_a_full_recovery():
     async def what(cluster, actions):
-        reported = actions.do(cluster, {"do": "verb", "verb": "random_faults", "args": [3]})
+        reported = code_of_click(actions, cluster, {"do": "verb", "verb": "random_faults", "args": [3]})
         assert reported.splitlines()[-1] == "cluster.random_faults(3)" and cluster.view()["random_faults"] == 3
         await cluster.clock.advance(20)
-        reported = actions.do(cluster, {"do": "verb", "verb": "end_random_faults", "args": []})
+        reported = code_of_click(actions, cluster, {"do": "verb", "verb": "end_random_faults", "args": []})
         assert reported.splitlines()[-1] == "cluster.end_random_faults()"
         assert all(peer.alive and not peer.frozen for peer in cluster)
         assert not cluster.view()["wires"] and not cluster.violations
@@ -155,7 +156,7 @@ def test_clicks_start_random_faults_with_a_seed_and_end_them_with_a_full_recover
 def test_clicks_align_the_election_timers_and_set_the_latency_of_all_links():
     async def what(cluster, actions):
         reported = [
-            actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
+            code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
             for verb, args in (("spread_timers", []), ("align_timers", []), ("set_latency", [[0.05, 0.08]]))
         ]
         assert [line.splitlines()[-1] for line in reported] == [
@@ -176,7 +177,7 @@ async def click_message_faults(cluster, actions):
     lines = []
 
     def do(what, **more):
-        lines.extend(actions.do(cluster, {"do": what, **more}).splitlines())
+        lines.extend(code_of_click(actions, cluster, {"do": what, **more}).splitlines())
 
     await cluster.clock.sleep(4.0)
     for verb, more in (("delay_message", [0.25]), ("duplicate_message", [0.125]), ("drop_message", [])):
@@ -231,10 +232,12 @@ def test_click_to_drop_a_message_that_has_already_arrived_raises_lookup_error():
 def test_python_code_for_a_step_click_first_pauses_the_clock_if_a_cell_had_paused_it():
     async def what(cluster, actions):
         cluster.clock.pause()  # A cell pauses the clock, rather than a click.
-        reported = actions.do(cluster, {"do": "step"})
+        reported = code_of_click(actions, cluster, {"do": "step"})
         assert reported.endswith("cluster.clock.pause()\nawait cluster.clock.step()")
         await cluster.clock.advance(0)  # This returns once the step has been taken.
-        assert actions.do(cluster, {"do": "step"}) == "await cluster.clock.step()", "no sleep where time stands still"
+        assert code_of_click(actions, cluster, {"do": "step"}) == "await cluster.clock.step()", (
+            "no sleep where time stands still"
+        )
 
     run_on_five_peers(what)
 
@@ -242,9 +245,9 @@ def test_python_code_for_a_step_click_first_pauses_the_clock_if_a_cell_had_pause
 def test_clicks_add_a_peer_make_it_a_voter_and_transfer_the_leadership_to_it():
     async def what(cluster, actions):
         leader = str(cluster.leader())
-        reported = actions.do(cluster, {"do": "add_peer"})
+        reported = code_of_click(actions, cluster, {"do": "add_peer"})
         assert reported.splitlines()[-1] == "cluster.add_peer('f')"
-        reported = actions.do(cluster, {"do": "members", "method": "add_voter", "peer": "f"})
+        reported = code_of_click(actions, cluster, {"do": "members", "method": "add_voter", "peer": "f"})
         assert reported.splitlines()[-1] == f"cluster[{leader!r}].group.add_voter('f')"
         await cluster["f"].group.when().voters_changed()
         actions.do(cluster, {"do": "members", "method": "transfer_leadership", "peer": "f"})

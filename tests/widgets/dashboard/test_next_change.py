@@ -24,7 +24,7 @@ async def click_next_change(wire, cluster):
     """Clicks on Next change. Returns the time of the pause, and its caption."""
     wire.sent.clear()
     await click(wire, "next_change")
-    await wire.until(lambda message: message.get("line", "").endswith("pause()"))
+    await wire.until(lambda message: message["k"] == "done" and message.get("id") is None)
     wire.ask(do="open")
     frame = await wire.until(lambda message: message["k"] == "full")
     assert frame["paused"]
