@@ -17,7 +17,9 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-latest, run: bash .ci/run }
+          - { os: ubuntu-latest, run: bash .ci/run check }
+          - { os: ubuntu-latest, run: bash .ci/run main }
+          - { os: ubuntu-latest, run: bash .ci/run further }
           - { os: windows-latest, run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
           - { os: macos-latest, run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
     runs-on: ${{ matrix.os }}
@@ -36,6 +38,7 @@ jobs:
       - run: ${{ matrix.run }}
 
   all: # every case, also those that .ci/run leaves out
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     timeout-minutes: 150
     steps:
