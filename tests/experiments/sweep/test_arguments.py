@@ -195,6 +195,6 @@ def test_error_message_stays_short_if_a_scenario_returns_a_dataframe():
     async def table(seed):
         return pd.DataFrame({"n": range(1000)})
 
-    with pytest.raises(TypeError, match="table returned n 0 0 1 1") as refused:
+    with pytest.raises(TypeError, match="table returned a DataFrame, but a run has only one row") as refused:
         quiet(table, {}, 1)
     assert len(str(refused.value)) < 320 and "\n" not in str(refused.value)

@@ -39,3 +39,20 @@ def test_series_with_a_repeated_name_is_refused():
 
     with pytest.raises(TypeError, match="return a dict of results"):
         sweep(scenario, {}, 1)
+
+
+async def by_place(seed, form):
+    async with Cluster(places={"east": 2, "west": 1}, leader="a") as cluster:
+        cluster.client(rate=5, peer="west")
+        await cluster.clock.advance(1)
+        table = cluster.timeline.summary(by="place")
+    figures = table.stack()
+    return {"table": table, "stacked": figures, "renamed": figures.set_axis(figures.index.map(" ".join))}[form]
+
+
+@pytest.mark.parametrize(("form", "first_step"), [("table", "figures = result.stack(), "), ("stacked", "= result, ")])
+def test_table_of_figures_is_refused_with_the_line_that_turns_it_into_columns(form, first_step):
+    with pytest.raises(TypeError) as refused:
+        sweep(by_place, {"form": [form]}, 1)
+    assert f'{first_step}and return figures.set_axis(figures.index.map(" ".join))' in str(refused.value)
+    assert sweep(by_place, {"form": ["renamed"]}, 1)["west write_count"].tolist() == [6]
