@@ -10,7 +10,6 @@ its cell. A check passes it to ``show_verdict``, or to ``with_verdict`` if the c
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from groupkit import ApplyFailed
@@ -40,20 +39,25 @@ def show_verdict(verdict: str, *reports: object) -> None:
         print("Right (see above)" if is_right(verdict) else "Not yet (see above)")
 
 
-def with_verdict[Report: ("Grade", "Exploration")](verdict: str, report: Report, details: object = None) -> Report:
+def with_verdict[Report: ("Grade", "Exploration")](
+    verdict: str, report: Report, details: object = None, plot: Callable[[], object] | None = None
+) -> Report:
     """Returns the report, which from now on is followed by any details and the verdict whenever Jupyter displays it.
 
     Jupyter displays a cell's value after everything that the cell has printed, so a check that returns its report
-    cannot print the verdict itself. ``details`` is a second report, in a form that ``show_verdict`` accepts.
+    cannot print the verdict itself. ``details`` is a second report, in a form that ``show_verdict`` accepts. ``plot``
+    is called after the report has been displayed, and can draw a figure.
     """
-    vars(report)["_ipython_display_"] = partial(_show_report, verdict, report, details)  # A Grade is frozen.
+
+    def show() -> None:
+        show_figures()
+        display({"text/plain": repr(report), "text/html": report._repr_html_()}, raw=True)
+        if plot is not None:
+            plot()
+        show_verdict(verdict, details)
+
+    vars(report)["_ipython_display_"] = show  # A Grade is frozen.
     return report
-
-
-def _show_report(verdict: str, report: Grade | Exploration, details: object) -> None:
-    show_figures()
-    display({"text/plain": repr(report), "text/html": report._repr_html_()}, raw=True)
-    show_verdict(verdict, details)
 
 
 def not_yet(error: BaseException) -> str:

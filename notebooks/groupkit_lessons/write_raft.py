@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from math import inf
 from typing import Any
 
-from groupkit import (
-    Cluster,
-    Node,
-    exercises,
-)
-from groupkit.exercises import Exercise, Grade
+from groupkit import Cluster, Node, exercises
+from groupkit.exercises import Exercise, Grade, Part
+from groupkit.exercises.feedback import CaseFacts
 from groupkit.textbook import Raft
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import SEE_TABLE, not_yet, run_exercise, show_verdict, with_verdict
@@ -123,8 +121,11 @@ class Lesson(BaseLesson):
             show_verdict(f"Not yet: {grade._sharing_text if grade.shared else grade.doubt}")
             return None
         if not grade:
-            verdict = SEE_TABLE
-        elif exercise is exercises.disk and "committed" in node.durable:
+            # A part that fails only in a small case has the cluster of a run that has passed.
+            failed = next((part for part in grade.parts if part.cluster is not None and part._displayed().run), None)
+            plot = None if failed is None else partial(plot_run, failed)
+            return with_verdict(describe_failure(grade, failed), grade, plot=plot)
+        if exercise is exercises.disk and "committed" in node.durable:
             verdict = (
                 "Right: this is safe, but you can save one attribute fewer.\n"
                 "Which one can a restarted server learn from the leader?"
@@ -166,6 +167,25 @@ class Lesson(BaseLesson):
             f"`{peer.id}` ({peer.node.role}) has the value {peer.node.value}" for peer in cluster if peer.alive
         )
         self.guess_winner.reveal(result, measured=f"{values}.")
+
+
+def describe_failure(grade: Grade, failed: Part | None) -> str:
+    """Repeats the first wrong call, or else what went wrong in a run, because the report may be off the screen."""
+    for part in grade.parts:
+        for case in part._displayed().cases:
+            if isinstance(case, CaseFacts):
+                state = "; ".join(line.partition("  #")[0] for line in case.state)
+                outcome = f"{case.result_label} {case.result}; expected {case.expected}"
+                return "\n".join(filter(None, [f"Not yet: {case.call}", state, outcome]))
+    return SEE_TABLE if failed is None else f"Not yet: {failed._displayed().run.splitlines()[0]}"
+
+
+def plot_run(part: Part) -> None:
+    """Plots the run in which this part has failed. A taller figure would not fit on a laptop's screen."""
+    import matplotlib.pyplot as plt
+
+    print(f"Not yet: your class fails the test “{part.name}” in this run:")
+    part.plot(ax=plt.subplots(figsize=(7.5, 2.25), layout="constrained")[1]).set_title("", loc="left")
 
 
 async def first_timeout(node: type[Node], latency: tuple[float, float]) -> float:
