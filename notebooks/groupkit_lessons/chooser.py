@@ -40,7 +40,7 @@ class Chooser(ABC):
     def __init__(self, rows: Sequence[Row]) -> None:
         self._rows, self._image = rows, HTML()
         # After Shift+Enter, JupyterLab shows only the end of a tall output, so the buttons are below the picture.
-        self._box = VBox([self._image, *(row.box for row in rows)])
+        self._box = VBox([self._image, *(row.box for row in rows)]).add_class("gk-chooser")
         for row in rows:
             for option, button in row.buttons.items():
                 button.on_click(partial(self._on_click, row, option))

@@ -7,10 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import groupkit
-from groupkit import (
-    Node,
-    exercises,
-)
+from groupkit import Node, exercises
 from groupkit_lessons.base import BaseLesson, Predict
 from groupkit_lessons.checks import SEE_TABLE, not_yet, own_or_solution, run_exercise, show_verdict, with_verdict
 

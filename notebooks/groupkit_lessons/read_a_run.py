@@ -8,12 +8,7 @@ from typing import Any, Final
 
 import pandas as pd
 
-from groupkit import (
-    Cluster,
-    ConsensusConfig,
-    Counter,
-    Timeline,
-)
+from groupkit import Cluster, ConsensusConfig, Counter, Timeline
 from groupkit_lessons.base import BaseLesson, Mystery, Predict, list_attempts, listed
 from groupkit_lessons.checks import async_verdict_of, show_verdict, verdict_of
 
@@ -105,15 +100,11 @@ class Lesson(BaseLesson):
         measured = f"the downtime went from {old:.1f} s to {new:.1f} s, of which failed elections took {failed:.1f} s."
         self.guess_jitter.reveal(result, measured=measured)
 
-    def check_stuck(self, function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> None:
-        """Prints whether a function adds up the durations of each peer's rows."""
-        show_verdict(verdict_of(judge_stuck, function, stuck))
-
     async def check_config(self, config: ConsensusConfig, bad_day: BadDay) -> None:
         """Plots the bad day's crash with these settings, and prints whether they reliably replace a leader in time."""
         show_verdict(await async_verdict_of(self._judge_config, config, bad_day))
 
-    async def second_day(self) -> Timeline:
+    async def slow_day(self) -> Timeline:
         """Returns the recording of a day with a hidden fault."""
         async with Cluster(5, machine=Counter, config=self.quick, seed=3, pace=inf) as cluster:
             await cluster.when().leader_elected()
@@ -127,9 +118,13 @@ class Lesson(BaseLesson):
             await cluster.clock.sleep(1)
         return Mystery(cluster.recorder)
 
-    def check_second_day(self, second: Timeline, slow_peer: object, since: object, cause: object) -> None:
+    def check_customer(self, slow_peer: object, since: object) -> None:
+        """Prints whether you have found the customer who complains, and when the problem began."""
+        show_verdict(verdict_of(judge_customer, slow_peer, since))
+
+    def check_cause(self, day: Timeline, cause: object) -> None:
         """Prints whether you have found the hidden fault, and plots the run if you have."""
-        show_verdict(verdict_of(judge_second_day, second, slow_peer, since, cause))
+        show_verdict(verdict_of(judge_cause, day, cause))
 
     async def _judge_config(self, config: object, bad_day: BadDay) -> str:
         if not isinstance(config, ConsensusConfig):
@@ -184,52 +179,29 @@ def failover_hint(config: ConsensusConfig) -> str:
     return "Simultaneous candidates split the votes.\nIs the jitter large enough?"
 
 
-def judge_stuck(function: Callable[[pd.DataFrame], Any], stuck: pd.DataFrame) -> str:
-    doubled = stuck.assign(duration=2 * stuck["duration"], end=stuck["end"] + stuck["duration"])
-    for rows in (stuck, doubled):  # Numbers that were copied by hand fit only the first.
-        if problem := problem_with_totals(function(rows.copy()), rows):
-            return f"Not yet: {problem}"
-    totals = stuck.groupby("peer")["duration"].sum()
-    return "Right: " + ", ".join(f"{peer} {total:.1f} s" for peer, total in totals.items())
-
-
-def problem_with_totals(answer: Any, stuck: pd.DataFrame) -> str:
-    """Returns what is wrong with an answer, or "" if it has each peer's total."""
-    if answer is Ellipsis:
-        return "replace the three dots with your code"
-    if isinstance(answer, pd.DataFrame):
-        answer = (answer.set_index("peer") if "peer" in answer else answer).squeeze("columns")
-    if hasattr(answer, "ngroups"):
-        return "these are only the groups. Say what to compute for each one"
-    if isinstance(answer, pd.DataFrame):
-        return "you return several columns. Select the one with the seconds"
-    if not isinstance(answer, pd.Series | dict) or any(peer not in answer for peer in stuck["peer"]):
-        return "return one number for each peer. Group by peer"
-    durations = stuck.groupby("peer")["duration"]
-    for name in ("sum", "max", "mean", "count"):
-        if all(abs(answer[str(peer)] - value) < 0.06 for peer, value in durations.agg(name).items()):
-            return "" if name == "sum" else f"that is the {name} of each peer's rows. Add up their durations"
-    return "these are not the totals. Add up the column duration of the DataFrame that is passed in"
-
-
-def judge_second_day(second: Timeline, slow_peer: object, since: Any, cause: object) -> str:
-    causes = ("peer down", "lost messages", "slow messages")
+def judge_customer(slow_peer: object, since: Any) -> str:
     if slow_peer is Ellipsis:
         return "Not yet: start with slow_peer"
     if not isinstance(slow_peer, str):
         return 'Not yet: slow_peer must be one name, such as "a".\nidxmax() returns the label of the largest value'
-    slow_peer, cause = slow_peer.strip().lower(), str(cause).strip().lower()
-    if slow_peer != "c":
+    if slow_peer.strip().lower() != "c":
         return f"Not yet: it is not {slow_peer}. Compare the mean wait at each origin"
     if not pd.api.types.is_number(since):
         return "Not yet: the peer is right, but since must be one number, in seconds"
     if not 17 <= since <= 19:  # type: ignore[operator]
         return "Not yet: the peer is right. When was its first slow write submitted?"
-    if cause not in causes:
-        return f"Not yet: only the cause is left. It must be one of {causes}"
-    if cause == "peer down":
-        return "Not yet: look at status().alive. Was any peer ever down?"
-    if cause == "lost messages":
-        return "Not yet: count the values of fate. Was any message lost?"
-    second.plot(figsize=(6, 3.5))
-    return "Right: the messages to and from c became slow"
+    return "Right: the customer of c has been waiting longer since about 18 s"
+
+
+def judge_cause(day: Timeline, cause: object) -> str:
+    if cause is Ellipsis:
+        return "Not written yet"
+    match str(cause).strip().lower():
+        case "peer down":
+            return "Not yet: look at status().alive. Was any peer ever down?"
+        case "lost messages":
+            return "Not yet: count the values of fate. Was any message lost?"
+        case "slow messages":
+            day.plot(figsize=(6, 3.5))
+            return "Right: the messages to and from c became slow"
+    return 'Not yet: cause must be "peer down", "lost messages" or "slow messages"'

@@ -159,7 +159,13 @@ class Lesson(BaseLesson):
 
     def plot_commits(self, run: Timeline) -> None:
         """Plots the commit index of each peer, and shades the outages."""
-        draw_commits(run)
+        outages = run.outages()
+        # After Shift+Enter, JupyterLab may scroll the top of a taller figure off a laptop's screen.
+        axes: Any = run.committed(resets=False).plot(subplots=True, sharey=True, figsize=(7, 2.8))
+        axes[1].set_ylabel("commit index")
+        for ax in axes:
+            for outage in outages.itertuples():
+                ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
         show_figures()  # Otherwise, the figure would come after any table that ends the cell.
 
     async def failover_time(self, crash_after: float, disk: float) -> float:
@@ -182,10 +188,8 @@ class Lesson(BaseLesson):
             result, measured=f"it took {listed(map(round, times))} s, or {average:.1f} s on average."
         )
 
-    def reveal_leader(self, run: Timeline, plot: bool = False) -> None:
-        """Marks the prediction of the lost writes. With ``plot=True``, the result follows a plot of the commits."""
-        if plot:
-            draw_commits(run)
+    def reveal_leader(self, run: Timeline) -> None:
+        """Marks the prediction of the lost writes."""
         outcomes = run.commands()["outcome"]
         lost, kept = sum(outcomes == "reverted"), sum(outcomes == "committed")
         result = "none" if lost == 0 else "only the last few" if lost < 100 else "hundreds"
@@ -332,16 +336,6 @@ def problem_with_setting(name: str, value: object) -> str:
     if isinstance(value, bool) or not isinstance(value, Real):
         return f"{name} must be a number of seconds, such as 2, not {value!r}"
     return "" if 0 <= float(value) < inf else f"{name} must be finite and must not be negative, not {value!r}"
-
-
-def draw_commits(run: Timeline) -> None:
-    outages = run.outages()
-    # After Shift+Enter, JupyterLab may scroll the top of a taller figure off a laptop's screen.
-    axes: Any = run.committed(resets=False).plot(subplots=True, sharey=True, figsize=(7, 2.8))
-    axes[1].set_ylabel("commit index")
-    for ax in axes:
-        for outage in outages.itertuples():
-            ax.axvspan(outage.start, outage.end, color="grey", alpha=0.25, linewidth=0)
 
 
 def judge_cause(run: Timeline, answers: Mapping[str, object]) -> str:

@@ -1,7 +1,8 @@
 """Plays each lesson in JupyterLab as a student does: with Shift+Enter, on a laptop's screen, from the first visit.
 
 The student picks the first choice of each prediction, and either solves all tasks or leaves them unsolved. After each
-cell, there must be no error, each new widget must have its data, and a verdict must be inside the window.
+cell, there must be no error, each new widget must have its data, and its controls and its verdict must be inside the
+window.
 
 The screen after each code cell is saved in ``.screens/lessons/``, for people to look at.
 """
@@ -80,6 +81,14 @@ VERDICTS_IN_VIEW = f"""([index, pattern]) => {{
     }}
   }}
   return [...found.values()];
+}}"""
+# Whether a cell's controls, and the store that lesson 13 draws above a result, are inside the window.
+ARE_CONTROLS_IN_VIEW = f"""index => {{
+  const notebook = {PANEL}.content;
+  const view = notebook.outerNode.getBoundingClientRect();
+  const css = ".gk-chooser, .gk-options, .widget-slider, img[alt^='The store holds']";
+  const boxes = [...notebook.widgets[index].node.querySelectorAll(css)].map(one => one.getBoundingClientRect());
+  return boxes.every(box => !box.height || (box.top >= view.top - 1 && box.bottom <= view.bottom + 1));
 }}"""
 HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
 
@@ -179,6 +188,35 @@ def test_lesson_04_outage_is_on_the_screen_and_a_click_on_it_opens_the_card_as_t
     dashboard.locator(".gk-card-steps > button:last-child[aria-current=step]").wait_for()
 
 
+@pytest.mark.browser
+@pytest.mark.further
+def test_each_kind_of_control_works_with_the_keyboard_and_keeps_the_focus(notebook):
+    store_and_job = next(cell.source for cell in cells_of(13) if "def start_job" in cell.source)
+    nb = notebook([
+        f"{cells_of(9)[1].source}\nlesson.choose_quorums()",
+        f"{cells_of(13)[1].source}\n{store_and_job}\nawait lesson.choose_wake_up(start_job, lesson.your_store_class(Store))",
+        f"{cells_of(15)[1].source}\nawait lesson.choose_cure('etcd')",
+    ])  # fmt: skip
+    nb.run_all()
+    keyboard = nb.page.keyboard
+
+    nb.locator(".gk-chooser button").first.focus()
+    for key, text in [("Tab", "Task 1"), ("Space", "It has missed the write"), ("Space", "finds the 7 on b")]:
+        keyboard.press(key)
+        nb.locator(f".gk-chooser img[alt*='{text}']").wait_for()
+
+    nb.locator(".noUi-handle").focus()
+    for key, text in [("Home", "0.1 s after the election, and its write is kept"), ("ArrowRight", "0.2 s after")]:
+        keyboard.press(key)
+        nb.wait_output(1, text)
+
+    nb.locator(".gk-options button").nth(1).focus()
+    for text in "✗ A follower's timer", "✓ This fixes the failure":
+        keyboard.press("Tab")
+        keyboard.press("Space")
+        nb.wait_output(2, text)
+
+
 def centre_of(element):
     box = element.bounding_box()
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
@@ -200,6 +238,8 @@ def problems_after_running(nb, index, cell):
     in_view = page.evaluate(VERDICTS_IN_VIEW, [index, VERDICT])
     if in_view and not in_view[-1]:
         yield "the verdict is outside the window"
+    if not page.evaluate(ARE_CONTROLS_IN_VIEW, index):
+        yield "a control is outside the window"
 
 
 def comes_true(page, condition, argument):

@@ -154,10 +154,10 @@ def test_unknown_call_is_refused_with_the_calls_that_exist():
         perform(0, ("raed",))
 
 
-@pytest.mark.parametrize("case", ["second day", "cloudflare", "etcd"])
+@pytest.mark.parametrize("case", ["slow day", "cloudflare", "etcd"])
 @virtual
 async def test_displaying_a_recording_with_a_hidden_fault_shows_no_plot(case):
-    run = await (read_a_run.Lesson().second_day() if case == "second day" else real_outages.Lesson().record(case))
+    run = await (read_a_run.Lesson().slow_day() if case == "slow day" else real_outages.Lesson().record(case))
     output, _ = DisplayFormatter().format(run)
     assert isinstance(run, Timeline) and "<svg" in Timeline(run.recorder)._repr_html_()
     assert "<svg" not in str(output) and "would give away the answer" in output["text/html"]
@@ -246,18 +246,3 @@ async def test_experiments_do_not_use_a_class_that_has_failed_its_check(number, 
     await getattr(names["lesson"], check)(names[wrong])
     assert getattr(names["lesson"], choose)(names[wrong]) is not names[wrong]
     assert f"{wrong} does not pass yet" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(
-    "function, feedback",
-    [
-        (lambda rows: rows.groupby("peer")["duration"].sum(), "Right: a 3.0 s, b 5.0 s"),
-        (lambda rows: rows.groupby("peer")["duration"].max(), "that is the max"),
-        (lambda rows: rows["duration"], "Group by peer"),
-        (lambda rows: {"a": 3, "b": 5}, "not the totals"),
-    ],
-)
-def test_lesson_04_accepts_only_totals_that_are_computed_from_the_rows(function, feedback, capsys):
-    stuck = pd.DataFrame({"peer": ["a", "a", "b"], "duration": [1.0, 2.0, 5.0], "end": 9.0})
-    read_a_run.Lesson().check_stuck(function, stuck)
-    assert feedback in capsys.readouterr().out

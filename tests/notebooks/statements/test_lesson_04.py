@@ -27,7 +27,7 @@ async def bad_day():
 @virtual
 async def test_lesson_04_outage_after_a_crash_lasts_about_one_election_timeout():
     reader, run = await bad_day()
-    reader.reads("The two together took only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
+    reader.reads("The pre-vote and the election take only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
     assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
     assert run.timers()["timeout"].between(0.8, 1.2).all()
 
@@ -153,11 +153,11 @@ async def test_lesson_04_outage_explanation_replays_the_leaders_crash_and_the_ne
 
 
 @virtual
-async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_outage():
+async def test_lesson_04_slow_day_has_slow_links_at_one_peer_but_no_outage():
     reader, _ = await bad_day()
-    reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
-    await reader.run("lesson.second_day()")
-    run = reader["second"]
+    reader.reads("There was none", "No peer was down, and no message was lost", "more than ten times as long")
+    await reader.run("lesson.slow_day()")
+    run = reader["day"]
     assert run.outages().empty and run.outages(clients=True).empty and run.status().alive.all().all()
     messages = run.messages()
     assert set(messages["fate"]) <= {"delivered", "on its way"}
@@ -168,3 +168,15 @@ async def test_lesson_04_second_recorded_run_has_slow_links_at_one_peer_but_no_o
     reader.reads("their customers hardly notice")
     waits = run.commands().query("origin != 'c'").groupby(run.commands()["submitted"] > 18)["waited"].mean()
     assert waits[True] < 1.1 * waits[False]
+
+
+@virtual
+async def test_lesson_04_lag_plot_shows_the_crashed_peer_as_far_behind_as_the_live_plot_says():
+    reader, run = await bad_day()
+    reader.reads("`d` falls 32 entries behind while it is down")
+    await reader.run("lag = ")
+    (line,) = [line for line in reader["ax"].lines if line.get_label() == "d"]
+    down = run.faults().query("verb == 'kill'").iloc[0]
+    missed = run.entries().query(f"{down.start} < committed < {down.end}")
+    assert max(line.get_ydata()) == 32 == pytest.approx(len(missed), abs=2)
+    assert down.start < reader["lag"]["d"].idxmax() <= down.end + 0.5

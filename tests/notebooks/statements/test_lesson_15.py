@@ -1,12 +1,10 @@
 """Tests what lesson 15 and its answers say about its runs. The expected values come from the quoted sentences."""
 
-import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Counter
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
-from tests.notebooks.reading import captured_output
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
 
 pytestmark = pytest.mark.further
@@ -80,17 +78,3 @@ async def test_lesson_15_sync_delay_does_not_change_how_long_a_write_takes(disk)
             await cluster["a"].group.execute(Counter.Increment(1))
         latencies.append(cluster.timeline.commands()["latency"].item())
     assert latencies == pytest.approx([latencies[0]] * 4) and latencies[0] > (disk or 0)
-
-
-@virtual
-async def test_lesson_15_reveal_adds_a_plot_only_on_request_because_earlier_copies_draw_their_own():
-    lesson = definitions(15)["lesson"]
-    run = await lesson.record("nats, leader only")
-    plt.close("all")
-    with captured_output():
-        lesson.plot_commits(run)
-        lesson.reveal_leader(run)
-        assert len(plt.get_fignums()) == 1
-        lesson.reveal_leader(run, plot=True)
-    earlier, current = map(plt.figure, plt.get_fignums())
-    assert [len(ax.lines) for ax in earlier.axes] == [len(ax.lines) for ax in current.axes] == [1, 1, 1]
