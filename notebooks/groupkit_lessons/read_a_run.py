@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from math import inf
+from statistics import mode
 from typing import Any, Final
 
 import pandas as pd
@@ -21,6 +22,9 @@ BadDay = Callable[[ConsensusConfig], Awaitable[Cluster]]
 CRASHES: Final = 200
 MIN_FAILOVERS_IN_TIME: Final = 180
 MAX_FAILOVER_SECONDS: Final = 0.75
+TOO_SHORT: Final = "A message and its reply take about 0.03 s.\nIs the timeout long enough for them?"
+TOO_LATE: Final = "The election timers expire too late.\nWhich settings control how long a follower waits?"
+SPLIT_VOTES: Final = "Simultaneous candidates split the votes.\nIs the jitter large enough?"
 
 
 class Lesson(BaseLesson):
@@ -133,7 +137,7 @@ class Lesson(BaseLesson):
         try:
             day = (await bad_day(config)).timeline
         except TimeoutError:
-            return f"Not yet: no leader is elected.\n{failover_hint(config)}"
+            return f"Not yet: no leader is elected.\n{await failover_problem(config, seed=0)}"
         outages = day.outages()
         crash = outages.query("reason == 'kill'").duration.sum()
         crashed_at = day.faults()["time"].min()
@@ -141,12 +145,13 @@ class Lesson(BaseLesson):
         if heartbeat > timeout / 2:
             return "Not yet: one late heartbeat could cause an election.\nSend heartbeats more often"
 
-        in_time = sum([await fails_over_in_time(config, seed) for seed in range(CRASHES)])
+        problems = [problem for seed in range(CRASHES) if (problem := await failover_problem(config, seed))]
+        in_time = CRASHES - len(problems)
         settings = f"heartbeat {heartbeat:g}, timeout {timeout:g}, jitter {jitter:g}"
         self._attempts[settings] = f"{settings}: {in_time} of {CRASHES}"
         result = f"{in_time} of {CRASHES} failovers take at most {MAX_FAILOVER_SECONDS} s"
         if in_time < MIN_FAILOVERS_IN_TIME:
-            verdict = f"Not yet: {result}.\nYou need {MIN_FAILOVERS_IN_TIME}. {failover_hint(config)}"
+            verdict = f"Not yet: {result}.\nYou need {MIN_FAILOVERS_IN_TIME}. {mode(problems)}"
         elif not outages.reason.isin(["kill", "partition"]).all():
             verdict = "Not yet: there are outages without a fault.\nThe timeout or its jitter is too short"
             self._attempts[settings] += ", new outages"
@@ -155,8 +160,8 @@ class Lesson(BaseLesson):
         return f"{verdict}\n{list_attempts(self._attempts, settings)}"
 
 
-async def fails_over_in_time(config: ConsensusConfig, seed: int) -> bool:
-    """Crashes the leader of a new cluster, and returns whether a majority follows a new leader soon enough."""
+async def failover_problem(config: ConsensusConfig, seed: int) -> str:
+    """Crashes the leader of a new cluster. Says why no majority follows a new one soon enough, or else returns ""."""
     async with Cluster(5, config=config, seed=seed, pace=inf) as cluster:
         cluster.timeout_now("a")
         try:
@@ -166,17 +171,11 @@ async def fails_over_in_time(config: ConsensusConfig, seed: int) -> bool:
             cluster.kill(leader)
             await cluster.when().leader_elected(timeout=MAX_FAILOVER_SECONDS)
         except TimeoutError:
-            return False
-    return True
-
-
-def failover_hint(config: ConsensusConfig) -> str:
-    """Returns a hint about the most likely reason why these settings do not elect a leader in time."""
-    if config.election_timeout < 0.05:
-        return "A message and its reply take about 0.03 s.\nIs the timeout long enough for them?"
-    if config.election_timeout + config.election_timeout_jitter / 2 >= MAX_FAILOVER_SECONDS:
-        return "The election timers expire too late.\nWhich settings control how long a follower waits?"
-    return "Simultaneous candidates split the votes.\nIs the jitter large enough?"
+            if config.election_timeout < 0.05:
+                return TOO_SHORT
+            terms = cluster.timeline.elections().query("not pre")["term"]
+            return SPLIT_VOTES if terms.duplicated().any() else TOO_LATE
+    return ""
 
 
 def judge_customer(slow_peer: object, since: Any) -> str:

@@ -54,12 +54,12 @@ class Lesson(BaseLesson):
                 "majority responds, steps down and stops its job. A crash also ends the job.",
             },
         )
-        self.guess_stale = Predict(
+        self.guess_stale = Predict(  # The texts are short, so that the store above them stays on the screen.
             "How many stale writes will the store receive?",
             [0, 1, "several"],
             why={
-                0: "The job wakes up before its peer has read its messages, so `is_leader()` is still true.",
-                "several": "A frozen job prepares no reports, and it stops once its peer sees the new term.",
+                0: "On waking, `is_leader()` is still true.",
+                "several": "A frozen job prepares no reports.",
             },
             explain={
                 1: "**No check inside the job can prevent this.** A pause could also begin between the check and the "

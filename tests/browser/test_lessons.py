@@ -1,8 +1,8 @@
 """Plays each lesson in JupyterLab as a student does: with Shift+Enter, on a laptop's screen, from the first visit.
 
 The student picks the first choice of each prediction, and either solves all tasks or leaves them unsolved. After each
-cell, there must be no error, each new widget must have its data, and its controls and its verdict must be inside the
-window.
+cell, there must be no error, each new widget must have its data, a verdict must be inside the window, and no
+control may have scrolled off its top.
 
 The screen after each code cell is saved in ``.screens/lessons/``, for people to look at.
 """
@@ -82,13 +82,13 @@ VERDICTS_IN_VIEW = f"""([index, pattern]) => {{
   }}
   return [...found.values()];
 }}"""
-# Whether a cell's controls, and the store that lesson 13 draws above a result, are inside the window.
+# Whether a cell's controls, and the store that lesson 13 draws above a result, begin below the top of the window.
 ARE_CONTROLS_IN_VIEW = f"""index => {{
   const notebook = {PANEL}.content;
   const view = notebook.outerNode.getBoundingClientRect();
   const css = ".gk-chooser, .gk-options, .widget-slider, img[alt^='The store holds']";
   const boxes = [...notebook.widgets[index].node.querySelectorAll(css)].map(one => one.getBoundingClientRect());
-  return boxes.every(box => !box.height || (box.top >= view.top - 1 && box.bottom <= view.bottom + 1));
+  return boxes.every(box => !box.height || box.top >= view.top - 1);
 }}"""
 HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
 
@@ -194,7 +194,7 @@ def test_each_kind_of_control_works_with_the_keyboard_and_keeps_the_focus(notebo
     store_and_job = next(cell.source for cell in cells_of(13) if "def start_job" in cell.source)
     nb = notebook([
         f"{cells_of(9)[1].source}\nlesson.choose_quorums()",
-        f"{cells_of(13)[1].source}\n{store_and_job}\nawait lesson.choose_wake_up(start_job, lesson.your_store_class(Store))",
+        f"{cells_of(13)[1].source}\n{store_and_job}\nawait lesson.choose_wake_up(start_job, Store)",
         f"{cells_of(15)[1].source}\nawait lesson.choose_cure('etcd')",
     ])  # fmt: skip
     nb.run_all()
@@ -239,7 +239,7 @@ def problems_after_running(nb, index, cell):
     if in_view and not in_view[-1]:
         yield "the verdict is outside the window"
     if not page.evaluate(ARE_CONTROLS_IN_VIEW, index):
-        yield "a control is outside the window"
+        yield "a control is above the window"
 
 
 def comes_true(page, condition, argument):

@@ -1,6 +1,7 @@
 """Tests the helpers of ``groupkit_lessons``, and its reveals with results that the unchanged lessons do not produce."""
 
 import sys
+from statistics import mode
 from types import SimpleNamespace
 
 import matplotlib.pyplot as plt
@@ -65,20 +66,27 @@ def test_figures_precede_each_verdict_and_each_result_of_a_prediction(backend, m
 
 @pytest.mark.parametrize(
     "timeout, jitter, cause",
-    [(0.02, 0.01, "long enough"), (0.8, 0.4, "too late"), (0.2, 5, "too late"), (0.4, 0.01, "split the votes")],
+    [
+        (0.02, 0.01, "long enough"),
+        (0.8, 0.4, "too late"),
+        (0.2, 5, "too late"),
+        (0.6, 0.28, "too late"),
+        (0.4, 0.01, "split the"),
+    ],
 )
-def test_lesson_04_hint_names_the_cause_of_slow_failovers(timeout, jitter, cause):
+@virtual
+async def test_lesson_04_hint_names_the_cause_of_most_slow_failovers(timeout, jitter, cause):
     config = ConsensusConfig(heartbeat_interval=0.01, election_timeout=timeout, election_timeout_jitter=jitter)
-    assert cause in read_a_run.failover_hint(config)
+    assert cause in mode(filter(None, [await read_a_run.failover_problem(config, seed) for seed in range(20)]))
 
 
 @pytest.mark.parametrize("in_time, mark", [(179, "Not yet"), (180, "Right")])
 @virtual
 async def test_lesson_04_needs_180_failovers_in_time_and_lists_the_attempt(in_time, mark, monkeypatch, capsys):
-    async def fails_over_in_time(config, seed):
-        return seed < in_time
+    async def failover_problem(config, seed):
+        return "" if seed < in_time else "Too late."
 
-    monkeypatch.setattr(read_a_run, "fails_over_in_time", fails_over_in_time)
+    monkeypatch.setattr(read_a_run, "failover_problem", failover_problem)
     config = ConsensusConfig(heartbeat_interval=0.1, election_timeout=0.4, election_timeout_jitter=0.2)
     await read_a_run.Lesson().check_config(config, definitions(4)["bad_day"])
     plt.close("all")
