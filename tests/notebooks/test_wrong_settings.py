@@ -2,7 +2,8 @@
 
 import pytest
 
-from groupkit import Counter, Timeline
+from groupkit import Counter
+from groupkit_lessons import real_outages
 from groupkit_lessons.real_outages import Lesson
 from tests.helpers import virtual
 from tests.notebooks.reading import captured_output
@@ -12,14 +13,14 @@ pytestmark = pytest.mark.further
 
 @pytest.fixture
 def check(monkeypatch):
-    """A function that checks one changed setting, and returns the verdict and the run that was plotted, if any."""
+    """A function that checks one changed setting, and returns the verdict and the run that was judged, if any."""
 
     async def check(case, **cure):
-        plotted = []
-        monkeypatch.setattr(Timeline, "plot", lambda run, **options: plotted.append(run))
+        runs, describe_harm = [], real_outages.describe_harm
+        monkeypatch.setattr(real_outages, "describe_harm", lambda run: runs.append(run) or describe_harm(run))
         with captured_output() as printed:
             await Lesson().check_cure(case, cure)
-        return printed.getvalue(), plotted[0] if plotted else None
+        return printed.getvalue(), runs[0] if runs else None
 
     return check
 
