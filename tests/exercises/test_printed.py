@@ -93,6 +93,19 @@ def test_smallest_wrong_case_shows_what_the_wrong_call_printed(name, method):
     assert "got " not in as_result(grade, "a.py").printed
 
 
+def test_print_in_an_overridden_handler_does_not_change_the_verdict():
+    class Mine(Raft):
+        def grants_vote(self, candidate, term, last_index, last_term):
+            return False
+
+        def on_request_vote(self, sender, **fields):
+            print("asked by", sender)
+            super().on_request_vote(sender, **fields)
+
+    (part,) = small_cases_of("vote").check(Mine).parts
+    assert not part.passed and not part.missed and "printed asked by a" in unwrapped(part)
+
+
 def test_wrong_acceptor_shows_only_what_it_printed_for_the_last_message():
     class Forgetful(Node):
         def on_prepare(self, sender, ballot):

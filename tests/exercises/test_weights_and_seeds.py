@@ -41,6 +41,7 @@ def test_points_json_and_report_agree_on_the_weighted_score(seed):
 
 def test_exercise_without_weights_does_not_mention_them():
     grade = exercise({"a": True, "b": False, "c": False}).check(Idle)
+    assert as_result(grade, "a.py").status == 1
     assert grade.score == 1 / 3 and "weight" not in repr(as_result(grade, "a.py")).lower()
 
 

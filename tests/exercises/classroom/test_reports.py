@@ -135,6 +135,13 @@ def test_class_command_writes_whole_reports_whose_points_equal_those_of_the_tabl
     assert "saw" not in bob and "printed" not in bob
 
 
+def test_grades_are_saved_and_the_lecturer_is_told_if_the_reports_cannot_be_written(course, capsys):
+    (course / "class" / "ann").mkdir(parents=True)
+    (course / "grades-feedback" / ".groupkit-reports").mkdir(parents=True)
+    assert command.main(["class", ADDRESS, "class", "--layout", "folders"]) == 0
+    assert "The reports in grades-feedback are incomplete" in capsys.readouterr().err and len(table("grades.csv")) == 2
+
+
 def test_reports_among_the_submissions_are_not_taken_for_a_student(course):
     for name in ("ann", "bob"):
         (course / "class" / name).mkdir(parents=True)
@@ -150,6 +157,7 @@ def test_reports_among_the_submissions_are_not_taken_for_a_student(course):
         (["class", ADDRESS, ".", "--feedback", "."], "'.' contains the submissions"),
         (["class", ADDRESS, ".", "--feedback", "doubling_task.py"], "'doubling_task.py' cannot be created"),
         (["class", ADDRESS, ".", "--feedback", "no/where"], "cannot be created"),
+        (["class", ADDRESS, ".", "--points", "-1"], "--points must be greater than 0"),
         ([ADDRESS, "a.py", "--points", "5"], "--points applies only to Gradescope's results"),
         ([ADDRESS, "a.py", "--gradescope", "a.json", "--points", "0"], "--points must be greater than 0"),
         ([ADDRESS, "a.py", "--gradescope", "no/a.json"], "the folder for 'no/a.json' does not exist"),

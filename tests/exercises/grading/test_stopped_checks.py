@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from groupkit.exercises.grading import file_grading
+from groupkit.exercises.grading import file_grading, grading_process
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.file_grading import grade_file
 from tests.exercises.doubling import ADDRESS, EXERCISE, IMPORT, RIGHT, solution
@@ -34,6 +34,20 @@ def test_endless_loop_is_located_in_a_helper_module_or_a_cell():
     assert "It was at cell 2, line 4, in twice." in graded(json.dumps({"cells": cells}), "a.ipynb", limit=4).printed
 
 
+@pytest.mark.parametrize(
+    "file, place",
+    [
+        ("mine.py", "line 2"),
+        ("a.ipynb, cell 3", "cell 3, line 2"),
+        (str(Path("/Zoë/util.py").absolute()), "util.py, line 2"),
+    ],
+)
+def test_running_line_is_the_innermost_one_outside_groupkit(file, place):
+    names = {"running_line": grading_process._running_line}
+    exec(compile("def inner():\n    return running_line()\nfound = inner()", file, "exec"), names)
+    assert names["found"] == f"{place}, in inner"
+
+
 def test_stopped_check_that_has_printed_much_is_advised_to_print_less():
     result = graded(solution("print('x' * 12 * 10**6)", "while True: pass"), limit=4)
     assert "Your code had printed 12 MB, which takes time: remove the print calls." in result.printed
@@ -55,6 +69,12 @@ def test_solution_at_the_end_of_the_exercises_own_file_is_graded_with_the_lectur
     without_tests = EXERCISE.replace("== 2 * value", "or True")
     result = graded(without_tests + solution("return 6").removeprefix(IMPORT))
     assert [part["passed"] for part in result.grade["parts"]] == [False, True, False]
+
+
+def test_other_exercise_in_the_same_file_is_not_replaced():
+    other = "other = Exercise('other', '', '', parts=PARTS)\n"
+    result = graded(EXERCISE + other + solution("return 2 * value * (other.name == 'other')").removeprefix(IMPORT))
+    assert result.grade["score"] == 1
 
 
 def test_file_whose_module_was_renamed_by_canvas_is_told_which_file_to_rename():
