@@ -161,6 +161,22 @@ def test_captured_lines_equal_the_end_of_what_print_writes(seed):
     assert max(map(len, shown)) <= 160 and len(prints.text) <= 5000
 
 
+def test_five_lines_remain_after_a_write_that_ends_a_long_line():
+    with watching_prints() as prints:
+        prints.in_small_cases(lambda: sys.stdout.write("a\nb\nc\nd\ne\n" + "f" * 6000 + "\n"))
+        assert [line[0] for line in printed_in_case()] == list("bcdef")
+
+
+def test_commands_keep_the_remarks_of_a_solution_that_prints():
+    async def passes(run):
+        await run.start(1)["a"].request(("read",))
+
+    remarks = [Section("style", "", [lambda run: False])]
+    grade = Exercise("chat", "", "", parts=[Section("one", "", [passes])], remarks=remarks).check(Chatty)
+    printed = as_result(grade, "a.py").printed
+    assert "Note: style (this costs no points)" in printed and "printed" not in printed
+
+
 def test_long_list_is_abbreviated_only_in_small_cases_and_unless_the_solution_reads_the_text():
     def prints_list():
         print([0] * 21)

@@ -53,7 +53,7 @@ LAYOUTS = [  # Each file maps to (student, id, original file name), or to None i
     ("folders", {}, {"list.xlsx": None, "all/ann/a.py": ("ann", "", "a.py"), "all/bob/x/a.py": ("bob", "", "a.py")}),
     ("folders", {"layout": "folders"}, {"ann/vote.py": ("ann", "", "vote.py"), "ann/b.py": ("ann", "", "b.py")}),
     ("files", {}, {"ann.py": ("ann", "", "ann.py"), "ann.pdf": ("ann", "", "ann.pdf"), "grades.csv": None}),
-    ("files", {"layout": "files"}, {"ann.py": ("ann", "", "ann.py"), "old/bob.py": None}),
+    ("files", {"layout": "files"}, {"zoe.py": ("zoe", "", "zoe.py"), "old/bob.py": None}),
 ]  # fmt: skip
 
 
