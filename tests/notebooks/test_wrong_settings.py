@@ -16,8 +16,8 @@ def check(monkeypatch):
     """A function that checks one changed setting, and returns the verdict and the run that was judged, if any."""
 
     async def check(case, **cure):
-        runs, describe_harm = [], real_outages.describe_harm
-        monkeypatch.setattr(real_outages, "describe_harm", lambda run: runs.append(run) or describe_harm(run))
+        runs, is_harmless = [], real_outages.is_harmless
+        monkeypatch.setattr(real_outages, "is_harmless", lambda case, run: runs.append(run) or is_harmless(case, run))
         with captured_output() as printed:
             await Lesson().check_cure(case, cure)
         return printed.getvalue(), runs[0] if runs else None
@@ -120,7 +120,7 @@ async def test_etcd_run_without_outages_is_lucky_if_the_silence_exceeds_the_time
 @virtual
 async def test_nats_all_peers_lose_the_writes_whoever_leads(check, cure):
     verdict, run = await check("nats", **cure)
-    assert rejects(verdict, "only affects who leads", "all three peers have lost", "Lost writes: 478")
+    assert rejects(verdict, "only affects who leads", "all three peers have lost", "478 lost writes")
     assert set(run.faults().query("verb == 'lose_writes'")["peer"]) == set("abc")
     assert run.leadership()["open"].iloc[-1], "a new leader was elected, and the writes are still lost"
 
