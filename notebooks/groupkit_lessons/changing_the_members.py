@@ -6,13 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from math import inf
 from typing import Any, Final
 
-from groupkit import (
-    Cluster,
-    Counter,
-    Group,
-    GroupkitError,
-    schedules,
-)
+from groupkit import Cluster, Counter, Group, GroupkitError, schedules
 from groupkit_lessons.base import BaseLesson, Predict, listed, show_dashboard, subsets
 from groupkit_lessons.checks import async_verdict_of, show_verdict
 from groupkit_lessons.majorities import MajorityChooser, disjoint_majorities

@@ -91,8 +91,7 @@ class Puzzle:
             if attempt.svg:
                 picture = {"text/plain": "", "text/html": as_image(attempt.svg)}
                 display(exports.with_png(picture, attempt.svg), raw=True)
-            display(self._control)
-            print(attempt.verdict)
+            print(f"In a running notebook, you can choose {describe(self._control)}.\n{attempt.verdict}")
             return
         output = {
             "application/vnd.jupyter.widget-view+json": self._box.get_view_spec(),
@@ -100,6 +99,12 @@ class Puzzle:
             "text/plain": attempt.verdict,
         }
         display(output, raw=True)
+
+
+def describe(control: IntSlider | FloatSlider | ToggleButtons) -> str:
+    if isinstance(control, ToggleButtons):
+        return f"one of: {', '.join(label for label, _ in control.options)}"
+    return f"“{control.description}” from {control.min:g} to {control.max:g}"
 
 
 def draw_svg(draw: Callable[[Axes], object], figsize: tuple[float, float]) -> str:

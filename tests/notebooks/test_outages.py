@@ -257,6 +257,7 @@ async def test_lesson_15_each_offered_change_is_plotted_and_judged_like_the_writ
     await lesson.choose_cure(case)
     ((control, experiment),) = puzzles
     assert control.label == "no change" and len(control.options) == 9
+    assert puzzle.describe(control).startswith("one of: no change, election_timeout=0.5, election_timeout=2,")
     original = await lesson.record(case)
 
     for label, value in control.options:

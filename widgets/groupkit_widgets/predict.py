@@ -159,9 +159,8 @@ class Predict(VBox):
             heading, footer = f"<b>{verdict}</b>", _paragraph(verdict)
             self._guess.locked, self._guess.revealed_in = True, _execution_count()
             self._draw_guess()
-        output = self._answer(
-            heading, measured, self._feedback(actual) if is_choice else [NOT_A_CHOICE], colour, footer
-        )
+        feedback = self._feedback(actual) if is_choice else [NOT_A_CHOICE]
+        output = self._answer(heading, measured, feedback, colour, footer)
         if is_choice and chosen is None and not in_document_cell():
             summary = f'<summary style="cursor: pointer">{FOLDED}</summary>'
             output["text/html"] = f"<details>{summary}{output['text/html']}</details>"
