@@ -199,16 +199,22 @@ async def test_fork_without_a_harmless_kill_counts_its_first_election_as_the_ori
 def test_heading_of_a_fork_that_has_no_leader_yet_names_its_change():
     heading = heading_of_fork(record([(0, {"rate": 5}), (5, "kill", "a")]), timeout=30)
     assert re.match(r"[^:]*election_timeout=30[^:]*: no leader yet, although the original had one after", heading)
+    assert "of outage" not in heading
 
 
 @virtual
 async def test_card_names_the_place_of_a_client_that_has_one():
     cluster = Cluster(places={"east": 2, "west": 1}, leader="a")
-    await cluster.clock.advance(1)
     cluster.client(peer="west", timeout=1)
+    await cluster.clock.advance(1)
     cluster.kill("a")
     await cluster.clock.advance(8)
     assert "Client 1 in west had no success" in str(cluster.timeline.explain())
+    (row,) = cluster.timeline.outages(clients=True).query("duration > 1").to_dict("records")
+    assert "Client 1 in west had no successful request" in str(cluster.timeline.explain(row))
+    for shift in -0.001, 0.001:
+        with pytest.raises(ValueError, match="no outage of this timeline starts"):
+            cluster.timeline.explain(row | {"start": row["start"] + shift})
 
     cluster.clients[0].stop()
     cluster.client(timeout=1)
