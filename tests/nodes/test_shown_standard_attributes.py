@@ -52,6 +52,27 @@ async def test_lost_writes_are_not_known_if_a_shown_log_has_another_form():
     assert timeline.committed()["a"].iloc[-1] == 3
 
 
+@virtual
+async def test_restart_picks_up_a_late_commit_index_but_not_one_that_has_had_another_form():
+    class Late(Node):
+        def __init__(self):
+            if self.id == "b" or self.now:
+                self.committed = 0
+
+        def on_client_request(self, request, value):
+            self.committed = value
+            self.answer(request)
+
+    cluster = Cluster(2, node=Late)
+    await cluster["b"].request("text")
+    await cluster.clock.advance(1)
+    for peer in cluster:
+        cluster.kill(peer.id)
+        cluster.restart(peer.id)
+        await peer.request(1)
+    assert [peer for _, kind, peer, *_ in cluster.recorder.rows if kind == "committed"] == ["a"]
+
+
 @pytest.mark.further
 @virtual
 async def test_run_of_2_3_keeps_its_digest_and_gains_its_commits_in_a_replay(tmp_path):

@@ -129,7 +129,10 @@ def test_most_victims_are_the_leader_or_the_next_in_line(node, leader, successor
 
 
 def test_client_is_never_a_victim_and_does_not_count(lasting_runs):
-    peers = {"a": Alone, "b": Alone, "x": Caller}
+    class Proxy(Alone, Caller):
+        """A server that also sends requests."""
+
+    peers = {"a": Alone, "b": Proxy, "x": Caller}
     assert all(down_storm(seed, peers=peers, seconds=1) for seed in range(20))
     assert {run.plan.victims for run in lasting_runs} == {("a",), ("b",)}
     with pytest.raises(ValueError, match="down=2 would leave none of the 2 peers running, not counting clients"):
@@ -181,6 +184,7 @@ def test_settled_receives_only_the_live_nodes():
     result = down_storm(0, Alone, requests=None, settled=lambda nodes: len(nodes) == 3)
     assert result.unsettled and not result.unknown
     assert "did not become true within 60 virtual seconds after the last fault, while" in result.harm
+    assert "no new request" not in result.cell and "when().holds(" in result.cell
 
 
 @pytest.mark.parametrize(

@@ -58,6 +58,10 @@ class Unreliable(Node):
                 self.answer(request)
 
 
+def final_check_only(cluster):
+    return lambda: cluster.clock.now > 0
+
+
 def one_server(seed, node, **more):
     return storm(seed, node=node, peers=1, requests=appends, invariants=LINEARIZABLE, faults=["crash"], **more)
 
@@ -150,6 +154,13 @@ def test_table_that_is_not_durable_is_found_shrunk_and_exported(deep):
     assert pickle.loads(pickle.dumps(result)).shrunk().harm == result.shrunk().harm
 
 
+def test_report_marks_the_retry_of_a_request_that_was_first_sent_at_time_0():
+    plan = one_server(0, ForgetsTable, retries=True, shrink=False).plan
+    write, read = ("request", "a", ("append", "x", "1")), ("request", "a", ("get", "x"))
+    result = play(replace(plan, actions=[(0, *write), (1, "kill", "a"), (2, "restart", "a"), (3, *read), (4, *read)]))
+    assert " ".join(str(result).split()).count("key 1 (a retry; first sent at 0.000)") == 2
+
+
 @pytest.mark.parametrize("node", BROKEN_TABLES)
 def test_each_broken_table_is_found_within_five_seeds(node):
     options = {"node": node, "requests": appends, "invariants": LINEARIZABLE, "retries": True, "shrink": False}
@@ -164,7 +175,7 @@ def test_table_of_latest_keys_is_not_blamed(seed, deep):
 
 
 def test_retries_work_beside_apps():
-    options = {"requests": appends, "invariants": LINEARIZABLE, "retries": True, "setup": lambda cluster: None}
+    options = {"requests": appends, "invariants": LINEARIZABLE, "retries": True, "setup": final_check_only}
     assert "Linearizable violated" in storm(0, node=ComparesEqual, shrink=False, **options).harm
 
 
@@ -174,6 +185,9 @@ def test_retries_work_beside_apps():
         ({}, "retries (retries=True), a lasting failure (down=1), five peers"),
         ({"retries": True, "peers": 4}, "a lasting failure (down=1), five peers"),
         ({"down": 1, "peers": 5}, "retries (retries=True)"),
+        ({"down": 1, "peers": 7}, "retries (retries=True)"),
+        ({"setup": final_check_only, "peers": 5}, "retries (retries=True)"),
+        ({"requests": None, "settled": len}, "a lasting failure (down=1), five peers"),
         ({"peers": 1}, "retries (retries=True), five peers"),
         ({"requests": None}, "five peers"),
         ({"retries": True, "down": 1, "peers": 5}, None),
