@@ -6,7 +6,7 @@ well as the picture's text.
 
 import re
 from itertools import combinations, product
-from math import dist
+from math import ceil, dist
 from random import Random
 
 import pytest
@@ -150,6 +150,9 @@ def test_buttons_and_grid_follow_any_series_of_clicks(seed):
         marks = [label for label in labels_of(shapes) if label.text in ("✓", "✗")]
         grid = {((mark.x - GRID_LEFT) / CELL + 0.5, (mark.y - GRID_TOP) / CELL + 0.5): mark.text for mark in marks}
         assert grid == {sizes: "✗" if sizes in CAN_MISS else "✓" for sizes in tried}
+        cells = [shape.points[0] for shape in shapes if isinstance(shape, Area) and shape.colour == "accent"]
+        current = [(ceil((x - GRID_LEFT) / CELL), ceil((y - GRID_TOP) / CELL)) for x, y in cells]
+        assert current == ([(len(read), len(write))] if read and write else [])
 
 
 def test_tasks_are_solved_in_order_and_only_by_what_they_ask_for():
@@ -200,6 +203,7 @@ def test_majorities_are_drawn_and_judged_truly_for_every_choice(game, change, ol
     if change:
         buttons_of(chooser)[2][change].click()
         assert ticked(buttons_of(chooser)[2]) == {change}
+    assert len(buttons_of(chooser)) == (3 if change else 2)
     assert "These majorities share" in chooser.picture().text
     assert [{name for name, one in row.items() if not one.disabled} for row in buttons_of(chooser)[:2]] == voters
 
@@ -247,5 +251,7 @@ def test_change_that_leaves_no_voter_and_an_unknown_game_are_refused():
     members = changing_the_members.Lesson()
     with pytest.raises(ValueError, match=r"must be a voter before and after a change, not \['a'\] and \[\]"):
         members.reveal_changes("a", {"remove a": ""})
+    with pytest.raises(ValueError, match=r"not \[\] and \['f'\]"):
+        members.reveal_changes("", {"add f": "f"})
     with pytest.raises(ValueError, match=r"game must be one of \['direct', 'joint', 'two leaders'\], not 'both'"):
         members.choose_majorities("both")
