@@ -6,6 +6,7 @@ import os
 import re
 import traceback
 from collections.abc import Sequence
+from types import CodeType
 from typing import Final
 
 from groupkit.check import LinearizabilityResult
@@ -42,15 +43,21 @@ def _mistake_text(error: BaseException | None) -> str:
     return ""
 
 
-def _student_frames(error: BaseException | None) -> list[traceback.FrameSummary]:
-    frames = [] if error is None else traceback.extract_tb(error.__traceback__)
-    return [frame for frame in frames if not frame.filename.startswith(NOT_OF_STUDENTS)]
+def _student_frames(error: BaseException | None) -> list[tuple[CodeType, int]]:
+    """Returns the code and line number of each of the student's frames in the traceback, outermost first.
+
+    ``traceback.extract_tb`` would be too slow: an endless recursion leaves a thousand frames in every small case.
+    """
+    frames = traceback.walk_tb(None if error is None else error.__traceback__)
+    return [(frame.f_code, line) for frame, line in frames if not frame.f_code.co_filename.startswith(NOT_OF_STUDENTS)]
 
 
 def line_of(error: BaseException | None, with_file: bool = False) -> str:
     """Returns the innermost location of the student's code in the traceback, such as " (line 7)", or "" if none."""
-    frames = _student_frames(error)
-    return f" ({location(frames[-1].filename, frames[-1].lineno, with_file)})" if frames else ""
+    if not (frames := _student_frames(error)):
+        return ""
+    code, line = frames[-1]
+    return f" ({location(code.co_filename, line, with_file)})"
 
 
 def location(filename: str, line: int | None, with_file: bool) -> str:
@@ -67,7 +74,7 @@ def _with_student_method(text: str, error: BaseException | None) -> str:
     ``error``, then "MyVote.<handler> raised ..." becomes "MyVote.grants_vote raised ...".
     """
     frames = _student_frames(error)
-    return re.sub(r"\.\w+ raised ", f".{frames[0].name} raised ", text, count=1) if frames else text
+    return re.sub(r"\.\w+ raised ", f".{frames[0][0].co_name} raised ", text, count=1) if frames else text
 
 
 def returned_text(result: object) -> str:

@@ -5,10 +5,12 @@ The exercises and solutions are small enough that the expected grades follow fro
 
 import asyncio
 import itertools
+import linecache
 
 import pytest
 
 from groupkit import Node, exercises
+from groupkit.exercises.error_texts import line_of
 from tests.helpers import unwrapped
 
 
@@ -160,3 +162,19 @@ def test_exercise_rejects_a_run_that_is_a_generator_function():
 
     with pytest.raises(TypeError, match="contains yield"):
         exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=[exercises.Section("one", "", [steps])])
+
+
+@pytest.mark.further
+def test_endless_recursion_is_located_without_reading_the_source_of_its_frames(monkeypatch):
+    """Reading the source of a thousand frames in each small case would exceed the grader's limit on processor time."""
+
+    def endless():
+        endless()
+
+    with pytest.raises(RecursionError) as caught:
+        endless()
+    with monkeypatch.context() as patch:
+        patch.delattr(linecache, "getline")
+        text = line_of(caught.value)
+    first = endless.__code__.co_firstlineno
+    assert text in (f" (line {first})", f" (line {first + 1})")
