@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 import groupkit
-from groupkit import OldDiskWarning, Register, SqliteLog, Timeline, fork, replay, run
+from groupkit import Cluster, ConsensusConfig, Counter, OldDiskWarning, Register, SqliteLog, Timeline, fork, replay, run
 from groupkit.check import RegisterModel, linearizable
 from tests.data.write_corners import cluster_on, main
 from tests.releases.stored_runs import DATA, opened
@@ -56,3 +56,19 @@ def test_new_disk_records_its_release_and_opens_without_a_warning(release, tmp_p
     run(main, tmp_path)
     assert run(register_value_on_disk, tmp_path, "swap") == ("ann", "bob")
     assert SqliteLog(tmp_path / "swap.db").release == release
+
+
+def test_disk_that_2_3_wrote_with_etcds_settings_opens_with_that_versions_limit_for_silent_bonds(tmp_path):
+    """The disk has one increment, from ``Cluster(1, machine=Counter, config=ConsensusConfig.etcd())``."""
+    disk = shutil.copy(DATA / "etcd-2.3.0.db", tmp_path)
+
+    async def increment(**changes):
+        config = ConsensusConfig.etcd(**changes)
+        async with Cluster(1, machine=Counter, config=config, storage=lambda peer: SqliteLog(disk)) as cluster:
+            return (await cluster["a"].group.execute(Counter.Increment(1))).result
+
+    with pytest.warns(OldDiskWarning, match="was written with max_missed_heartbeats=10"):
+        assert run(increment) == 2
+    assert run(lambda: increment(max_missed_heartbeats=10)) == 3
+    with pytest.raises(groupkit.DamagedLog):
+        run(lambda: increment(max_missed_heartbeats=20))
