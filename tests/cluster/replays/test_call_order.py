@@ -53,6 +53,22 @@ async def test_unchanged_fork_pauses_at_the_exact_position_of_a_call_between_sim
     assert other.timeline.digest() == run.digest()
 
 
+@virtual
+async def test_own_call_in_a_fork_makes_it_report_only_the_recorded_requests_that_newly_fail():
+    cluster = Cluster(5, **REGULAR)
+    cluster.kill("e")
+    await cluster.clock.advance(3)
+    for peer in "be":
+        cluster[peer].group.feed(INC(1)).cancel()
+    await cluster.clock.advance(3)
+
+    other = fork(cluster.timeline, at=2)
+    other.kill("b")
+    await other.clock.advance(4)
+    assert "Recorded calls to b fail" in other.timeline.origin
+    assert "calls to e" not in other.timeline.origin
+
+
 def test_error_that_awaits_the_next_future_survives_the_recorded_calls_of_a_fork():
     def fail():
         raise ZeroDivisionError
