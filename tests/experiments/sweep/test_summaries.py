@@ -56,3 +56,18 @@ def test_table_of_figures_is_refused_with_the_line_that_turns_it_into_columns(fo
         sweep(by_place, {"form": [form]}, 1)
     assert f'{first_step}and return figures.set_axis(figures.index.map(" ".join))' in str(refused.value)
     assert sweep(by_place, {"form": ["renamed"]}, 1)["west write_count"].tolist() == [6]
+
+
+@pytest.mark.parametrize("is_stacked", [False, True])
+def test_advice_for_a_table_works_if_its_labels_are_numbers(is_stacked):
+    table = pd.DataFrame({"duration": [3.0, 4.0]}, index=[1, 2])
+    result = table.stack() if is_stacked else table
+
+    async def scenario(seed):
+        return result
+
+    with pytest.raises(TypeError) as refused:
+        sweep(scenario, {}, 1)
+    first_step, last_step = str(refused.value).partition("write figures = ")[2].split(", and return ")
+    result = eval(last_step, {"figures": eval(first_step, {"result": result})})
+    assert sweep(scenario, {}, 1)["2 duration"].tolist() == [4.0]
