@@ -80,7 +80,10 @@ class MajorityChooser(Chooser):
         else:
             outcome = Sentence("These majorities miss each other. Each can elect a leader!", "red", bold=True)
         found = [change for change in self._game.changes if change in self._found]
-        progress = f"✓ Two leaders: {'; '.join(found)}." if found else "Can you make the majorities miss each other?"
+        is_solved = self._change.selected <= self._found
+        progress = (
+            f"✓ Two leaders: {'; '.join(found)}." if is_solved else "Can you make the majorities miss each other?"
+        )
         choice = " ".join(f"{name}. Chosen: {listed(sorted(members))}." for name, members in (first, second))
         sentences = [outcome, Sentence(progress, "leader2", bold=True)]
         return with_sentences([*overlap_shapes(peers, first, second)], choice, sentences)

@@ -235,6 +235,8 @@ def test_found_changes_stay_listed_and_a_click_on_a_peer_without_a_vote_is_ignor
     changes["add d and e"].click()
     assert click_until(chooser, "ab", "cde").endswith("✓ Two leaders: add d and e; replace c with d.")
     assert_text_fits(chooser.picture())
+    changes["add d"].click()
+    assert chooser.picture().text.endswith("Can you make the majorities miss each other?")
 
 
 def test_disjoint_majorities_are_found_for_every_change_among_five_peers_that_has_them():
