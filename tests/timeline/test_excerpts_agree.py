@@ -98,7 +98,9 @@ def assert_agrees(part, whole):
             assert begun_inside(own_faults, row.faults) == begun_inside(all_faults, original.faults)
 
     events, all_events = part.events(), frame_of(whole, "events")
-    expected = all_events[all_events.time.between(part.start, part.end)]
+    # A client sends each request 1e-12 s early. One that was due at the start belongs to the excerpt.
+    expected = all_events[all_events.time.between(part.start - 2e-12, part.end)]
+    expected = expected.assign(time=expected.time.clip(lower=part.start))
     assert events[["time", "kind"]].values.tolist() == expected[["time", "kind"]].values.tolist()
     assert events.text.str.contains("majority").tolist() == expected.text.str.contains("majority").tolist()
     assert f" {len(part.messages()):,} message" in repr(part)
