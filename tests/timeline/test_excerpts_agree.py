@@ -99,7 +99,8 @@ def assert_agrees(part, whole):
 
     events, all_events = part.events(), frame_of(whole, "events")
     # A client sends each request 1e-12 s early. One that was due at the start belongs to the excerpt.
-    expected = all_events[all_events.time.between(part.start - 2e-12, part.end)]
+    sent = [time for time, kind, *_ in whole.recorder.rows if kind == "caller" and 0 < part.start - time <= 2e-12]
+    expected = all_events[all_events.time.between(min([part.start, *sent]), part.end)]
     expected = expected.assign(time=expected.time.clip(lower=part.start))
     assert events[["time", "kind"]].values.tolist() == expected[["time", "kind"]].values.tolist()
     assert events.text.str.contains("majority").tolist() == expected.text.str.contains("majority").tolist()
