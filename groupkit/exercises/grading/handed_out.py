@@ -48,6 +48,7 @@ RELEASED: Final = {
     ("Simple", "ae086a5726"), ("Store", "0260689856"), ("Store", "f0bc979f21"), ("Suspect", "128bc8bc84"),
     ("Thrifty", "dfe050ede8"), ("Unfaithful", "72efe365a7"), ("Voter", "17375104bd"), ("Willing", "f8258d9700"),
     ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"), ("Worker", "8b4b559cfd"), ("WriteBack", "654900a452"),
+    ("AskFirst", "9a0822bf88"),
 }  # fmt: skip
 
 
