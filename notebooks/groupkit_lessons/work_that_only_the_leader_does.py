@@ -38,6 +38,7 @@ class Lesson(BaseLesson):
         super().__init__()
         self.slider = FloatSlider(LATEST_WAKE_UP, min=STEP_SECONDS, max=LATEST_WAKE_UP, step=STEP_SECONDS)
         self.slider.description, self.slider.readout_format = "Wakes at (s)", ".1f"
+        self.slider.style.description_width = "initial"
         self._puzzle = Puzzle(self.slider)
         self.guess_job = Predict(
             "After that election, where does a copy of the job exist?",
