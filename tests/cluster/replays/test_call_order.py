@@ -69,6 +69,22 @@ async def test_own_call_in_a_fork_makes_it_report_only_the_recorded_requests_tha
     assert "calls to e" not in other.timeline.origin
 
 
+@virtual
+async def test_task_in_a_fork_resumes_before_a_recorded_call_that_followed_the_same_event():
+    cluster = Cluster(5, **REGULAR)
+    await cluster.clock.advance(2)
+    cluster.kill("a")
+    successor = await cluster.when().leader_changed()
+    elected = cluster.clock.now
+    cluster.kill(successor)
+    await cluster.clock.advance(5)
+
+    other = fork(cluster.timeline, at=2.5)
+    other.clock.resume()
+    assert await other.when().leader_changed() == successor
+    assert other.clock.now == elected and other[successor].alive
+
+
 def test_error_that_awaits_the_next_future_survives_the_recorded_calls_of_a_fork():
     def fail():
         raise ZeroDivisionError
@@ -156,7 +172,14 @@ def test_neither_an_event_nor_an_alarm_separates_calls_that_were_made_back_to_ba
 
 @pytest.mark.parametrize(
     ("changed", "timeouts", "later_timeouts", "alarm_comes_first"),
-    [(False, 1, 0, False), (True, 0, 0, False), (True, 1, 0, True), (True, 1, 1, False), (True, 3, 2, True)],
+    [
+        (False, 1, 0, False),
+        (True, 0, 0, False),
+        (True, 1, 0, True),
+        (True, 1, 1, False),
+        (True, 3, 2, True),
+        (True, 1, 2, False),
+    ],
 )
 def test_changed_run_handles_the_timeouts_that_preceded_a_call_first(
     changed, timeouts, later_timeouts, alarm_comes_first
@@ -180,3 +203,9 @@ def test_call_that_omits_random_faults_precedes_only_a_fault_of_its_moment(verbs
     assert order.event_comes_first([Call(40, 2.0, verb, ()) for verb in verbs]) == event_comes_first
     later = [Call(40, 2.0, "reseed", ()), Call(40, 2.5, "skip_random_faults", ())]
     assert order.event_comes_first(later)
+
+
+def test_fork_from_before_0_11_lets_a_fault_precede_the_call_that_omits_random_faults():
+    order, world = call_order(changed=True, events=50, is_fault_due=True)
+    world.release = (0, 10)
+    assert order.event_comes_first([Call(40, 2.0, "skip_random_faults", ())])
