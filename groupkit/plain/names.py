@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Collection, Set
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -21,9 +21,12 @@ class PeerId(str):
 
 
 class Names(tuple[str, ...]):
-    """A tuple of peer names that can also be compared with sets and lists.
+    """A tuple of peer names that can also be compared with sets and lists, and combined with ``-``, ``&`` and ``|``.
 
     Comparisons with a set follow set semantics. It is equal to a list that has the same names in the same order.
+
+    The result of ``names - votes`` is again a ``Names``, so its order is the same in every process. With a set on the
+    left, as in ``missing |= names``, the result is a set.
     """
 
     __slots__ = ()
@@ -49,6 +52,29 @@ class Names(tuple[str, ...]):
         return set(self) >= other if isinstance(other, Set) else super().__ge__(other)
 
     __hash__ = tuple.__hash__
+
+    def __sub__(self, other: Collection[str]) -> Names:
+        return Names([name for name in self if name not in other]) if _holds_names(other) else NotImplemented
+
+    def __and__(self, other: Collection[str]) -> Names:
+        return Names([name for name in self if name in other]) if _holds_names(other) else NotImplemented
+
+    def __or__(self, other: Collection[str]) -> Names:
+        return Names([*self, *sorted(set(other) - set(self))]) if _holds_names(other) else NotImplemented
+
+    def __rsub__(self, other: Set[str]) -> Set[str]:
+        return other - set(self) if isinstance(other, Set) else NotImplemented
+
+    def __rand__(self, other: Set[str]) -> Set[str]:
+        return other & set(self) if isinstance(other, Set) else NotImplemented
+
+    def __ror__(self, other: Set[str]) -> Set[str]:
+        return other | set(self) if isinstance(other, Set) else NotImplemented
+
+
+def _holds_names(value: object) -> bool:
+    """Whether a value is a collection of names. A string is a single name, although ``in`` would search it."""
+    return isinstance(value, Collection) and not isinstance(value, str)
 
 
 class Stamp(int):
