@@ -28,6 +28,7 @@ from types import (
 )
 from typing import Any, Final
 
+from groupkit.experiments.explore.models.model import CannotSearch
 from groupkit.experiments.explore.randomness.draws import Dice
 from groupkit.internal.new_builtins import DICTS, FROZENDICT
 from groupkit.nodes.requests import Request
@@ -183,7 +184,8 @@ def _parts(value: Any) -> list[Any]:
     try:
         made = value.__reduce_ex__(4)  # the recipe from which ``copy`` and ``pickle`` rebuild the object
     except TypeError:
-        raise TypeError(f"explore copies the attributes of nodes, but {short_repr(value)} cannot be copied") from None
+        text = f"explore copies the attributes of nodes, but {short_repr(value)} cannot be copied"
+        raise CannotSearch(text) from None
     if isinstance(made, str):  # a constant
         return [made]
     return [list(part) if isinstance(part, Iterator) else part for part in made]

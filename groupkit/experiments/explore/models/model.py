@@ -86,6 +86,10 @@ def with_event(history: NumberedHistory, calls: Iterable[tuple[int, int]], exact
     return history
 
 
+class CannotSearch(TypeError):
+    """The user's protocol does something that a search cannot follow, such as storing a generator."""
+
+
 class Action(NamedTuple):
     """One event at one peer, which makes up one step of a search.
 
