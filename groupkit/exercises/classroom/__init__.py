@@ -9,7 +9,8 @@ used:
 - ``class_grading.py``: grades each file with ``grading/``, and decides which of a student's files counts.
 - ``tables.py``: writes the CSV tables of grades and of files.
 - ``gradebooks.py``: builds the tables to import into Moodle and Canvas.
-- ``reports.py``: writes each student's report to a file.
+- ``reports.py``: writes each student's report to a file. ``canvas_reports.py`` chooses its file type for Canvas.
+- ``written_files.py``: tells the tables and reports of an earlier run from files that the lecturer has edited.
 
 ``gradescope.py`` is used when one file is graded. It builds the results of a Gradescope autograder.
 """

@@ -16,7 +16,10 @@ from groupkit.exercises.grading.file_formats import NOT_READ, NOT_UNPACKED, TOO_
 
 LARGEST: Final = 20 * 2**20  # the size limit for a file, in bytes. A solution is only larger if it includes output
 LARGEST_PACKED: Final = 200 * 2**20  # the size limit for a notebook or a nested archive
-IGNORED: Final = re.compile(r"^(__MACOSX|__pycache__|site-packages|\..*|~\$.*|Thumbs\.db|desktop\.ini)$", re.IGNORECASE)
+# A name such as "..a" or ". Lee" is more likely to be a student's than that of a hidden file.
+IGNORED: Final = re.compile(
+    r"^(__MACOSX|__pycache__|site-packages|\.[^. ].*|~\$.*|Thumbs\.db|desktop\.ini)$", re.IGNORECASE
+)
 DEVICE: Final = re.compile(r"(CON|CONIN\$|CONOUT\$|PRN|AUX|NUL|(COM|LPT)[0-9¹²³]) *(\.|$)", re.IGNORECASE)
 
 

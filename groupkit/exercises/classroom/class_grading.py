@@ -38,6 +38,7 @@ class GradingOptions(NamedTuple):
     file: str = "*"  # a glob pattern for the names of the files to grade
     names: str = ""  # the names of the classes to grade, separated by commas
     workers: int | None = None  # how many submissions to grade at a time, or None for one per core
+    advice: str = ""  # what to do about several solutions, if --file is not available
 
 
 class Mark(NamedTuple):
@@ -51,16 +52,25 @@ def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Ma
     """Grades all submissions in parallel. Prints a progress line as each one finishes."""
     pool, ended = ThreadPoolExecutor(options.workers or cores()), Event()
     try:
-        students = {pool.submit(grade_student, options, one, ended): one.student for one in submissions}
-        for count, done in enumerate(as_completed(students), 1):
+        teams: dict[object, list[Submission]] = {}  # The members of a team share their files, which are graded once.
+        for one in submissions:
+            teams.setdefault(_files_key(one), []).append(one)
+        marks = {key: pool.submit(grade_student, options, team[0], ended) for key, team in teams.items()}
+        names = {marks[key]: ", ".join([one.student for one in team]) for key, team in teams.items()}
+        for count, done in enumerate(as_completed(names), 1):
             text = done.result().result.printed.splitlines()[0]
-            show(f"[{count}/{len(students)}] {students[done]}: {text}", sys.stderr)
+            show(f"[{count}/{len(names)}] {names[done]}: {text}", sys.stderr)
     finally:
         # After Ctrl-C or sys.exit, stop any grading that is still in progress. Otherwise, ``shutdown`` could wait for a
         # student's endless loop.
         ended.set()
         pool.shutdown(cancel_futures=True)
-    return [done.result() for done in students]
+    return [marks[_files_key(one)].result() for one in submissions]
+
+
+def _files_key(submission: Submission) -> object:
+    """Returns a key that is equal for the submissions that consist of the very same files."""
+    return tuple(submission.files.values()) or (submission.student, submission.id)
 
 
 def grade_student(options: GradingOptions, submission: Submission, ended: Event | None = None) -> Mark:
@@ -73,9 +83,8 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
     to_run = [name for name in files if name not in results]
     for name in to_run:
         if len(to_run) > MAX_FILES:
-            results[name] = ungraded(
-                exercise, f"{len(to_run)} files define classes, which is too many: choose one with --file"
-            )
+            advice = options.advice.lower() or "choose one with --file"
+            results[name] = ungraded(exercise, f"{len(to_run)} files define classes, which is too many: {advice}")
         else:
             path = str(files[name])
             results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name, ended)
@@ -87,10 +96,10 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
             fates[name] = f"imported by {importer}"
     if not results:  # ``aside`` holds the reasons why files were excluded earlier, such as "an earlier attempt"
         reasons = ", ".join(sorted(set(submission.aside.values()))) or "the folder is empty"
-        return Mark(ungraded(exercise, f"there is no file to grade ({reasons})"), submission.aside)
+        return Mark(ungraded(exercise, f"there is no file to grade ({reasons})", content="nothing"), submission.aside)
     # If results are equally good, the first one counts. Sort them so that vote.py is preferred to vote.txt.
     code_first = sorted(results.values(), key=lambda result: not _is_code(result))
-    counted = _result_that_counts(exercise, code_first)
+    counted = _result_that_counts(exercise, code_first, options.advice)
     if counted.grade["score"] is not None:
         fates[counted.grade["file"]] = "graded"
     return Mark(counted, submission.aside | fates)
@@ -137,7 +146,7 @@ def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
     return bool((module.grade["score"] or 0) <= importer.grade["score"])
 
 
-def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileResult:
+def _result_that_counts(exercise: Exercise, results: list[FileResult], advice: str) -> FileResult:
     """Chooses the result that counts for a student, or withholds the grade if the files are ambiguous.
 
     The files are ambiguous if their solutions have different scores, or if a solution without full marks is accompanied
@@ -147,15 +156,15 @@ def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileRe
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:
         listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
-        return ungraded(exercise, f"several files contain a solution ({listing}). Choose one with --file")
+        return ungraded(exercise, f"several files contain a solution ({listing}). {advice or 'Choose one with --file'}")
     if not solutions:  # an unreadable file takes priority over an untouched template, as it may contain the work
         order = "unclear", "other class", "unreadable", "template", "nothing"
         return min(results, key=lambda result: order.index(result.content))
     first = solutions[0]
     doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
     if doubts and not first.grade["passed"]:  # the ungraded file may contain a better solution
-        why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Choose one file with --file"
-        return ungraded(exercise, why)
+        why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}"
+        return ungraded(exercise, f"{why}. {advice or 'Choose one file with --file'}")
     return first
 
 

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from groupkit.exercises.classroom.layouts.common import first_few
 from groupkit.exercises.classroom.submissions import Submission
 from groupkit.internal.text_files import decoded
 
@@ -44,6 +45,7 @@ class Participant(NamedTuple):
     id: str
     name: str
     group: str
+    maximum: str = ""  # the assignment's maximum grade, as text
 
 
 def for_canvas(graded: Graded, assignment: str) -> ImportTable:
@@ -151,10 +153,21 @@ def read_worksheet(path: Path) -> list[Participant]:
     raise ValueError(f"it is not a CSV file with the column 'Identifier'. {DOWNLOAD_AGAIN}")
 
 
+def maximum_grade(worksheet: Sequence[Participant]) -> float | None:
+    """Returns the worksheet's maximum grade, or None if it has none. Raises ``ValueError`` if that is unclear."""
+    texts = sorted({participant.maximum for participant in worksheet} - {""})
+    # Three decimals are refused, because a spreadsheet may have written a thousand as "1,000".
+    numbers = [text for text in texts if re.fullmatch(r"\d{1,6}([.,](\d\d?|\d{4,5}))?", text)]
+    values = {float(number.replace(",", ".")) for number in numbers}
+    if numbers != texts or len(values) > 1 or 0 in values:
+        raise ValueError(f"its column 'Maximum Grade' must hold one positive number, not {first_few(texts)}")
+    return values.pop() if values else None
+
+
 def _participant(row: dict[str, str], line: int) -> Participant:
     identifier = row.get("identifier", "")
     if not (match := re.fullmatch(r"Participant ?(?P<id>\d+)", identifier)):
         raise ValueError(
             f"line {line} has {identifier!r} in place of an identifier such as 'Participant 17'. {DOWNLOAD_AGAIN}"
         )
-    return Participant(match["id"], row.get("full name", ""), row.get("group", ""))
+    return Participant(match["id"], row.get("full name", ""), row.get("group", ""), row.get("maximum grade", ""))

@@ -6,7 +6,7 @@ import re
 import zipfile
 from collections import Counter
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -19,7 +19,7 @@ from groupkit.exercises.classroom.archives import (
     unpack,
     with_long_paths,
 )
-from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, owners
+from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, gradescope, owners
 
 DEEPEST: Final = 3  # how many levels of nested archives are unpacked
 UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
@@ -36,7 +36,7 @@ class Submission:
     files: dict[str, Path] = field(default_factory=dict)  # name in the download -> path of the copy
     aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded: name -> reason
     other_names: dict[str, list[str]] = field(default_factory=dict)  # the possible original names of each file
-    upload: str = ""  # Canvas's number for one of the files
+    uploads: dict[str, str] = field(default_factory=dict)  # name in the download -> Canvas's number for the file
 
     @property
     def name(self) -> str:
@@ -80,7 +80,32 @@ def find(source: Path, folder: Path, exercise: str, layout: str = "", assignment
         for name in sorted(everything)
         if name not in owner_of and name[-1]
     }
+    if (metadata := gradescope.metadata_name(owner_of)) in files:
+        submissions = _by_submitter(submissions, gradescope.read_submitters(files[metadata]))
+        others["/".join(metadata)] = "has supplied the students' names and IDs"
     return Course(layout, submissions, others)
+
+
+def of_one_student(source: Path, folder: Path) -> Submission:
+    """Returns the files in ``source`` as the submission of a single student. They are copied into ``folder``."""
+    submission, paths = Submission("", ""), UniquePaths(with_long_paths(folder))
+    for name, path in sorted(list_files(source).items()):
+        if is_ignored(name):
+            submission.aside["/".join(name)] = OF_THE_SYSTEM
+        elif name[-1]:  # not an empty folder
+            _add_file(submission, paths, "/".join(name), name, path)
+    return submission
+
+
+def _by_submitter(submissions: list[Submission], submitters: dict[str, list[tuple[str, str]]]) -> list[Submission]:
+    """Replaces each submission that is named after its folder with one for each student who has submitted it."""
+    by_folder = {folder: Submission(folder, "") for folder in submitters} | {one.student: one for one in submissions}
+    students = [(name, id, folder) for folder in by_folder for name, id in submitters.get(folder) or [(folder, "")]]
+    namesakes = Counter([name for name, _, _ in students])
+    return [
+        replace(by_folder[folder], student=name if namesakes[name] == 1 else f"{name} ({id})", id=id)
+        for name, id, folder in sorted(students)
+    ]
 
 
 def _copy_by_student(files: dict[Name, Path], owner_of: dict[Name, Owner], folder: Path) -> list[Submission]:
@@ -99,7 +124,8 @@ def _copy_by_student(files: dict[Name, Path], owner_of: dict[Name, Owner], folde
         if aside:
             submission.aside[shown] = aside
         else:
-            submission.upload = upload or submission.upload
+            if upload:
+                submission.uploads[shown] = upload
             _add_file(submission, paths[student, id], shown, file or name[-1:], files[name])
     return list(submissions.values())
 

@@ -63,7 +63,7 @@ def solution(low, name="Mine"):
 def graded(load, monkeypatch):
     """Returns a function that grades cells with a quick check, which passes if the shortest timeout is 1.5."""
 
-    def check(exercise, classes, seed):
+    def check(exercise, classes, seed, on_progress=None):
         try:
             return Grade("timeout", (Part("low", classes[0].cls.election_timeout(classes[0].cls)[0] == 1.5, "no"),))
         except Exception as error:

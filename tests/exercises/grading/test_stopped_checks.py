@@ -1,6 +1,7 @@
 """Tests the reports on stopped checks, on a solution in the exercise's own file, and on a renamed module."""
 
 import json
+import sys
 from pathlib import Path
 
 import pytest
@@ -39,13 +40,14 @@ def test_endless_loop_is_located_in_a_helper_module_or_a_cell():
     [
         ("mine.py", "line 2"),
         ("a.ipynb, cell 3", "cell 3, line 2"),
+        (str(Path("/a/übung.py").absolute()), "übung.py, line 2"),
         (str(Path("/Zoë/util.py").absolute()), "util.py, line 2"),
     ],
 )
 def test_running_line_is_the_innermost_one_outside_groupkit(file, place):
     names = {"running_line": grading_process._running_line}
-    exec(compile("def inner():\n    return running_line()\nfound = inner()", file, "exec"), names)
-    assert names["found"] == f"{place}, in inner"
+    exec(compile("def prüfe():\n    return running_line()\nfound = prüfe()", file, "exec"), names)
+    assert names["found"] == f"{place}, in prüfe"
 
 
 def test_stopped_check_that_has_printed_much_is_advised_to_print_less():
@@ -63,6 +65,13 @@ def test_loop_that_fills_the_memory_is_not_graded():
 def test_process_that_ends_itself_is_not_graded():
     result = graded(solution("if value == 4: __import__('os')._exit(0)", "return 2 * value"))
     assert result.grade["score"] is None and result.printed.endswith("These parts had passed: two; three.")
+    assert "memory" not in result.printed
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGKILL")
+def test_process_that_the_system_kills_is_told_about_memory():
+    result = graded(solution("import os, signal", "os.kill(os.getpid(), signal.SIGKILL)"))
+    assert result.grade["score"] is None and "too much memory" in result.printed
 
 
 def test_solution_at_the_end_of_the_exercises_own_file_is_graded_with_the_lecturers_tests():

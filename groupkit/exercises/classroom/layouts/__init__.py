@@ -6,7 +6,8 @@ order:
 1. ``platforms.py``: Moodle, Blackboard, ILIAS and Canvas identify the student in the name of a file or folder.
    ``blackboard.py`` handles Blackboard's attempts and receipts.
 2. ``nbgrader.py``: paths have the form ``STUDENT/ASSIGNMENT/FILE``.
-3. ``plain.py``: otherwise, each folder or each file is named after a student.
+3. ``plain.py``: otherwise, each folder or each file is named after a student. ``gradescope.py`` translates the names
+   of the folders in a Gradescope export.
 
 A wrong guess would award points to the wrong student, so ``UnclearLayout`` is raised whenever a guess looks doubtful.
 These plausibility checks are skipped if the lecturer specifies the layout.

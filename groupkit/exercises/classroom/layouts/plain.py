@@ -20,13 +20,13 @@ from groupkit.exercises.classroom.layouts.common import (
     without_class_lists,
     wrapper_depth,
 )
+from groupkit.exercises.classroom.layouts.gradescope import METADATA as GRADESCOPE_METADATA
 
 # Words that describe a file's content, and so are unlikely to be a student's name.
 FILE_WORDS: Final = frozenset({
     "answer", "assignment", "code", "config", "data", "exercise", "final", "helper", "homework", "main", "mine", "my",
     "note", "notebook", "old", "report", "solution", "submission", "task", "test", "untitled", "util",
 })  # fmt: skip
-GRADESCOPE_METADATA: Final = "submission_metadata.yml"  # in an export, it is next to the folders of the submissions
 
 
 def owners_by_file(files: Collection[Name]) -> dict[Name, Owner]:
