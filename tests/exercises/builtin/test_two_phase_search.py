@@ -116,3 +116,14 @@ def test_error_in_the_solutions_own_code_only_stops_the_search():
 
     part = searched(HoldsIt, Worker)
     assert part.passed and "cannot run this solution" in part.missed[0]
+
+
+def test_steps_leave_out_a_worker_that_plays_no_part_in_the_bug():
+    class TrustsOneVote(styles.Careful):
+        def on_vote(self, sender, yes):
+            if yes:
+                self.decide("commit")
+
+    exercise = only("two_phase_commit", "the coordinator fails", runs.all_orders)
+    text = exercise.check(TrustsOneVote, Worker).parts[0].text
+    assert "boss -> b: prepare" in text and "boss -> a" not in text

@@ -200,7 +200,10 @@ def test_student_with_two_different_solutions_is_told_to_submit_one(course):
     assert status == 2 and "Submit only one solution" in results["output"] and "--file" not in results["output"]
 
 
-@pytest.mark.parametrize("files, reason", [({}, "the folder is empty"), ({"a.py": "x = 1"}, "defines no class")])
+@pytest.mark.parametrize(
+    "files, reason",
+    [({}, "the folder is empty"), ({".a.py": RIGHT}, "a hidden file"), ({"a.py": "x = 1"}, "defines no class")],
+)
 def test_student_without_a_solution_is_told_so_although_the_results_are_hidden(files, reason, course):
     status, results = autograde(files, "--visibility", "hidden")
     assert status == 2 and reason in results["output"]
@@ -257,5 +260,6 @@ def test_export_has_a_row_and_a_report_for_each_submitter_and_a_team_is_graded_o
 @pytest.mark.parametrize("text", ["a: [", "- a list", "submission_1: {}", "submission_1:\n  :submitters: [ann]"])
 def test_damaged_metadata_is_refused_with_its_name(text, tmp_path):
     write_files(tmp_path, {"class/submission_1/a.py": "", "class/submission_metadata.yml": text})
-    with pytest.raises(UnclearLayout, match=r"submission_metadata\.yml cannot be read .* or delete this file"):
+    with pytest.raises(UnclearLayout, match=r"submission_metadata\.yml cannot be read .* or delete this file") as error:
         find(tmp_path / "class", tmp_path / "copies", "vote", "folders")
+    assert ("it does not list the submitters" in str(error.value)) != (text == "a: [")
