@@ -2,13 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from groupkit.internal.given_advice import Advice
 
 # The cutoff for difflib's similarity ratio. The default, 0.6, would suggest "restart" for "reset".
 MIN_SIMILARITY: Final = 0.75
+
+
+class MissingNames:
+    """Provides a ``__getattr__`` that calls ``refuse(instance, name)``, which raises a helpful error.
+
+    This descriptor returns None when it is accessed on the class. Without Jedi, IPython does not complete calls on an
+    object whose class has a visible ``__getattr__``.
+    """
+
+    def __init__(self, refuse: Callable[[Any, str], object]) -> None:
+        self._refuse = refuse
+
+    def __get__(self, instance: object, owner: type | None = None) -> Callable[[str], object] | None:
+        return None if instance is None else partial(self._refuse, instance)
 
 
 def suggestion(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> tuple[str, Advice]:

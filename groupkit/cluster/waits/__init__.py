@@ -4,6 +4,7 @@ A *wait* is a groupkit future. Start with ``when.py``, then read ``changes.py``.
 that do not finish.
 
 - ``when.py``: the public classes, which have a method for each condition.
+- ``convergence.py``: the condition of ``converged()``, and why writes can keep it from ending.
 - ``futures.py``: creates the future for a condition, and sets its timeout.
 - ``changes.py``: resolves futures when a host reports a change, and determines the cluster's leader.
 - ``obstacles.py``: detects what is blocking a group, such as a lost majority.
