@@ -4,6 +4,7 @@ The files were written by ``tests/data/write_corners.py`` with 0.4.0 and 0.5.0.
 """
 
 import shutil
+from functools import partial
 
 import pytest
 
@@ -70,5 +71,6 @@ def test_disk_that_2_3_wrote_with_etcds_settings_opens_with_that_versions_limit_
     with pytest.warns(OldDiskWarning, match="was written with max_missed_heartbeats=10"):
         assert run(increment) == 2
     assert run(lambda: increment(max_missed_heartbeats=10)) == 3
-    with pytest.raises(groupkit.DamagedLog):
-        run(lambda: increment(max_missed_heartbeats=20))
+    for explicit in 20, ConsensusConfig.etcd().max_missed_heartbeats:
+        with pytest.raises(groupkit.DamagedLog):
+            run(partial(increment, max_missed_heartbeats=explicit))
