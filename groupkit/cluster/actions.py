@@ -24,6 +24,7 @@ from enum import Enum
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.cluster.needless_calls import NOTED_VERBS
 from groupkit.plain import Packed, opened
 
 if TYPE_CHECKING:
@@ -66,6 +67,8 @@ def do(cluster: Network, verb: str, *arguments: Any) -> Any:
     if verb == "link":
         a, b, setting, value = arguments
         return setattr(cluster.link(a, b), setting, value)
+    if verb in NOTED_VERBS:  # Replays, storms and clicks need no note if the call does nothing.
+        return cluster._apply_to_each_peer(verb, *arguments, is_users_call=False)
     return getattr(cluster, verb)(*arguments)
 
 

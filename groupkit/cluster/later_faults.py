@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.cluster.needless_calls import NOTED_VERBS, later_note
 from groupkit.cluster.recorded_calls import VERBS
 from groupkit.internal.annotations import signature_of
 from groupkit.internal.arguments import check_function
@@ -104,8 +105,12 @@ def schedule(run: Run, fault: LaterFault, after: float) -> None:
     """Schedules a fault, which is due ``after`` this many seconds."""
     verb, calls = fault.calls(run.world)
     run.pump.begin_api_call(f"at({after:g}, {verb!r})")
+    note = None
+    if verb in NOTED_VERBS and not run.pump.reactions.repeating:
+        note = later_note(run.world, verb, [peer for peer, *_ in calls])
     for checked in calls:
-        run.schedule_fault(verb, checked, after)
+        run.schedule_fault(verb, checked, after, before=note)
+        note = None  # The first call checks all of the peers.
     if of_places := _by_names(run.world, fault):
         run.faults_of_places.append(of_places)
 
