@@ -99,7 +99,7 @@ def test_short_leadership_transfer_is_drawn_as_an_outage_only_if_a_write_failed(
     assert bool(content.content_of(timeline, 0, timeline.end).outages) == loses_a_write
     assert any(getattr(shape, "text", "") == f"planned transfer to {target}" for shape in shapes)
     line = sentence_of(timeline, bands_of(timeline))[0].text
-    assert (line == "No outage so far, apart from 1 planned transfer in which no write failed") != loses_a_write
+    assert (line == "No outage so far, apart from 1 handover in which no write failed") != loses_a_write
 
 
 @pytest.mark.slow(main=1)

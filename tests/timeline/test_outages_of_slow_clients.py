@@ -48,8 +48,7 @@ async def test_outage_lasts_from_the_first_failure_to_the_next_success_whatever_
     for client in clients:
         writes = cluster.timeline.commands().query("client == @client.name and submitted > 5.4")
         end = writes["submitted"].max() if client in stopped else writes["committed"].min()
-        times = [pytest.approx(time, abs=1e-11) for time in (writes["submitted"].min(), end)]  # sent 1e-12 s early
-        expected.append([client.name, *times, False])
+        expected.append([client.name, writes["submitted"].min(), end, False])
     assert sorted(spans(cluster.timeline)) == expected
     assert len(wait_bars(cluster.timeline, 6, cluster.clock.now)) == len(clients)
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from groupkit.timeline.analysis.counted_waits import counted_waits, is_for_ordinary_election
 from groupkit.timeline.analysis.incremental import seen_in
-from groupkit.timeline.analysis.outages import client_outages_since, outages_since
+from groupkit.timeline.analysis.outages import Outage, client_outages_since, fault_history_of, outages_since
 from groupkit.timeline.analysis.periods import Band
 from groupkit.timeline.analysis.request_outcomes import Outcome, corrections_of, positions_between, requests_of
 from groupkit.timeline.analysis.spans import union
@@ -119,10 +119,16 @@ def _waits_of(run: Recording, client: str, start: float, end: float) -> tuple[li
             continue
         if is_for_ordinary_election(run, wait):
             uncorrected.append((wait.start, wait.end))
-        elif wait.reason != "unknown":  # Such a wait can concern only one kind of request, as on slow disks.
+        # An unexplained wait may concern only one request. But a peer answers no request while it writes to its disk.
+        elif wait.reason != "unknown" or _had_slow_disk(run, wait):
             outages.append(wait)
     bands = union([Band("", outage.start, outage.end) for outage in outages])
     return uncorrected, [(band.start, band.end) for band in bands]
+
+
+def _had_slow_disk(run: Recording, wait: Outage) -> bool:
+    faults = fault_history_of(run).by_number
+    return any(faults[number].verb == "slow_disk" for number in wait.faults)
 
 
 def _with_neighbours(run: Recording, loop: ClosedLoop, start: float, end: float) -> ClosedLoop:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import is_number
 from groupkit.plain import short_repr
+from groupkit.sim.world import MAX_CLIENT_LEAD
 from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_since
 from groupkit.timeline.analysis.stored_outages import cut_to
 from groupkit.timeline.analysis.timers import election_time
@@ -67,7 +68,7 @@ def outage_in_row(run: Recording, row: Any) -> Outage:
     if client is not None:
         found = [wait for wait in client_outages_since(run, start, start) if (wait.client, wait.peer) == (client, peer)]
     for outage in cut_to(run, found):
-        if outage.start == start:
+        if 0 <= start - outage.start <= MAX_CLIENT_LEAD:  # The DataFrame shows when a client's request was due.
             return outage
     raise ValueError(
         f"no outage of this timeline starts at {start} s: pass an unchanged row of its outages(), "

@@ -440,11 +440,11 @@ class Numbers(Checks):
             r"(\d+) requests? failed|no request failed": [end_of(one) for one in ended if one.outcome != "unknown"],
             r"(\d+) (?:requests? )?had an unknown outcome": [end_of(one) for one in ended if one.outcome == "unknown"],
             r"discarded (\d+)": [entry.discarded for entry in self.tables.entries if entry.discarded_by],
-            r"(\d+) planned transfer": [*self.scenario.transfers, *self.scenario.changes_of_voters],
+            r"(\d+) handover": [*self.scenario.transfers, *self.scenario.changes_of_voters],
         }
         for pattern, times in counted.items():
             # An event at the very edge of the period may be counted or not.
-            least = 0 if "transfer" in pattern else sum(self.start + 0.1 < time < self.end - 0.1 for time in times)
+            least = 0 if "handover" in pattern else sum(self.start + 0.1 < time < self.end - 0.1 for time in times)
             most = sum(self.start - 0.1 <= time <= self.end + 0.1 for time in times)
             if (match := re.search(pattern, self.text)) and not least <= int(match[1] or 0) <= most:
                 yield f"“{match[0]}”, but the DataFrames have {least} to {most}"

@@ -16,6 +16,7 @@ HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
 PLACE = f"(?:{'|'.join(PLACES)})"
 PLACE_LABEL = re.compile(rf"\b([a-f]) \(({PLACE})\)")
 COUNTS = {word: number for number, word in NUMBERS.items()}
+WHEN_FAULTS = "(?:during or after|during|with|under)"
 
 
 def rounds_to(text, value):
@@ -85,7 +86,10 @@ class Reader:
             (rf"(\d) of (\d) clients have been {HELD} for up to {ELAPSED} so far{PARTIAL}", self.several_wait_still),
             (rf"(\d) of (\d) clients are still {HELD}", self.are_waiting),
             (r"[Ii]n the longest wait, the client's peer (\w) ([^.]*)", self.peer_was),
-            (rf"requests waited up to {TIME} (?:under faults|(?:during|with) (.*))", self.slowest_call),
+            (
+                rf"requests waited up to {TIME} {WHEN_FAULTS} (?:faults$|(.*))",
+                self.slowest_call,
+            ),
             (r"([\d,]+) requests? failed", lambda count: int(count) == self.failed),
             (r"(?:, and )?(\d+) (?:requests? )?had an unknown outcome", lambda count: int(count) == self.unknown),
             (r"It coincided with ([^.]*)", self.overlapped),

@@ -36,7 +36,7 @@ from groupkit.timeline.content.findings.ending import Ending, ending_of
 from groupkit.timeline.content.findings.rivals import Rivalry
 from groupkit.timeline.content.findings.safety import DivergedLeaders, LackingLeader, LostWrites, Violated
 from groupkit.timeline.content.findings.service import Calm, LastingOutage, PastOutages, Stuck
-from groupkit.timeline.content.findings.slowdowns import Rate, Slowdown
+from groupkit.timeline.content.findings.slowdowns import Rate, Slowdown, has_other_periods
 from groupkit.timeline.content.findings.tally import tally_of
 from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.content.user_calls import refused_reads
@@ -90,6 +90,9 @@ def findings_of(window: Window) -> Findings:
     failed_calls = attempts_of(run).failed(window.start, window.inner_end) - unknown_calls
     if any(fault.style == DOWN for fault in tally.faults):
         failed_calls += len(refused_reads(run, window.start, window.inner_end))
+    calm, slowdown = service.calm(window, tally), tally.slowdown
+    if slowdown:
+        slowdown = slowdown._replace(is_one_of_several=has_other_periods(slowdown, tally.faults, tally.first_fault_at))
     return Findings(
         damage=damage,
         diverged_leaders=safety.diverged_leaders(window),
@@ -97,15 +100,15 @@ def findings_of(window: Window) -> Findings:
         lacking_leader=safety.lacking_leader(run) if window.reaches_end else None,
         lasting_outage=lasting_outage,
         past_outages=past_outages,
-        slowdown=tally.slowdown,
+        slowdown=slowdown,
         stuck=service.stuck(window, tally.waits, past_outages, lasting_outage),
-        calm=service.calm(window, tally),
+        calm=calm,
         damage_so_far=damage_so_far,
         also_violated=safety.also_violated(window),
         self_stop=tally.self_stop,
         failed_calls=failed_calls,
         unknown_calls=unknown_calls,
-        harmless_transfers=service.outage_totals(window).harmless,
+        harmless_transfers=calm.handovers,
         is_safe=safety.is_safe(run),
         ending=ending_of(window),
     )

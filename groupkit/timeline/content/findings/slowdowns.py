@@ -80,6 +80,7 @@ class Slowdown(NamedTuple):
     # Set by ``tally.py``, only for the worst slowdown.
     faults: Sequence[Bar] = ()  # All faults that overlap the slowdown. Any of them may be the cause.
     leader: str = ""  # The peer that was the leader throughout the slowdown, if any.
+    is_one_of_several: bool = False  # Whether the window has other periods of faults. Set by ``findings_of``.
 
     @property
     def fall(self) -> float:
@@ -93,6 +94,13 @@ class Slowdown(NamedTuple):
             # Both measure the same slow period. The one with the larger drop includes less normal time around it.
             return self.cost * self.fall > other.cost * other.fall
         return (self.cost, self.slow_call) > (other.cost, other.slow_call)
+
+
+def has_other_periods(slowdown: Slowdown, latest_faults: Sequence[Bar], first_fault_at: float) -> bool:
+    """Whether a window has faults outside a slowdown. ``latest_faults`` are its last few faults of each kind."""
+    start, end, _ = slowdown.slow
+    has_earlier_fault = first_fault_at < min((fault.start for fault in slowdown.faults), default=start)
+    return has_earlier_fault or any(fault.end <= start or fault.start >= end for fault in latest_faults)
 
 
 def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], float]) -> Slowdown | None:
