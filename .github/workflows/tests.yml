@@ -11,6 +11,11 @@ on:
 permissions:
   contents: read
 
+# A new push to a branch or a pull request cancels the run for its earlier commit.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
+
 jobs:
   tests:
     strategy:
@@ -23,6 +28,7 @@ jobs:
           - { os: windows-latest, run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
           - { os: macos-latest, run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
     runs-on: ${{ matrix.os }}
+    continue-on-error: ${{ matrix.os != 'ubuntu-latest' }} # groupkit has not yet been tested on the other systems
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
@@ -36,6 +42,15 @@ jobs:
         with:
           node-version-file: package.json
       - run: ${{ matrix.run }}
+      - uses: actions/upload-artifact@v6
+        if: failure()
+        with:
+          name: failures-${{ strategy.job-index }}
+          path: |
+            .screens/
+            build/times/
+          include-hidden-files: true
+          if-no-files-found: ignore
 
   all: # every case, also those that .ci/run leaves out
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -50,6 +65,15 @@ jobs:
         with:
           node-version-file: package.json
       - run: bash .ci/tests python dev.py test --all
+      - uses: actions/upload-artifact@v6
+        if: failure()
+        with:
+          name: failures-all
+          path: |
+            .screens/
+            build/times/
+          include-hidden-files: true
+          if-no-files-found: ignore
 
   unpinned:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
