@@ -193,7 +193,7 @@ async def test_fork_without_a_harmless_kill_counts_its_first_election_as_the_ori
     await other.clock.advance(8 - other.clock.now)
     heading = comparison_headline(other.timeline, comparison_of(other.timeline)).texts[0]
     assert other.timeline.outages().empty
-    assert f": {other.timeline.leadership().start[0]:.1f} s of outage" in heading
+    assert f": {other.timeline.leadership().start[0]:.1f} s without a leader" in heading
 
 
 def test_heading_of_a_fork_that_has_no_leader_yet_names_its_change():

@@ -16,6 +16,7 @@ from tests.timeline.content.summary_claims import (
     Reader,
     names_in,
     rounds_to,
+    without_period,
     without_place_labels,
 )
 from tests.timeline.headline_ledger import peers_in
@@ -221,6 +222,8 @@ class ExperimentReader(Reader):
     # -- results
 
     def read_result(self, text):
+        if text.startswith(("mean wait rose", "commits fell")):
+            text = without_period(text, *self.slowdown()[1])
         text = re.sub(r"^(peers? |there (was|were) |the )", "", text)
         for pattern, check in (
             (r"an election failed(?: because (.*))?", lambda why: self.election_failed(REASONS[why])),

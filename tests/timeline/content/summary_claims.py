@@ -26,6 +26,13 @@ def rounds_to(text, value):
     return abs(float(number) - value * (1000 if unit == "ms" else 1)) <= error
 
 
+def without_period(text, start, end):
+    """Removes the period of a slowdown's figures from a text, after checking that it is ``start`` to ``end``."""
+    if found := re.search(rf" between {TIME} and {TIME}| from {TIME} on\b", text):
+        assert rounds_to(found[1] or found[3], start) and (not found[2] or rounds_to(found[2], end)), text
+    return text.replace(found[0], "") if found else text
+
+
 def names_in(text):
     return set(re.findall(r"\b[a-f]\b", text))
 
@@ -291,7 +298,7 @@ class Reader:
             assert values[1] < values[0] * 2 / 3
             looks = ledger.between(slow.start, slow.end - 1e-9)
         for text in headline.texts[:-1]:
-            *numbers, faults = re.fullmatch(pattern, text).groups()
+            *numbers, faults = re.fullmatch(pattern, without_period(text, *found.slow[:2])).groups()
             assert all(map(rounds_to, numbers, values)), text
             for number, (start, end, _) in [] if values else zip(numbers, (found.usual, found.slow)):
                 assert rounds_to(number, self.mean_wait(start, end)), text

@@ -180,8 +180,8 @@ async def test_headline_does_not_blame_a_successful_transfer_for_later_request_f
         cluster.restart(home)
         await cluster.clock.advance(1)
         headline, outcomes = summary_of(cluster.timeline), cluster.timeline.commands().outcome
-    assert headline.texts[0].startswith("No outage, but a client was")
-    errors, _ = headline.cause.split(". No write failed in 1 planned")
+    assert headline.texts[0].startswith("A client was")
+    errors, _ = headline.cause.split(". No write failed in 1 handover")
     counts = re.findall(r"(\d+) (?:requests? )?(?:failed|had an unknown outcome)", errors)
     assert sum(map(int, counts)) == sum(~outcomes.isin(["committed", "pending"])) > 0
 
@@ -384,7 +384,7 @@ async def test_headline_reports_the_wait_of_one_slow_client_among_fast_ones(seed
         longest = max(call.ret - call.call for call in cluster.history() if call.ret and call.ret > 6)
         texts = summary_of(cluster.timeline).texts
     assert all(f"requests waited up to {1000 * longest:.0f} ms" in text for text in texts)
-    assert texts[0].endswith(f"during 150 ms latency at {slow}")
+    assert texts[0].endswith(f"during or after 150 ms latency at {slow}")
 
 
 @pytest.mark.parametrize(("fault_at", "client_at"), [(0, 0), (0, 3), (3, 0)])
