@@ -32,6 +32,7 @@ from groupkit.history.operation import FailedOperation, Operation, SwapOperation
 from groupkit.machines import Counter, KeyValue, NotApplied, Register
 from groupkit.nodes.messages import kept_copy
 from groupkit.plain import opened
+from groupkit.sim.calls import offline_queries
 from groupkit.sim.recorder import RowFollower
 from groupkit.timeline.analysis.committed_log import CommittedLog, committed_parts
 from groupkit.timeline.schema import client_name
@@ -159,10 +160,9 @@ def _queries_without_rows(recorder: Recorder, *, weak: bool) -> Iterator[_Failur
 
     These queries have no rows. They appear only in ``recorder.inputs``, the calls that are kept for replays.
     """
-    for call in recorder.inputs:
-        match call:
-            case (_, time, "offline", "query", peer, query, consistency, *_) if weak or consistency != "weak":
-                yield _Failure(peer, time, time, [query], "offline")
+    for time, read in offline_queries(recorder.inputs):
+        if weak or read.consistency != "weak":
+            yield _Failure(read.peer, time, time, [read.query], "offline")
 
 
 class HistoryReader:

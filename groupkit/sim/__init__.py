@@ -15,5 +15,6 @@ This package does not depend on any protocol or event loop. Start reading at ``w
 - ``disks.py``: slow and unsynced disks
 - ``releases.py``: which release's behaviour a run follows, so that old recordings still replay
 - ``recorder.py``: the recording of a run
+- ``calls.py``: decodes the recorded calls into records with named fields
 - ``entries.py``: lets recorded rows share log entries, to save memory
 """

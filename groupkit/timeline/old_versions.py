@@ -10,6 +10,7 @@ import re
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
+from groupkit.sim.calls import Call, Withdraw
 from groupkit.sim.recorder import Input, Recorder, Row, SavedMessage
 from groupkit.timeline.analysis.state import summarise
 from groupkit.timeline.schema import rows_of_kind
@@ -64,13 +65,14 @@ def _translated_row(row: Row) -> Row:
     return row
 
 
-def _translated_input(call: Input) -> Input:
-    match call:
-        case (events, time, "partition", sides) if not isinstance(sides[0], str):  # all sides were one argument
-            return events, time, "partition", *sides
-        case (events, time, "withdraw", peer, number, outcome, str() as text):  # a client gave up; ``text`` says why
-            return events, time, "withdraw", peer, number, outcome, early_reason(text)
-    return call
+def _translated_input(recorded: Input) -> Input:
+    call = Call.of(recorded)
+    match call.verb, call.arguments:
+        case "partition", (sides,) if not isinstance(sides[0], str):  # all sides were one argument
+            return call._replace(arguments=tuple(sides)).as_input()
+        case "withdraw", _ if isinstance(timeout := call.details, Withdraw) and isinstance(timeout.why, str):
+            return call._replace(arguments=tuple(timeout._replace(why=early_reason(timeout.why)))).as_input()
+    return recorded
 
 
 ENDS_WITH_REASON = frozenset({"election", "vote", "unseated", "rivals", "bond", "command"})  # kinds of row

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
-from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.reloading.aliases import check_stored_names
 from groupkit.cluster.reloading.fatal_request import FatalRequest
 from groupkit.cluster.reloading.latest_code import LatestCode
@@ -20,6 +19,7 @@ from groupkit.edits.user_files import latest_age
 from groupkit.plain.class_versions import classes_in
 from groupkit.plain.pickles import Packed
 from groupkit.plain.redefined_classes import Rename, Renewer
+from groupkit.sim.calls import Call
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from groupkit.plain import short_repr
 
 if TYPE_CHECKING:
-    from groupkit.cluster.recorded_calls import Call
     from groupkit.cluster.run import Run
     from groupkit.raft.log import Entry
+    from groupkit.sim.calls import Call
     from groupkit.sim.recorder import Row
 
 

@@ -26,7 +26,6 @@ from groupkit.cluster.code_changes.reruns import ignore_use
 from groupkit.cluster.errors import SafetyViolated
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
-from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.reloading.aliases import remember_aliases
 from groupkit.cluster.reloading.converted_calls import ConvertedCalls
 from groupkit.cluster.reloading.failed_reload import describe_failure
@@ -66,6 +65,7 @@ from groupkit.runtime.event_loop.defaults import in_script, is_interactive, reru
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.stop_button import indivisibly
+from groupkit.sim.calls import Call, StartClient
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.content.comparison import note_other_code
 from groupkit.timeline.schema import client_name
@@ -322,7 +322,7 @@ class _Repetition:
         self._calls_kept = len(self._repeated.recorder.inputs)
         self._playback.mark_changed()
         for call in self._calls.all:
-            if call.verb == "client" and call.arguments[0] not in self._playback.clients:
+            if isinstance(client := call.details, StartClient) and client.number not in self._playback.clients:
                 self._playback.repeat(call)
         for number in sorted(self._new.clients.keys() - self._old.clients.keys()):
             self._playback.make("stop_client", number)

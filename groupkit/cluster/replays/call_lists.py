@@ -10,10 +10,10 @@ import weakref
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.replays import old_calls
 from groupkit.plain.redefined_classes import Renewer
 from groupkit.runtime.diagnostics.repeated_hints import hint_unless_repeated
+from groupkit.sim.calls import Call, calls_in, unwrapped
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
@@ -30,7 +30,7 @@ class ConvertedCall(Call):
 
 def calls_of(recording: Recorder) -> list[Call]:
     """Returns the calls that were made in a recorded run."""
-    return [_call(recording, events, time, verb, arguments) for events, time, verb, *arguments in recording.inputs]
+    return [_call(recording, *call) for call in calls_in(recording.inputs)]
 
 
 def upcoming_calls_of(recording: Recorder) -> list[Call]:
@@ -82,4 +82,4 @@ def _call(recording: Recorder, events: int, time: float, verb: str, arguments: I
 
 def is_query(call: Call) -> bool:
     """Whether ``call`` is a query, including one to a peer that was down."""
-    return call.verb == "query" or (call.verb == "offline" and call.arguments[0] == "query")
+    return unwrapped(call.verb, call.arguments).verb == "query"

@@ -30,8 +30,9 @@ import math
 from collections.abc import Sequence
 from itertools import takewhile
 
-from groupkit.cluster.recorded_calls import FORK_VERBS, Call
+from groupkit.cluster.recorded_calls import FORK_VERBS
 from groupkit.cluster.run import Run, timeout_mark
+from groupkit.sim.calls import Call, Wake
 from groupkit.sim.world import TIME_TOLERANCE
 
 
@@ -93,7 +94,7 @@ class CallOrder:
         # immediately preceded by a ``timeout_mark``. If three marks are due and the call is ("wake", 1), two timeouts
         # run before the call, and one after it.
         due = self._world.due_alarms(call.time)
-        later_timeouts = call.arguments[0] if call.verb == "wake" else 0
+        later_timeouts = wake.later_timeouts if isinstance(wake := call.details, Wake) else 0
         return bool(due) and (due[0] is not timeout_mark or due.count(timeout_mark) > later_timeouts)
 
     def _event_is_due(self, call: Call) -> bool:

@@ -16,7 +16,6 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.network import raft_of
-from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.replays import omissions
 from groupkit.cluster.replays.call_lists import calls_of, upcoming_calls_of, with_current_classes
 from groupkit.cluster.replays.omissions import Omissions
@@ -26,6 +25,7 @@ from groupkit.cluster.replays.replay import (
 )
 from groupkit.plain.redefined_classes import Renewer
 from groupkit.raft.shown import given_name
+from groupkit.sim.calls import Call
 from groupkit.sim.world import TIME_TOLERANCE, Seeds
 
 if TYPE_CHECKING:

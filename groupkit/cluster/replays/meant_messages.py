@@ -11,7 +11,8 @@ from collections.abc import Iterable, Mapping
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
-from groupkit.cluster.recorded_calls import VERBS, Call
+from groupkit.cluster.recorded_calls import VERBS
+from groupkit.sim.calls import Action, Call, Schedule, decoded
 from groupkit.sim.links import NotInFlight
 from groupkit.sim.world import TIME_TOLERANCE
 from groupkit.timeline.verbs import DESCRIPTIONS
@@ -28,19 +29,19 @@ def with_new_message_number(
     Raises ``NotInFlight`` if the new run has no such message. The arguments of a call that does not refer to a message
     are returned unchanged.
     """
-    if verb == "at":
-        after, scheduled, *rest = arguments
-        return after, scheduled, *with_new_message_number(scheduled, tuple(rest), recording, new_run, now)
+    if verb == "at" and isinstance(schedule := decoded(verb, arguments), Schedule):
+        renumbered = with_new_message_number(*schedule.fault, recording, new_run, now)
+        return schedule._replace(fault=Action(schedule.fault.verb, renumbered)).as_arguments()
     if not _refers_to_message(verb):
         return arguments
-    number, *rest = arguments
-    if old := _noted_message(new_run.meta, number, now) or _sent_message(recording, number):
+    fault = Action(verb, arguments)
+    if old := _noted_message(new_run.meta, fault.target, now) or _sent_message(recording, fault.target):
         time, position, *outline = old
         simultaneous = list(_sent_at(new_run, time).items())
         if position < len(simultaneous):
             new_number, new_outline = simultaneous[position]
             if list(new_outline) == outline:
-                return new_number, *rest
+                return fault.with_target(new_number).arguments
     raise NotInFlight("that message was not sent in this run")
 
 
@@ -53,9 +54,8 @@ def note_messages(recording: Recorder, fork: Recorder, past: Iterable[Call], upc
     meant = []
     for calls, noted_in in ((past, {}), (upcoming, recording.meta)):
         for call in calls:
-            verb, arguments = call.action
-            if _refers_to_message(verb):
-                number, *_ = arguments
+            if _refers_to_message(call.action.verb):
+                number = call.action.target
                 if message := _noted_message(noted_in, number, call.time) or _sent_message(recording, number):
                     meant.append([call.time, number, *message])
     if meant:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.sim.calls import offline_queries
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import reason_code
 
@@ -74,9 +75,8 @@ def reads(run: Recording) -> list[Read]:
 
     # Inputs are never dropped, and all groups in a network share the same list, so filter by time and peer.
     start, peers = run.start, run.peers
-    for call in run.recorder.inputs:
-        match call:
-            case (_, time, "offline", "query", peer, query, consistency, *_) if time >= start and peer in peers:
-                found.append(Read(0, peer, query, consistency, time))
-                found[-1].fail(time, ("is_down", peer))
+    for time, refused in offline_queries(run.recorder.inputs):
+        if time >= start and refused.peer in peers:
+            found.append(Read(0, refused.peer, refused.query, refused.consistency, time))
+            found[-1].fail(time, ("is_down", refused.peer))
     return sorted(found, key=lambda read: read.submitted)

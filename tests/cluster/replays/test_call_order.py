@@ -11,9 +11,9 @@ from types import SimpleNamespace
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, fork, replay
-from groupkit.cluster.recorded_calls import Call
 from groupkit.cluster.replays.call_order import CallOrder
 from groupkit.cluster.run import timeout_mark
+from groupkit.sim.calls import Call
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, virtual
 from tests.seeds import seeds

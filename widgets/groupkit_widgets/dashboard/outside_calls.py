@@ -14,8 +14,9 @@ from typing import Final, NamedTuple
 from groupkit import Network
 from groupkit.cluster.as_python import as_python
 from groupkit.cluster.network import run_of
-from groupkit.cluster.recorded_calls import FORK_VERBS, TIMEOUT_VERBS, VERBS, Call
+from groupkit.cluster.recorded_calls import FORK_VERBS, TIMEOUT_VERBS, VERBS
 from groupkit.cluster.run import CalledFunction
+from groupkit.sim.calls import Call
 from groupkit.sim.faults import as_data, for_each_link
 
 WHERE_TO_PASTE: Final = (
