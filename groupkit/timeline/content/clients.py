@@ -13,13 +13,13 @@ from collections.abc import Container, Iterable, Sequence
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
+from groupkit.sim.calls import CALLED_AT, Call, StopClient, Submit, calls_in
 from groupkit.sim.recorder import Input, Row
 from groupkit.timeline.content.times import duration_text
-from groupkit.timeline.schema import CALLED_AT, KIND
+from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import reason_code
 
 CLIENT_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered"})
-VERB: Final = 2  # The index of the verb in a recorded input.
 
 
 class ClientState:
@@ -108,8 +108,9 @@ class Clients:
         """Returns the method, such as "execute", that submitted the next command to ``peer`` at ``time``, or ""."""
         first = bisect_left(self.inputs, time, lo=self._next_input, key=itemgetter(CALLED_AT))
         for position in range(first, bisect_right(self.inputs, time, key=itemgetter(CALLED_AT))):
-            match self.inputs[position]:
-                case (_, _, "submit", name, method, *_) if name == peer:
+            call = Call.of(self.inputs[position])
+            match call.details:
+                case Submit(peer=name, method=method) if name == peer and call.verb == "submit":
                     self._next_input = position + 1
                     return str(method)
         return ""
@@ -159,5 +160,5 @@ class Clients:
 
 def client_stops(inputs: Iterable[Input]) -> list[list[Any]]:
     """Returns ``[client, time]`` for each recorded input that stops a client."""
-    stops = (call for call in inputs if call[VERB] == "stop_client")
-    return [[client, round(time, 6)] for _, time, _, client in stops]
+    calls = calls_in(inputs, "stop_client")
+    return [[stop.number, round(call.time, 6)] for call in calls if isinstance(stop := call.details, StopClient)]
