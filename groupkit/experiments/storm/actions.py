@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from groupkit.cluster.actions import EVERYBODY, LEADER, do
 from groupkit.cluster.as_python import as_python
 from groupkit.cluster.network import run_of
+from groupkit.sim.calls import NodeRequest, Query, SetLink, Submit, decoded
 from groupkit.sim.links import newest_in_flight
 from groupkit.timeline.verbs import DESCRIPTIONS, undo
 
@@ -87,10 +88,10 @@ class StormAction(tuple[Any, ...]):
     @property
     def sent_values(self) -> tuple[Any, ...]:
         """A tuple of the commands, the query or the request that a client sends. It is empty for other actions."""
-        match self.call:
-            case ("submit", _, _, commands):
+        match decoded(self.verb, self.arguments):
+            case Submit(commands=commands):
                 return tuple(commands)
-            case ("query" | "request", _, value, *_):
+            case Query(query=value) | NodeRequest(value=value):
                 return (value,)
         return ()
 
@@ -146,9 +147,9 @@ def named_peers(action: StormAction) -> set[str]:
 
 def repairs_of(action: StormAction, usual_latency: tuple[float, float]) -> list[Call]:
     """Returns the calls that end the fault that ``action`` starts, or an empty list if it starts no lasting fault."""
+    if isinstance(link := decoded(action.verb, action.arguments), SetLink):
+        return [("link", *link._replace(value=usual_latency if link.setting == "latency" else 0.0))]
     match action.call:
-        case ("link", a, b, setting, _):
-            return [("link", a, b, setting, usual_latency if setting == "latency" else 0.0)]
         case (verb, peer, *_) if verb in DESCRIPTIONS:  # a fault verb
             # ``LEADER`` refers to whichever peer is the leader when the action runs. That may be a different peer by
             # the time of the repair, so the repair is applied to all peers.
