@@ -16,6 +16,7 @@ from typing import Any
 from groupkit.check import Linearizable
 from groupkit.cluster.protocols.nodes import NodeProtocol
 from groupkit.experiments.storm.actions import StormAction
+from groupkit.sim.calls import NodeRequest, decoded
 
 
 class Retries:
@@ -45,13 +46,13 @@ class Retries:
         return self._try(request, request.sent_values[0], key)
 
     def _tries(self, request: StormAction) -> Iterator[StormAction]:
-        match request.arguments:
-            case (_, value):
+        match decoded(request.verb, request.arguments):
+            case NodeRequest(value=value, key=None):
                 yield from self._with_retries(request, value)
-            case (_, _, key, *_) if key > self._newest_key:
+            case NodeRequest(key=key) if key > self._newest_key:
                 yield self.first_try(request, key)
             # Shrinking may have removed the first try of a delayed retry, or prevented its response.
-            case (_, value, key, *_) if key == self._newest_key or self._is_answered(key):
+            case NodeRequest(value=value, key=key) if key == self._newest_key or self._is_answered(key):
                 yield self._try(request, value, key)
 
     def _with_retries(self, request: StormAction, value: Any) -> Iterator[StormAction]:
