@@ -72,9 +72,8 @@ def test_message_menu_describes_drops_delays_and_duplicates_a_message(notebook):
     took = eval(nb.outputs()[3])
     assert int(one) not in took and took[int(two)] > 2.5 and len(took) >= 3
     script = copied(nb)
-    assert f"cluster.drop_message({one})  # the " in script and "same seed and same calls before, same number" in script
-    assert f"cluster.delay_message({two}, 2.5)  # " in script and f"cluster.duplicate_message({three})  # " in script
-    assert script.startswith("# Paste this") and "\nawait cluster.clock.sleep(" in script
+    assert f"again.drop_message({one})  # The message has this number only in this exact run." in script
+    assert f"again.delay_message({two}, 2.5)  # " in script and f"again.duplicate_message({three})  # " in script
 
 
 def test_message_in_flight_can_be_focused_and_dropped_by_keyboard(notebook):
@@ -114,7 +113,6 @@ def test_clock_is_paused_while_the_menu_of_a_message_in_flight_is_open(notebook)
     assert f"{number}:dropped" in nb.outputs()[3].split()
     nb.run_cell(2)
     assert nb.outputs()[2] == "False"
-    assert "pause" not in copied(nb)
 
 
 def test_dropping_a_message_that_has_arrived_shows_an_error_and_the_dashboard_keeps_working(notebook):
@@ -172,7 +170,7 @@ def test_align_and_spread_buttons_reset_election_timers_and_aligning_causes_a_sp
     nb.run_cell(1)
     assert nb.outputs()[1].count("align_timers") == 2 and nb.outputs()[1].count("spread_timers") == 1
     script = copied(nb)
-    assert "cluster.align_timers()" in script and "cluster.spread_timers()" in script
+    assert "again.align_timers()" in script and "again.spread_timers()" in script
 
 
 def test_latency_controls_change_all_links_and_update_the_stability_note(notebook):
@@ -243,7 +241,7 @@ def test_random_faults_switch_injects_faults_until_it_is_turned_off(notebook):
     nb.run_cell(3)
     assert nb.outputs()[3].count("'") > 20
     script = copied(nb)
-    assert "cluster.random_faults(5)" in script and "cluster.end_random_faults()" in script
+    assert "again.random_faults(5)" in script and "again.end_random_faults()" in script
 
 
 @pytest.mark.parametrize("cuts", [2, 6])

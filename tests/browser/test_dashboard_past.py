@@ -105,7 +105,7 @@ def test_clicking_a_peer_in_the_past_kills_nothing_and_offers_to_return_or_fork(
     nb.locator(".gk-menu button").filter(has_text="Try another future").click()
     nb.wait_text(".gk-origin", "A fork at")
     text = copied(nb)
-    assert "other = fork(group.timeline.until(" in text
+    assert "other = fork(again.timeline, " in text
     nb.click("Back to the original")  # the text loses the focus, and the button stays below the mouse
     nb.wait_text(".gk-origin", "This is the original")
     nb.set_source(1, text)

@@ -183,7 +183,7 @@ def test_two_leaders_lecture_from_the_manual_can_be_given_with_the_mouse_in_slow
 
     toggle_full_screen(nb)
     reads = [line for line in copied(nb).splitlines() if ".query(" in line]
-    assert reads == [f"cluster['d'].group.query(Counter.Value(){more})" for more in (", 'weak'", "")]
+    assert reads == [f"again['d'].group.query(Counter.Value(){more})" for more in (", 'weak'", "")]
     nb.run_cell(1)
     assert nb.outputs()[1] == "['committed', 'lost', 'committed']"
 

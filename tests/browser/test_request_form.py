@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.dashboards import choose, copied, toggle_full_screen, wait_attribute
+from tests.widgets.dashboard.copies import calls_in
 
 pytestmark = pytest.mark.browser
 
@@ -58,12 +59,12 @@ def test_viewer_types_a_write_and_a_stale_read_and_heals_the_partition_in_full_s
     nb.click_on("[data-do=heal]")
     wait_attribute(nb, "[data-peer=b]", "data-committed", "1")
     expect(nb.locator("[data-peer=e]")).to_have_attribute("data-role", "down")
-    assert [line for line in copied(nb).splitlines() if not line.startswith(("await", "#"))] == [
-        "cluster.partition(['b'])",
-        "cluster.kill('e')",
-        "cluster['d'].group.execute(Book(seat=1, who='<b>Ann M.'))",
-        "cluster['b'].group.query(1, 'weak')",
-        "cluster.heal()",
+    assert calls_in(copied(nb)) == [
+        "again.partition(['b'])",
+        "again.kill('e')",
+        "again['d'].group.execute(Book(seat=1, who='<b>Ann M.'))",
+        "again['b'].group.query(1, 'weak')",
+        "again.heal()",
     ]
     toggle_full_screen(nb)
 

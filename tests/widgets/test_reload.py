@@ -1,6 +1,5 @@
 """Tests that the live widgets follow a reload, and that the dashboard's button makes one."""
 
-import ast
 import asyncio
 import gc
 import math
@@ -16,6 +15,7 @@ from groupkit_widgets import Dashboard, LivePlot, TimelinePlot, bind
 from groupkit_widgets.dashboard.reload_notice import FAILED, NOTHING_TO_REPORT
 from tests.cluster.code_changes.shares import FATAL, FixedShares, Shares, after_a_failover, hit_the_bug
 from tests.helpers import virtual
+from tests.widgets.dashboard.copies import copy_from
 from tests.widgets.dashboard.wire import Wire, click, last_full
 
 pytestmark = pytest.mark.further
@@ -152,10 +152,7 @@ async def test_copied_cell_omits_the_undone_clicks_and_reproduces_the_run(is_pau
     await cluster.clock.advance(2)
     await click(wire, "verb", verb="kill", args=["c"])
     script = (await click(wire, "script"))["text"]
-    assert ("clock.advance(2" in script, "clock.sleep(2" in script) == (is_paused, not is_paused)
-    variables = {"cluster": await started()}
-    await eval(compile(script, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), variables)
-    assert variables["cluster"].timeline.digest() == cluster.timeline.digest()
+    assert "isolate" not in script and (await copy_from(script)).timeline.digest() == cluster.timeline.digest()
 
 
 @virtual

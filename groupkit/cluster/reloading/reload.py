@@ -257,7 +257,7 @@ class _Repetition:
             continue_fork(self._old, self._new, self._playback)
         if not self._code.is_equal(self._old, self._new):
             note_other_code(self._repeated.recorder)
-        sentences = switch_run(self._cluster, self._repeated, self._playback.clients, self._calls_kept)
+        sentences = switch_run(self._cluster, self._repeated, self._playback.clients)
         kept_until = Position(self._new.world.now, self._calls_kept)
         return [*sentences, *restore_functions(self._cluster, self._old.called_functions, kept_until)]
 

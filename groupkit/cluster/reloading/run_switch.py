@@ -44,8 +44,8 @@ class Follower(Protocol):
     def _before_reload(self) -> str:
         """Lets go of the earlier run. Returns a sentence about anything that the user loses by this, or ""."""
 
-    def _after_reload(self, calls_kept: int) -> str:
-        """Takes up the new run, which has repeated that many recorded calls. Returns a sentence if it cannot, or ""."""
+    def _after_reload(self) -> str:
+        """Takes up the new run. Returns a sentence if it cannot, or ""."""
 
 
 _followers: Final[weakref.WeakKeyDictionary[Pump, weakref.WeakSet[Follower]]] = weakref.WeakKeyDictionary()
@@ -71,13 +71,11 @@ class _Vanished:
         )
 
 
-def switch_run(
-    cluster: Cluster, repeated: Cluster, clients: Mapping[int, SimulatedClient], calls_kept: int
-) -> list[str]:
+def switch_run(cluster: Cluster, repeated: Cluster, clients: Mapping[int, SimulatedClient]) -> list[str]:
     """Ends the run of ``cluster``, and gives it the run of the paused cluster ``repeated``.
 
-    ``clients`` holds the clients of the new run by number, including the stopped ones. ``calls_kept`` is the number of
-    recorded calls that it has repeated. Returns sentences about what the switch has ended.
+    ``clients`` holds the clients of the new run by number, including the stopped ones. Returns sentences about what the
+    switch has ended.
     """
     old, new = cluster._run, repeated._run
     followers = list(_followers.pop(old.pump, ()))
@@ -105,7 +103,7 @@ def switch_run(
 
     for follower in followers:
         follow_reloads(new.pump, follower)
-        sentences.append(follower._after_reload(calls_kept))
+        sentences.append(follower._after_reload())
     return [sentence for sentence in dict.fromkeys(sentences) if sentence]
 
 

@@ -76,6 +76,13 @@ def link_calls(faults: Iterable[Fault], restated_at: float | None) -> list[LinkC
     return calls
 
 
+def calls_in_order(batch: Sequence[Fault]) -> list[LinkCall]:
+    """Divides simultaneous faults of one setting into calls that would record them in the same order (rule 2)."""
+    in_order = list(_CallFinder(batch[0].places, is_ordered=True).calls_in_order(batch))
+    singles = [LinkCall(None, [fault]) for fault in _without(batch, in_order)]
+    return sorted([*in_order, *singles], key=lambda call: call.parts[0].number or 0)
+
+
 def direction_of(link: Fault) -> Pair:
     """Returns the source and the destination of a "link" fault."""
     destination, _, _ = link.args
@@ -149,10 +156,11 @@ class _CallFinder:
 
     def divide(self, batch: Sequence[Fault]) -> list[LinkCall]:
         """Returns calls that have each of the faults in ``batch`` as a part."""
-        in_order = list(self._calls_in_order(batch)) if self._is_ordered else []
+        in_order = list(self.calls_in_order(batch)) if self._is_ordered else []
         return [*in_order, *self._calls_in_any_order(_without(batch, in_order))]
 
-    def _calls_in_order(self, batch: Sequence[Fault]) -> Iterator[LinkCall]:
+    def calls_in_order(self, batch: Sequence[Fault]) -> Iterator[LinkCall]:
+        """Yields the calls that rule 2 finds in ``batch``."""
         position = 0
         while position < len(batch):
             call = self._call_at(batch, position)

@@ -1,4 +1,4 @@
-"""Tests the effect of each click in a dashboard, and the line of Python that ``Actions.do`` returns for it.
+"""Tests the effect of each click in a dashboard, and the line of Python that *Copy as cell* writes for it.
 
 The expected lines are written by hand. Some tests also run the lines on a second cluster, and compare the faults.
 """
@@ -9,9 +9,10 @@ from groupkit import Cluster, Counter, KeyValue, NoOp, Register, StateMachine, r
 from groupkit.codegen.source_writer import written
 from groupkit.machines import example_command
 from groupkit_widgets.dashboard.actions import Actions
+from groupkit_widgets.dashboard.copied_cell.whole_run import cell_of
 from groupkit_widgets.dashboard.group_actions import VERBS
 from groupkit_widgets.dashboard.machines import MACHINES
-from tests.widgets.dashboard.wire import code_of_click
+from tests.widgets.dashboard.copies import calls_in, code_of_click, copy_from
 
 
 def run_on_five_peers(what, **options):
@@ -26,43 +27,23 @@ def run_on_five_peers(what, **options):
 @pytest.mark.parametrize(
     ("verb", "args", "line"),
     [
-        ("kill", ["a"], "cluster.kill('a')"),
-        ("restart", ["a", True], "cluster.restart('a', True)"),
-        ("cut", ["a", "b", True], "cluster.cut('a', 'b', True)"),
-        ("heal", [], "cluster.heal()"),
-        ("partition", [["c", "a"]], "cluster.partition({'a', 'c'})"),
+        ("kill", ["a"], "again.kill('a')"),
+        ("restart", ["a", True], "again.restart('a', True)"),
+        ("cut", ["a", "b", True], "again.cut('a', 'b', True)"),
+        ("heal", [], "again.heal()"),
+        ("partition", [["c", "a"]], "again.partition(['a', 'c'])"),
     ],
 )
-def test_python_code_for_a_clicked_fault_starts_with_a_sleep_only_if_time_has_passed(verb, args, line):
+def test_clicked_fault_follows_an_advance_only_if_time_has_passed(verb, args, line):
     async def what(cluster, actions):
-        reported = code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
-        assert reported.splitlines()[-1] == line
-        assert reported.startswith("await cluster.clock.sleep(")
-        again = code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
-        assert again == line  # no time has passed in between
+        await cluster.clock.advance(0.001)
+        for _ in range(2):
+            actions.do(cluster, {"do": "verb", "verb": verb, "args": args})
+        lines = cell_of(cluster).splitlines()
+        first = lines.index(line)
+        assert lines[first - 1].startswith("await again.clock.advance(") and lines[first + 1] == line
 
     run_on_five_peers(what)
-
-
-def test_code_generated_from_dashboard_clicks_reproduces_the_same_faults_at_the_same_times():
-    async def by_hand(cluster, actions):
-        lines = []
-        for verb, args in (("kill", ["a"]), ("cut", ["b", "c"]), ("restart", ["a"]), ("heal", [])):
-            lines.append(code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args}))
-            await cluster.clock.sleep(0.75)
-        return "\n".join(lines), [row for row in cluster.recorder.rows if row[1] == "fault"]
-
-    async def by_script():
-        cluster = Cluster(5, machine=Counter)
-        scope = {"cluster": cluster}
-        exec("async def main():\n" + "\n".join(f"    {line}" for line in script.splitlines()), scope)
-        await scope["main"]()
-        return [row for row in cluster.recorder.rows if row[1] == "fault"]
-
-    script, rows = run_on_five_peers(by_hand)
-    again = run(by_script, seed=5)
-    assert [row[1:] for row in rows] == [row[1:] for row in again]
-    assert [row[0] for row in again] == pytest.approx([row[0] for row in rows], abs=0.003)
 
 
 def test_dashboard_click_cannot_call_a_cluster_method_outside_the_allowlist():
@@ -80,7 +61,7 @@ def test_clicks_set_the_pace_and_pause_step_and_resume_the_clock():
         assert cluster.clock.pace == 0.1
         actions.do(cluster, {"do": "pause"})
         before = cluster.clock.now
-        assert "step()" in code_of_click(actions, cluster, {"do": "step"})
+        actions.do(cluster, {"do": "step"})
         await cluster.clock.step()
         assert cluster.clock.now > before
         actions.do(cluster, {"do": "pace", "pace": -1})
@@ -142,10 +123,10 @@ def test_write_click_raises_lookup_error_if_every_peer_is_down():
 def test_clicks_start_random_faults_with_a_seed_and_end_them_with_a_full_recovery():
     async def what(cluster, actions):
         reported = code_of_click(actions, cluster, {"do": "verb", "verb": "random_faults", "args": [3]})
-        assert reported.splitlines()[-1] == "cluster.random_faults(3)" and cluster.view()["random_faults"] == 3
+        assert reported == "again.random_faults(3)" and cluster.view()["random_faults"] == 3
         await cluster.clock.advance(20)
         reported = code_of_click(actions, cluster, {"do": "verb", "verb": "end_random_faults", "args": []})
-        assert reported.splitlines()[-1] == "cluster.end_random_faults()"
+        assert reported == "again.end_random_faults()"
         assert all(peer.alive and not peer.frozen for peer in cluster)
         assert not cluster.view()["wires"] and not cluster.violations
         await cluster.when().converged()
@@ -159,8 +140,8 @@ def test_clicks_align_the_election_timers_and_set_the_latency_of_all_links():
             code_of_click(actions, cluster, {"do": "verb", "verb": verb, "args": args})
             for verb, args in (("spread_timers", []), ("align_timers", []), ("set_latency", [[0.05, 0.08]]))
         ]
-        assert [line.splitlines()[-1] for line in reported] == [
-            "cluster.spread_timers()", "cluster.align_timers()", "cluster.set_latency((0.05, 0.08))",
+        assert reported == [
+            "again.spread_timers()", "again.align_timers()", "again.set_latency((0.05, 0.08))",
         ]  # fmt: skip
         assert cluster.link("c", "d").latency == pytest.approx((0.05, 0.08))
         timers = [peer["timer"][1] for peer in cluster.view()["peers"].values() if peer["timer"]]
@@ -173,11 +154,10 @@ def test_clicks_align_the_election_timers_and_set_the_latency_of_all_links():
 
 
 async def click_message_faults(cluster, actions):
-    """Delays, duplicates and drops messages at irregular times while paused. Returns the generated lines."""
-    lines = []
+    """Delays, duplicates and drops messages at irregular times while paused."""
 
     def do(what, **more):
-        lines.extend(code_of_click(actions, cluster, {"do": what, **more}).splitlines())
+        actions.do(cluster, {"do": what, **more})
 
     await cluster.clock.sleep(4.0)
     for verb, more in (("delay_message", [0.25]), ("duplicate_message", [0.125]), ("drop_message", [])):
@@ -192,7 +172,6 @@ async def click_message_faults(cluster, actions):
         await cluster.clock.step()  # A cell takes another step between the clicks.
         do("verb", verb="drop_message", args=[cluster.in_flight()[0].number])
         do("resume")
-    return lines
 
 
 def faults_of(cluster):
@@ -200,23 +179,14 @@ def faults_of(cluster):
 
 
 def test_code_generated_from_clicked_message_faults_affects_the_same_messages_when_rerun():
-    async def by_hand():
+    async def main():
         cluster = Cluster(5, machine=Counter)
-        return await click_message_faults(cluster, Actions()), faults_of(cluster)
+        await click_message_faults(cluster, Actions())
+        cell = cell_of(cluster)
+        assert sum("has this number only in this exact run" in line for line in calls_in(cell)) == 6
+        assert faults_of(await copy_from(cell)) == faults_of(cluster) and len(faults_of(cluster)) == 6
 
-    async def by_script():
-        cluster = Cluster(5, machine=Counter)
-        scope = {"cluster": cluster, "Counter": Counter}
-        exec("async def main():\n" + "\n".join(f"    {line}" for line in lines), scope)
-        await scope["main"]()
-        return faults_of(cluster)
-
-    lines, rows = run(by_hand, seed=5)
-    assert sum("same seed and same calls before, same number" in line for line in lines) == 6
-    assert any("  # the forward from c to " in line for line in lines)
-    again = run(by_script, seed=5)
-    assert [(row[1], row[2], row[3][:3]) for row in rows] == [(row[1], row[2], row[3][:3]) for row in again]
-    assert len(rows) == 6
+    run(main, seed=5)
 
 
 def test_click_to_drop_a_message_that_has_already_arrived_raises_lookup_error():
@@ -229,26 +199,13 @@ def test_click_to_drop_a_message_that_has_already_arrived_raises_lookup_error():
     run_on_five_peers(what)
 
 
-def test_python_code_for_a_step_click_first_pauses_the_clock_if_a_cell_had_paused_it():
-    async def what(cluster, actions):
-        cluster.clock.pause()  # A cell pauses the clock, rather than a click.
-        reported = code_of_click(actions, cluster, {"do": "step"})
-        assert reported.endswith("cluster.clock.pause()\nawait cluster.clock.step()")
-        await cluster.clock.advance(0)  # This returns once the step has been taken.
-        assert code_of_click(actions, cluster, {"do": "step"}) == "await cluster.clock.step()", (
-            "no sleep where time stands still"
-        )
-
-    run_on_five_peers(what)
-
-
 def test_clicks_add_a_peer_make_it_a_voter_and_transfer_the_leadership_to_it():
     async def what(cluster, actions):
         leader = str(cluster.leader())
         reported = code_of_click(actions, cluster, {"do": "add_peer"})
-        assert reported.splitlines()[-1] == "cluster.add_peer('f')"
+        assert reported == "again.add_peer('f')"
         reported = code_of_click(actions, cluster, {"do": "members", "method": "add_voter", "peer": "f"})
-        assert reported.splitlines()[-1] == f"cluster[{leader!r}].group.add_voter('f')"
+        assert reported == f"again[{leader!r}].group.add_voter('f')"
         await cluster["f"].group.when().voters_changed()
         actions.do(cluster, {"do": "members", "method": "transfer_leadership", "peer": "f"})
         assert await cluster.when().leader_changed() == "f"

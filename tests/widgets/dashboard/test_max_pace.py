@@ -148,13 +148,10 @@ def test_run_at_max_that_is_cut_short_logs_no_error(notebook, ending, caplog):
 
 
 def test_copied_cell_repeats_the_clicks_around_a_run_at_max(notebook):
-    notebook.run("original = cluster")
     for action in ("write", "run", "pause", "run", "write"):
         click(notebook, action, peer="a")
-    lines = notebook.peek("wire.picture._selection.actions.script.lines")
-    assert "\n".join(lines).count("resume()") == 1
-    notebook.run("\n".join(["cluster = Cluster(3, machine=Counter, seed=2, pace=math.inf)", *lines]))
-    assert notebook.peek("cluster.timeline.digest() == original.timeline.digest()")
+    notebook.run(notebook.peek("wire.picture._selection.as_cell(cluster)"))
+    assert notebook.peek("again.timeline.digest() == cluster.timeline.digest()")
 
 
 @pytest.mark.further

@@ -9,8 +9,7 @@ import sys
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, StateMachine, run
-from groupkit_widgets.dashboard import actions, answers
-from tests.widgets.dashboard.wire import code_of_click
+from groupkit_widgets.dashboard import answers
 
 
 def test_message_details_list_the_contents_and_then_the_arrival_time():
@@ -102,12 +101,9 @@ def test_code_generated_by_the_dashboard_uses_the_name_of_the_users_cluster_vari
 
     async def main():
         cluster = Cluster(3, machine=Counter)
-        assert actions.name_of(cluster) == "cluster", "it has no name there"
+        assert "\ncluster = Cluster(" in answers.recipe(cluster), "it has no name there"
         monkeypatch.setattr(main_module, "_", cluster, raising=False)
         monkeypatch.setattr(main_module, "west", cluster, raising=False)
-        assert code_of_click(actions.Actions(), cluster, {"do": "verb", "verb": "drift", "args": ["a", 0.5]}) == (
-            "west.drift('a', 0.5)"
-        )
         assert "\nwest = Cluster(" in answers.recipe(cluster)
 
     run(main, seed=1)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import random
 import re
 import sys
@@ -24,6 +23,7 @@ from groupkit_widgets.dashboard.forms.outcomes import outcomes_of
 from tests.helpers import virtual
 from tests.repository.tree import ROOT
 from tests.seeds import seeds
+from tests.widgets.dashboard.copies import calls_in, copy_from
 from tests.widgets.dashboard.wire import Wire, click
 
 
@@ -257,7 +257,7 @@ async def test_invalid_or_refused_input_submits_nothing():
     ]:
         response = await viewer.send(SHIP | change)
         assert (response["k"], response["field"], response["text"]) == ("refused", culprit, text)
-    assert not viewer.cluster.recorder.inputs and not (await click(viewer.wire, "script"))["text"]
+    assert not viewer.cluster.recorder.inputs and not calls_in((await click(viewer.wire, "script"))["text"])
 
 
 @virtual
@@ -409,9 +409,9 @@ async def test_copied_cell_reproduces_typed_requests_and_the_client_that_repeats
     await click(viewer.wire, "keep_writing", on=False)
     assert viewer.seen[:6] == viewer.seen[:2] * 3
 
-    cell, other = (await click(viewer.wire, "script"))["text"], Cluster(3, machine=Parcels, seed=7)
-    assert cell.count("import decimal") == 1 and "replace ..." not in cell
-    await eval(compile(cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), {"cluster": other})
+    cell = (await click(viewer.wire, "script"))["text"]
+    assert cell.count("import decimal") == 1 and "Missing" not in cell
+    other = await copy_from(cell)
     assert other.timeline.digest() == viewer.cluster.timeline.digest()
 
 
@@ -429,7 +429,16 @@ async def test_keep_writing_repeats_the_ten_latest_commands_in_their_order():
 @pytest.mark.parametrize("forks", [False, True])
 @virtual
 async def test_copied_cell_rebinds_no_name_of_the_notebook(forks, monkeypatch):
-    notebook = {"datetime": datetime, "datetime2": 0, "decimal": 1, "client": 2, "fork": 3, "rows": 4}
+    notebook = {
+        "datetime": datetime,
+        "datetime2": 0,
+        "decimal": 1,
+        "client": 2,
+        "fork": 3,
+        "rows": 4,
+        "again": 5,
+        "Cluster": 6,
+    }
     for name, value in notebook.items():
         monkeypatch.setattr(sys.modules["__main__"], name, value, raising=False)
     viewer = await Viewer().start(machine=Journal)
@@ -445,10 +454,9 @@ async def test_copied_cell_rebinds_no_name_of_the_notebook(forks, monkeypatch):
     await click(viewer.wire, "keep_writing", on=False)
 
     cell = (await click(viewer.wire, "script"))["text"]
-    variables = notebook | {"cluster": viewer.cluster if forks else Cluster(3, machine=Journal, seed=7)}
-    await eval(compile(cell, "cell", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), variables)
+    variables = dict(notebook)
+    copy = await copy_from(cell, variables)
     assert {name: variables[name] for name in notebook} == notebook
-    copy = variables["other" if forks else "cluster"]
     await copy.clock.advance(5)
     assert ["é datetime.x", datetime(2030, 12, 31, 9, 30), Decimal("1.10")] in copy["a"].node.machine.seen
 

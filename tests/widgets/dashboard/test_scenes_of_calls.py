@@ -6,6 +6,7 @@ hand.
 
 import asyncio
 import math
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -18,6 +19,7 @@ from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.page import Page
 from tests.widgets.dashboard.audience import RAFT, Audience, followers
+from tests.widgets.dashboard.copies import calls_in
 from tests.widgets.dashboard.scene_scenarios import (
     TWO_LEADERS,
     UNCONFIRMED,
@@ -440,16 +442,20 @@ def test_clicked_read_shows_its_result_and_adds_a_script_line_without_slow_motio
             return [line["text"] for line in Page(Topology(cluster)._writer.full(cluster)).words.get(peer, [])]
 
         audience.click("read", peer=peer, consistency="weak")
-        assert words() == ["answered z = 2" if machine is KeyValue else "answered 2"]
+        assert [re.sub(r"read at \d+\.\d s: ", "", text) for text in words()] == [
+            "z = 2" if machine is KeyValue else "2"
+        ]
         audience.click("read", peer=peer, consistency="strong")
         assert words() == []
         await asyncio.sleep(0.2)
-        assert words() == ["answered z = 2" if machine is KeyValue else "answered 2"]
+        assert [re.sub(r"read at \d+\.\d s: ", "", text) for text in words()] == [
+            "z = 2" if machine is KeyValue else "2"
+        ]
         await cluster.clock.advance(10)
         assert words() == []
 
-        lines = [text.splitlines()[-1] for text in audience.widget._selection.actions.script.lines[-2:]]
-        assert lines == [f"cluster[{peer!r}].group.query({query}{more})" for more in (", 'weak'", "")]
+        lines = calls_in(audience.widget._selection.as_cell(cluster))[-2:]
+        assert lines == [f"again[{peer!r}].group.query({query}{more})" for more in (", 'weak'", "")]
         await cluster.close()
 
     in_wall_time(main)

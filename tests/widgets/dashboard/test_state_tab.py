@@ -204,21 +204,21 @@ async def test_later_fault_removes_the_outcome_of_a_read_from_the_ring():
     cluster.isolate("b")
     clicked_reads.show_answer(cluster, "a", query, cluster["a"].group.query(query, "weak"))
     await cluster.clock.advance(1)
-    assert clicked_reads.answer_labels(cluster) == {"a": "answered x = None"}
+    assert clicked_reads.answer_labels(cluster) == {"a": f"read at {cluster.clock.now - 1:.1f} s: x = None"}
     cluster.isolate("a")
     assert not clicked_reads.answer_labels(cluster)
 
 
 @virtual
-async def test_answer_on_the_ring_is_marked_as_old_once_its_peer_has_applied_another_write():
+async def test_answer_on_the_ring_keeps_its_time_and_value_after_further_writes():
     cluster, query = Cluster(3, machine=KeyValue), KeyValue.Get("x")
     group = cluster["a"].group
     await group.execute(KeyValue.Put("x", 1))
-    clicked_reads.show_answer(cluster, "a", query, group.query(query))
-    await cluster.clock.advance(1)
-    assert clicked_reads.answer_labels(cluster) == {"a": "answered x = 1"}
-    await group.execute(KeyValue.Put("x", 2))
-    assert clicked_reads.answer_labels(cluster) == {"a": "old answer: x = 1"}
+    await cluster.clock.advance(12.2 - cluster.clock.now)
+    clicked_reads.show_answer(cluster, "a", query, group.query(query, "weak"))
+    for key in "yx":
+        await group.execute(KeyValue.Put(key, 2))
+        assert clicked_reads.answer_labels(cluster) == {"a": "read at 12.2 s: x = 1"}
 
 
 def test_similar_commands_in_a_log_keep_the_same_fields():

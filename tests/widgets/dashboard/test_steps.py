@@ -17,6 +17,7 @@ from tests.helpers import virtual
 from tests.page import ask_node
 from tests.seeds import seeds
 from tests.simulated_notebook import simulated_notebook
+from tests.widgets.dashboard.copies import copy_from
 from tests.widgets.dashboard.wire import Wire, click, is_kind
 
 pytestmark = pytest.mark.further
@@ -286,8 +287,8 @@ async def test_caption_lists_at_most_three_effects(count):
 
 
 @virtual
-async def test_quick_clicks_equal_slow_ones_and_each_becomes_one_call_in_the_copied_cell():
-    slow, quick, copied = (Cluster(3, machine=Counter, seed=3) for _ in range(3))
+async def test_quick_clicks_equal_slow_ones_and_the_copied_cell_stops_after_the_same_event():
+    slow, quick = (Cluster(3, machine=Counter, seed=3) for _ in range(2))
     wire = opened(slow)
     expected = [await press(wire) for _ in range(20)]
 
@@ -296,12 +297,8 @@ async def test_quick_clicks_equal_slow_ones_and_each_becomes_one_call_in_the_cop
         wire.ask(do="step")
     cell = (await click(wire, "script"))["text"]
     assert [message["step"] for message in wire.sent if message["k"] == "step"][1:] == expected
-    assert cell.count(".step(") == 20 and ".resume(" not in cell
-
-    scope = {"cluster": copied}
-    exec("\n    ".join(["async def cell():", *cell.splitlines()]), scope)
-    await scope["cell"]()
-    assert copied.clock.now == quick.clock.now and copied.timeline.digest() == quick.timeline.digest()
+    copied = await copy_from(cell)
+    assert copied.recorder.events() == quick.recorder.events() and copied.timeline.digest() == quick.timeline.digest()
 
 
 @virtual
@@ -501,7 +498,7 @@ def test_steps_from_a_waiting_clock_leave_it_waiting_so_that_the_next_cell_plays
         assert cluster.leader() not in (None, leader)
 
 
-def test_copied_cell_repeats_the_steps_from_a_waiting_clock_and_does_not_leave_it_paused():
+def test_copied_cell_repeats_the_steps_from_a_waiting_clock():
     with simulated_notebook() as notebook:
         notebook.run(WAITING)
         notebook.read(2)
@@ -510,9 +507,7 @@ def test_copied_cell_repeats_the_steps_from_a_waiting_clock_and_does_not_leave_i
         notebook.read(1)
         cell = next(message["text"] for message in notebook.peek("wire.sent") if message.get("id") == 9)
 
-        before = "original = cluster; cluster = Cluster(3, machine=Counter, seed=7, latency=0.01, pace=100)"
-        after = "was_paused = cluster.clock.paused; cluster.clock.pause()"
-        notebook.run("\n".join([before, cell, after]))
-        original, copied = notebook.peek("original, cluster")
-        assert not notebook.peek("was_paused") and copied.clock.now == original.clock.now
+        notebook.run(cell)
+        original, copied = notebook.peek("cluster, again")
+        assert copied.timeline.digest() == original.timeline.digest()
         assert [one.number for one in copied.in_flight()] == [one.number for one in original.in_flight()]

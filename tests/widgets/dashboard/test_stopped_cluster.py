@@ -172,7 +172,7 @@ async def test_only_a_pending_read_is_shown_next_to_its_peer_after_a_reload(by_f
         await (send(wire, "", "strong", peer) if by_form else click(wire, "read", peer=peer, consistency="strong"))
     cluster.reload()
     await cluster.clock.advance(1)
-    assert (await page_of(wire))["answers"] == {"b": "answered 0"}
+    assert (await page_of(wire))["answers"] == {"b": f"read at {cluster.clock.now:.1f} s: 0"}
 
 
 class Silent(Node):

@@ -219,7 +219,7 @@ def test_replay_does_not_change_the_cluster_its_fork_slow_motion_or_the_static_i
         source = selection.network
 
         def state():
-            clock, script = source.clock, list(selection.actions.script.lines)
+            clock, script = source.clock, selection.as_cell(source)
             run = selection.network, source.timeline.digest(), clock.now, clock.paused, clock.pace
             return *run, slow_motion_of(source), script, viewer.widget._still()
 

@@ -61,11 +61,3 @@ async def click(wire, do, **content):
 
 def last_full(wire):
     return [message for message in wire.sent if message["k"] == "full"][-1]
-
-
-def code_of_click(actions, cluster, request):
-    """Performs a click, and returns the code that it adds to the script."""
-    lines = actions.current_script(cluster).lines
-    before = len(lines)
-    actions.do(cluster, request)
-    return "\n".join(lines[before:])
