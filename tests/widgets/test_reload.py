@@ -195,4 +195,5 @@ async def test_copied_cell_keeps_an_import_whose_first_use_was_undone():
         await click(wire, button, **({} if button == "reload" else {"on": True}))
 
     script = (await click(wire, "script"))["text"]
-    assert script.count("import decimal") == script.count("decimal.Decimal(") == 1
+    assert script.count("import decimal") == 1
+    assert (await copy_from(script)).timeline.digest() == cluster.timeline.digest()

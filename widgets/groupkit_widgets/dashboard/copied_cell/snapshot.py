@@ -10,8 +10,10 @@ from groupkit import Network, Timeline
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.cluster.recorded_calls import has_repeatable_calls
 from groupkit.sim.calls import Call
+from groupkit.sim.recorder import Recorder
 from groupkit.sim.releases import CURRENT_RELEASE
 from groupkit.sim.world import TIME_TOLERANCE
+from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outages import client_outages_since, outages_since
 
 
@@ -50,7 +52,7 @@ class Snapshot:
         # A copy shows the same if it stops before the next event, unless the extra time would lengthen an outage.
         self.stop_before = self.end.time if _has_ongoing_outage(network.timeline) else run.world.next_time()
         self.can_replay = bool(self.meta.get("cluster")) and has_repeatable_calls(recorder)
-        self.unrecorded = list(_unrecorded_parts(network))
+        self.notes = [*(f"Missing: {part}" for part in _unrecorded_parts(network)), *_failed_handlers(recorder)[:1]]
         self._inside_moments = run.calls_inside_moments
 
     def call_at(self, position: int) -> Call:
@@ -68,6 +70,18 @@ class Snapshot:
 def _has_ongoing_outage(timeline: Timeline) -> bool:
     outages = [*outages_since(timeline, timeline.end), *client_outages_since(timeline, timeline.end)]
     return any(outage.open for outage in outages)
+
+
+def _failed_handlers(recorder: Recorder) -> list[str]:
+    """Returns a warning for each exception in a node, because it is also raised in the cell that advances the copy."""
+    warnings = []
+    for row in seen_in(recorder).faults:
+        match row:
+            case (time, "fault", peer, "kill", (("handler_failed", handler, _),)):
+                warnings.append(
+                    f"At {time:.2f} s, {handler} raised at {peer}. Until you fix it, this cell stops there."
+                )
+    return warnings
 
 
 def _unrecorded_parts(network: Network) -> Iterator[str]:

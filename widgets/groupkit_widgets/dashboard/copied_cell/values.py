@@ -73,7 +73,7 @@ def with_imports(code: Code, peers: Collection[str]) -> str:
     opening = [line for line in preamble.lines([]) if not line.startswith("# fill in")]  # That line shows the value.
     text = "\n".join([*opening, "from groupkit_widgets import Dashboard", "", preamble.adapted(code.text)])
 
-    secrets = except_in_names(secret_strings(map(written, code.values)), peers)
+    secrets = except_in_names(secret_strings([*opening, *map(written, code.values)]), peers)
     if secrets:
         text = re.sub(STRING, lambda literal: hide(literal[0], secrets), text)
     return _with_free_names(text)
@@ -81,7 +81,8 @@ def with_imports(code: Code, peers: Collection[str]) -> str:
 
 def _with_free_names(text: str) -> str:
     """Gives an alias to each imported name that the notebook uses for something else."""
-    lines, aliases = text.split("\n"), {}
+    lines = text.split("\n")
+    aliases: dict[str, str] = {}
     for statement in reversed(ast.parse(text).body):
         match statement:
             case ast.ImportFrom(module=str(module), names=names):

@@ -41,7 +41,7 @@ def cell_of(network: Network) -> str:
 def script_of(run: Snapshot) -> Script:
     """Returns the script that creates a copy of the cluster, and repeats all calls that it has made."""
     script = Script(free_name("again"))
-    script.notes += [f"Missing: {part}" for part in run.unrecorded]
+    script.notes += run.notes
     writer, positions = CallWriter(run, script.variable), range(run.call_count)
     calls, unwritable = _if_few(writer.lines(positions)), _calls_up_to_last_unwritable(run)
 
