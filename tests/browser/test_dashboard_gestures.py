@@ -73,7 +73,7 @@ def test_message_menu_describes_drops_delays_and_duplicates_a_message(notebook):
     assert int(one) not in took and took[int(two)] > 2.5 and len(took) >= 3
     script = copied(nb)
     assert f"again.drop_message({one})  # The message has this number only in this exact run." in script
-    assert f"again.delay_message({two}, 2.5)  # " in script and f"again.duplicate_message({three})  # " in script
+    assert f"again.delay_message({two}, 2.5)  # " in script and f"again.duplicate_message({three}, 0.0)  # " in script
 
 
 def test_message_in_flight_can_be_focused_and_dropped_by_keyboard(notebook):
