@@ -9,8 +9,9 @@ from uuid import uuid4
 
 import IPython.display
 
+from groupkit import Cluster
 from groupkit.internal.colours import colour_of_term
-from groupkit.pictures.shapes import Area, Label, Line, Shape, rectangle
+from groupkit.pictures.shapes import Area, Label, Line, Ring, Scale, Shape, rectangle
 from groupkit_lessons.base import folded
 from groupkit_lessons.picture import WIDTH, Picture
 
@@ -61,6 +62,20 @@ class WatchedStore:
         self.reports.append(Report(str(peer), term, fate))
 
 
+class TimedStore(WatchedStore):
+    """Also records in ``times`` when each report arrived, by the cluster's clock."""
+
+    def __init__(self, store: Any, cluster: Cluster) -> None:
+        super().__init__(store)
+        self._cluster = cluster
+        self.times: list[float] = []
+
+    def write(self, peer: str, term: int) -> None:
+        """Writes to the store."""
+        super().write(peer, term)
+        self.times.append(self._cluster.clock.now)
+
+
 class LiveStore(WatchedStore):
     """The picture is an ordinary output that is replaced after each write, so a saved notebook has its latest state."""
 
@@ -103,6 +118,31 @@ def store_picture(reports: Sequence[Report]) -> Picture:
     return Picture(shapes, HEIGHT, " ".join(filter(None, [f"The store holds {held}.", news, totals])))
 
 
+def wake_up_picture(writes: Sequence[tuple[float, Report]], old: str, new: str, frozen: float, woken: float) -> Picture:
+    """Draws the reports on a time axis, in a row for each leader. All times are in seconds after the election."""
+    axis = Scale(frozen - 1, 1.55, MARGIN, WIDTH - MARGIN)
+    old_top, new_top, base = 20, 72, 124
+    pause = rectangle(axis.pixel(frozen), old_top, axis.pixel(woken), old_top + TILE_HEIGHT)
+    election, waking = axis.pixel(0), axis.pixel(woken)
+    shapes: list[Shape] = [
+        Area(pause, "amber", 0.35),
+        Label(f"{old} is frozen", axis.pixel(frozen) + 6, old_top + TILE_HEIGHT / 2, "ink", "left"),
+        Label(f"{old} wakes up", waking, 9, "amber_text", bold=True),
+        Line([(election, old_top), (election, base)], "ink", 1.2, dashed=True),
+        Label(f"{new} is elected", election - 6, new_top + TILE_HEIGHT / 2, "ink", "right"),
+        Line([(axis.first, base), (axis.last, base)], "rule", 1),
+        Label("seconds after the election", WIDTH / 2, base + 25, "quiet", size=11),
+    ]
+    for tick in axis.ticks(40, negative=True):
+        shapes.append(Label(f"{tick:g}", axis.pixel(tick), base + 10, "quiet", size=11))
+    for time, report in writes:
+        x, top = axis.pixel(time), old_top if report.peer == old else new_top
+        shapes.append(Ring(x, base, 3, colour_of_term(report.term)))
+        shapes += _tile(report, x - (TILE_WIDTH - 4) / 2, top)
+    story = [f"{report.peer} writes at {time:.1f} s: {report.fate.value}." for time, report in writes]
+    return Picture(shapes, base + 34, " ".join([f"{old} is frozen from {frozen:.1f} s to {woken:.1f} s.", *story]))
+
+
 def _news(reports: Sequence[Report], kept: Sequence[Report]) -> str:
     """Returns a sentence about the latest report, unless that was an ordinary one."""
     match reports:
@@ -113,14 +153,14 @@ def _news(reports: Sequence[Report], kept: Sequence[Report]) -> str:
     return ""
 
 
-def _tile(report: Report, left: float) -> Iterator[Shape]:
-    right, bottom = left + TILE_WIDTH - 4, TILE_TOP + TILE_HEIGHT
-    middle, box = (left + right) / 2, rectangle(left, TILE_TOP, right, bottom)
+def _tile(report: Report, left: float, top: float = TILE_TOP) -> Iterator[Shape]:
+    right, bottom = left + TILE_WIDTH - 4, top + TILE_HEIGHT
+    middle, box = (left + right) / 2, rectangle(left, top, right, bottom)
     is_refused = report.fate is Fate.REFUSED
     text_colour = "ink" if is_refused else "on_term"
     yield Area(box, colour_of_term(report.term), 0.25 if is_refused else 1.0)
-    yield Label(report.peer, middle, TILE_TOP + 9, text_colour, size=13, bold=True)
-    yield Label(f"term {report.term}", middle, TILE_TOP + 23, text_colour, size=10.5)
+    yield Label(report.peer, middle, top + 9, text_colour, size=13, bold=True)
+    yield Label(f"term {report.term}", middle, top + 23, text_colour, size=10.5)
     if report.fate is not Fate.KEPT:
         colour = "ink" if is_refused else "red"
         yield Line([*box, box[0]], colour, 1.5 if is_refused else 2.5, dashed=is_refused)

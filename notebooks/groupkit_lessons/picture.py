@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from base64 import b64encode
 from collections.abc import Sequence
 from dataclasses import dataclass
 from html import escape
 from typing import Final
 
-from groupkit.pictures.shapes import Shape
+from groupkit.pictures.shapes import Area, Line, Point, Shape
 from groupkit.pictures.static.static_frame import document
 from groupkit.pictures.svg import element
 from groupkit_widgets import exports
@@ -43,3 +44,16 @@ class Picture:
 
     def _repr_mimebundle_(self, **options: object) -> dict[str, str]:
         return self.output()
+
+
+def arrow(start: Point, end: Point, colour: str) -> list[Shape]:
+    """Returns the shapes of a straight arrow."""
+    x, y = end
+    angle = math.atan2(y - start[1], x - start[0])
+    corners = [(x - 8 * math.cos(angle + side), y - 8 * math.sin(angle + side)) for side in (-0.4, 0.4)]
+    return [Line([start, end], colour, 1.4), Area([end, *corners], colour)]
+
+
+def shortened(text: str, length: int) -> str:
+    """Returns a text of at most this length, which ends in "…" if it was longer."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations_with_replacement, product
+from random import Random
 from typing import Any
 
 from groupkit import (
@@ -13,6 +14,7 @@ from groupkit import (
     Situation,
     textbook,
 )
+from groupkit.exercises.small_cases import distinct
 from groupkit_lessons.base import BaseLesson, Predict, listed, subsets
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
 
@@ -122,7 +124,7 @@ class Lesson(BaseLesson):
         return cluster
 
     def check_vote(self, function: Vote) -> None:
-        """Prints whether a voting rule is right for all pairs of short logs."""
+        """Prints whether a voting rule is right for all pairs of short logs, and for many longer ones."""
         show_verdict(verdict_of(judge_vote, function))
 
     def check_repair(self, *answers: object) -> None:
@@ -206,8 +208,9 @@ def committed_entries(peer: Peer) -> object:
 def judge_vote(function: Vote) -> str:
     logs = [log for size in (1, 2, 3, 4) for log in combinations_with_replacement((1, 2, 3), size)]
     pairs = [pair for pair in product(logs, logs) if can_both_exist(*pair)]
+    pairs += long_logs()
     for mine, theirs in pairs:
-        answer = function([*mine], [*theirs])
+        answer = function(distinct([*mine]), distinct([*theirs]))  # so that `is` does not work like ==
         if answer is Ellipsis:
             return "Not yet: replace the three dots with your rule"
         call = f"would_vote({[*mine]}, {[*theirs]}) returns {answer!r}"
@@ -221,7 +224,17 @@ def judge_vote(function: Vote) -> str:
             right, why = True, "The logs are equal"
         if answer != right:
             return f"Not yet: {call}.\n{why}, so the voter must {'agree' if right else 'refuse'}"
-    return f"Right, for all {len(pairs)} pairs of short logs"
+    return f"Right, for all {len(pairs)} pairs of logs"
+
+
+def long_logs() -> list[tuple[tuple[int, ...], tuple[int, ...]]]:
+    """Returns pairs of logs with long runs of one term, with gaps, and with terms of several digits."""
+    random, pairs = Random(1), []
+    for first in [8, 98, 2000] * 60:
+        common = (first,) * random.randint(1, 3)
+        endings = [(first + random.choice([0, 1, 2, 30]),) * random.choice([0, 1, 2, 12, 120]) for _ in range(2)]
+        pairs.append((common + endings[0], common + endings[1]))
+    return sorted(pairs, key=lambda pair: sum(map(len, pair)))
 
 
 def can_both_exist(one: Sequence[int], other: Sequence[int]) -> bool:

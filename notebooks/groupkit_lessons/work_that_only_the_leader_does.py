@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import redirect_stdout
 from functools import partial
-from itertools import product
+from itertools import groupby, product
 from math import inf
+from random import Random
 from typing import Any, Final
 
 from ipywidgets import FloatSlider
 
 from groupkit import Cluster
+from groupkit.exercises.small_cases import distinct
 from groupkit.internal.printing import silence
 from groupkit_lessons.base import BaseLesson, Predict, listed
 from groupkit_lessons.checks import is_right, own_or_solution, show_verdict, verdict_of
-from groupkit_lessons.live_store import Fate, LiveStore, WatchedStore, store_picture
+from groupkit_lessons.live_store import Fate, LiveStore, TimedStore, WatchedStore, wake_up_picture
 from groupkit_lessons.puzzle import Attempt, Puzzle
 
 __all__ = ["Lesson"]
@@ -131,26 +133,28 @@ class FencedStore:
 
 async def try_wake_up(start_job: StartJob, kind: type, tried: dict[int, bool], seconds: float) -> Attempt:
     """Thaws the old leader this long after the election. ``tried`` records by step whether its write was refused."""
-    store = WatchedStore(kind())
     with silence():  # The store prints when it refuses a write.
         async with Cluster(3, seed=7, pace=inf) as cluster:
+            store = TimedStore(kind(), cluster)
             await cluster.clock.advance(5)
             start_job(cluster, store)
             old = await cluster.when().leader_elected()
             await cluster.clock.sleep(1.2)
             cluster.freeze(old)
-            await cluster.when().leader_changed()
-            count = len(store.reports)
+            frozen = cluster.clock.now
+            new = await cluster.when().leader_changed()
+            elected, count = cluster.clock.now, len(store.reports)
             cluster.at(seconds, "thaw", old)
             await cluster.clock.sleep(LATEST_WAKE_UP + STEP_SECONDS)
     fates = [report.fate for report in store.reports[count:] if report.peer == old]
+    writes = [(time - elected, report) for time, report in zip(store.times, store.reports)]
     verdict = f"{old} wakes up {seconds:.1f} s after the election, and "
     if fates:
         tried[round(seconds / STEP_SECONDS)] = Fate.REFUSED in fates
         verdict += f"its write is {'refused' if Fate.REFUSED in fates else 'kept'}.\n{describe_progress(tried)}"
     else:
         verdict += "writes nothing."
-    return Attempt(verdict, store_picture(store.reports).svg)
+    return Attempt(verdict, wake_up_picture(writes, old, new, frozen - elected, seconds).svg)
 
 
 def describe_progress(tried: Mapping[int, bool]) -> str:
@@ -163,24 +167,44 @@ def describe_progress(tried: Mapping[int, bool]) -> str:
     return f"{known}\n{LIMIT_FOUND if refused == kept + 1 else 'Where is the limit?'}"
 
 
+def sequences_of_writes() -> Iterator[Sequence[Write]]:
+    """Yields all short sequences of four leaders' writes, and then longer ones in which old leaders keep returning."""
+    for size in 1, 2, 3, 4:
+        yield from product([("a", 1), ("b", 2), ("c", 9), ("a", 10)], repeat=size)
+    random = Random(1)
+    for first_term in [1, 1, 95, 2000] * 5:
+        leaders, writes = [(random.choice("abcde"), first_term)], []
+        for _ in range(12):
+            if random.random() < 0.4:
+                leaders.append((random.choice("abcde"), leaders[-1][1] + random.choice([1, 1, 4])))
+            writes += [random.choice([leaders[-1], random.choice(leaders)])] * random.choice([1, 2, 12])
+        yield writes
+
+
 def judge_store(kind: type) -> str:
-    leaders = {1: "a", 2: "b", 9: "c", 10: "a"}  # the leader of each term
-    for terms in [terms for size in (1, 2, 3, 4) for terms in product(leaders, repeat=size)]:
+    for writes in sequences_of_writes():
         store, right = kind(), []
-        for count, term in enumerate(terms, start=1):
+        for count, (peer, term) in enumerate(writes, start=1):
             with redirect_stdout(None):
-                store.write(leaders[term], term)
-            if term == max(terms[:count]):
-                right.append((leaders[term], term))
+                store.write(*distinct((peer, term)))  # so that `is` does not work like ==
+            sent = [*writes[:count]]
+            if term == max(other for _, other in sent):
+                right.append((peer, term))
             if store.writes != right:
-                sent = [(leaders[one], one) for one in terms[:count]]
                 if len(store.writes) >= len(right):
                     advice = "Keep a write only if no higher term came before it. Keep it once, unchanged"
-                elif terms == (1,):
+                elif sent == [*writes] == [("a", 1)]:
                     advice = "The first write is missing. To keep it, call super().write(peer, term)"
                 elif count == 1:
                     advice = "A new store must keep its first write. Do your stores share data? Use self"
                 else:
                     advice = "No newer leader has written, so the last write is not stale. Keep it"
-                return f"Not yet: a new store received {sent},\nand kept {store.writes}.\n{advice}"
+                return f"Not yet: a new store received {abridged(sent)},\nand kept {abridged(store.writes)}.\n{advice}"
     return "Right: the store refuses only stale writes"
+
+
+def abridged(writes: Sequence[object]) -> str:
+    """Formats a list of writes, with a count for each long run of equal ones."""
+    if len(writes) <= 4:
+        return str(writes)
+    return " + ".join(f"{[write]} * {len([*equal])}" for write, equal in groupby(writes))
