@@ -5,16 +5,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 from groupkit import Cluster, Node, exercises
 from groupkit.exercises import Exercise, Grade, Part
 from groupkit.exercises.feedback import CaseFacts
 from groupkit.textbook import Raft
 from groupkit_lessons.base import BaseLesson, Predict, listed
-from groupkit_lessons.checks import SEE_TABLE, not_yet, run_exercise, show_verdict, with_verdict
+from groupkit_lessons.call_picture import call_picture
+from groupkit_lessons.checks import SEE_TABLE, illustrated, not_yet, run_exercise, show_verdict, with_verdict
+from groupkit_lessons.wrong_calls import Failure, list_text, smallest_failure
 
 __all__ = ["Lesson", "LogRules"]
+
+SEPARATE_CASE: Final = "Not yet: no run fails, but this separate case does."
+DRIFT: Final = "\n“drift” marks servers whose timers the test holds back, to choose who acts."
 
 
 class LogRules:
@@ -121,10 +126,7 @@ class Lesson(BaseLesson):
             show_verdict(f"Not yet: {grade._sharing_text if grade.shared else grade.doubt}")
             return None
         if not grade:
-            # A part that fails only in a small case has the cluster of a run that has passed.
-            failed = next((part for part in grade.parts if part.cluster is not None and part._displayed().run), None)
-            plot = None if failed is None else partial(plot_run, failed)
-            return with_verdict(describe_failure(grade, failed), grade, plot=plot)
+            return with_one_failure(exercise, node, grade)
         if exercise is exercises.disk and "committed" in node.durable:
             verdict = (
                 "Right: this is safe, but you can save one attribute fewer.\n"
@@ -169,22 +171,54 @@ class Lesson(BaseLesson):
         self.guess_winner.reveal(result, measured=f"{values}.")
 
 
-def describe_failure(grade: Grade, failed: Part | None) -> str:
-    """Repeats the first wrong call, or else what went wrong in a run, because the report may be off the screen."""
-    for part in grade.parts:
-        for case in part._displayed().cases:
-            if isinstance(case, CaseFacts):
-                state = "; ".join(line.partition("  #")[0] for line in case.state)
-                outcome = f"{case.result_label} {case.result}; expected {case.expected}"
-                return "\n".join(filter(None, [f"Not yet: {case.call}", state, outcome]))
-    return SEE_TABLE if failed is None else f"Not yet: {failed._displayed().run.splitlines()[0]}"
+def with_one_failure(exercise: Exercise, node: type[Node], grade: Grade) -> Grade:
+    """Returns a failed grade that is displayed folded, followed by one failure. Its parts may show several bugs."""
+    if failure := smallest_failure(exercise, node, grade):
+        verdict = illustrated(describe_call(failure), call_picture(failure.call))
+        return with_verdict(verdict, grade, is_folded=True)
+    # A part that fails only in a small case has the cluster of a run that has passed.
+    if in_runs := [part for part in grade.parts if part.cluster is not None and part._displayed().run]:
+        part = min(in_runs, key=lambda part: len(part.timeline.peers))
+        return with_verdict(f"Not yet: {harm_of(part)}", grade, plot=partial(plot_run, part), is_folded=True)
+    if cases := [case for part in grade.parts for case in part._displayed().cases]:
+        return with_verdict(describe_case(cases[0]), grade, is_folded=True)
+    return with_verdict(SEE_TABLE, grade)
+
+
+def harm_of(part: Part) -> str:
+    return part._displayed().run.splitlines()[0]
+
+
+def describe_call(failure: Failure) -> str:
+    """Returns the wrong call, why it is wrong, and how its run ends."""
+    call = failure.call
+    values = [
+        f"{name}={list_text(value) if isinstance(value, list) else repr(value)}"
+        for name, value in call.arguments.items()
+    ]
+    outcome = f"{call.outcome}, but {call.reason}" if call.reason else call.outcome
+    return (
+        f"Not yet: {call.method}({', '.join(values)})\n"
+        f"On {call.server}, this call {outcome}.\n"
+        f"The run then fails: {harm_of(failure.part)}"
+    )
+
+
+def describe_case(case: CaseFacts | str) -> str:
+    """Returns the verdict for a class that passes all runs, but fails in a state that none of them reaches."""
+    if isinstance(case, str):
+        return f"{SEPARATE_CASE}\n{case}"
+    state = "; ".join(line.partition("  #")[0] for line in case.state)
+    outcome = f"{case.call} {case.result_label} {case.result}; expected {case.expected}. {case.why}".rstrip()
+    return f"{SEPARATE_CASE}\n{state}\n{outcome}"
 
 
 def plot_run(part: Part) -> None:
     """Plots the run in which this part has failed. A taller figure would not fit on a laptop's screen."""
     import matplotlib.pyplot as plt
 
-    print(f"Not yet: your class fails the test “{part.name}” in this run:")
+    has_drift = "drift" in set(part.timeline.faults()["verb"])
+    print(f"The test “{part.name}” fails in this run.{DRIFT if has_drift else ''}")
     part.plot(ax=plt.subplots(figsize=(7.5, 2.25), layout="constrained")[1]).set_title("", loc="left")
 
 
