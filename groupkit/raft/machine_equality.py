@@ -150,7 +150,9 @@ def keep_snapshot(known: MachineFingerprint, replica: Replica) -> None:
             known.data = replica.snapshot()
 
 
-def differences(replica: Replica, other: MachineFingerprint) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def differences(
+    replica: Replica, other: MachineFingerprint, peer_machine: object = None
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Describe where the replica's machine differs from the machine that ``other`` was computed from.
 
     Returns two descriptions, each a tuple of three strings: the path to the difference, this machine's value, and the
@@ -158,7 +160,7 @@ def differences(replica: Replica, other: MachineFingerprint) -> tuple[tuple[str,
 
     The first description is recorded, so its wording must not change. It is empty if the difference cannot be located.
     The second, the *closer look*, is more precise and is not recorded. It is empty if the first is clear enough, or if
-    the difference cannot be shown as text.
+    the difference cannot be shown as text. ``peer_machine`` is the other machine, if it still has that state.
     """
     machine = replica.machine
     with suppress(Exception):  # ``other`` has no stored snapshot, or one of the user's objects raises
@@ -177,8 +179,21 @@ def differences(replica: Replica, other: MachineFingerprint) -> tuple[tuple[str,
         if isinstance(ours, set | frozenset) and isinstance(theirs, set | frozenset) and _is_long(ours, theirs):
             path, ours, theirs = f"{path}, without the elements that both have,", ours - theirs, theirs - ours
         location, texts = f"{name}.{path}", (_shown(ours), _shown(theirs))
-        return (location, *texts), _closer_look(location, ours, theirs, machine) if looks_unclear(*texts) else ()
+        if looks_unclear(*texts):
+            return (location, *texts), _closer_look(location, ours, theirs, machine)
+        attribute = _attribute_in_snapshot(machine, ours, theirs, peer_machine)
+        return (location, *texts), (f"{name}.{attribute}", *texts) if attribute else ()
     return (), ()
+
+
+def _attribute_in_snapshot(machine: StateMachine, ours: Any, theirs: Any, peer_machine: object) -> str:
+    """Returns the attribute that holds the two values in which custom snapshots differ, or "" if none does."""
+    if type(machine).snapshot is StateMachine.snapshot:
+        return ""
+    attributes, peer_attributes = (getattr(one, "__dict__", {}) for one in (machine, peer_machine))
+    candidates = [name for name, value in attributes.items() if value is ours and name in peer_attributes]
+    names = [name for name in candidates if short_repr(peer_attributes[name]) == short_repr(theirs)]
+    return names[0] if len(names) == 1 else ""
 
 
 def _closer_look(location: str, ours: Any, theirs: Any, owner: Any) -> tuple[str, ...]:

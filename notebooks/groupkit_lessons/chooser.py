@@ -37,10 +37,10 @@ class Row:
 class Chooser(ABC):
     """A subclass draws the picture from the selections in its rows, and keeps track of the student's progress."""
 
-    def __init__(self, rows: Sequence[Row]) -> None:
+    def __init__(self, rows: Sequence[Row], *buttons: Button) -> None:
         self._rows, self._image = rows, HTML()
         # After Shift+Enter, JupyterLab shows only the end of a tall output, so the buttons are below the picture.
-        self._box = VBox([self._image, *(row.box for row in rows)]).add_class("gk-chooser")
+        self._box = VBox([self._image, *(row.box for row in rows), *buttons]).add_class("gk-chooser")
         for row in rows:
             for option, button in row.buttons.items():
                 button.on_click(partial(self._on_click, row, option))

@@ -130,11 +130,12 @@ def _notes(cluster: Cluster, halls: Sequence[Hall], buyers: Buyers) -> Iterator[
     if any(hall.has_sold(seat) and seat not in buyers for hall in halls for seat in SEATS):
         yield "?: this seat is sold, but no customer has been told.", "amber_text"
     if found := next((found for found in cluster.violations if found.property == "Machines Equal"), None):
-        yield _difference(found), "red"
+        yield _difference(cluster, found), "red"
 
 
-def _difference(violation: Violation) -> str:
-    match violation.reason:
-        case (_, peer, _, other, _, attribute, *_):
-            return f"{peer} and {other} have applied the same orders, but differ in {attribute}."
-    return f"The states of {listed(violation.peers)} differ."
+def _difference(cluster: Cluster, violation: Violation) -> str:
+    """Names the attributes in which the two peers of a violation differ now."""
+    ours, theirs = (vars(cluster[peer].node.machine) for peer in violation.peers)
+    names = [name for name in ours | theirs if ours.get(name) != theirs.get(name)]
+    where = f" in {listed(f'self.{name}' for name in names)}" if names else ""
+    return f"After the same orders, {listed(violation.peers)} differ{where}."

@@ -1,12 +1,16 @@
 """``MajorityChooser``: lets a student of lesson 14 look for two majorities that miss each other.
 
-The picture judges only the peers that have been chosen. It never says whether another choice would succeed.
+The picture judges only the peers that have been chosen. It says whether another choice would succeed only if the
+student claims that none does.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from itertools import product
 from typing import Final, NamedTuple
+
+from ipywidgets import Button
 
 from groupkit_lessons.base import listed
 from groupkit_lessons.chooser import Chooser, Row
@@ -49,8 +53,12 @@ class MajorityChooser(Chooser):
         self._change = Row("Change", game.changes, [*game.changes][:1], is_single=True)
         self._majorities = [Row(caption, PEERS) for caption in game.names]
         self._found: set[str] = set()  # the changes for which the student has made the majorities miss each other
+        self._has_claimed = False  # whether the latest click was on the button below
+        self._impossible = Button(description="It is impossible", layout={"width": "auto", "margin": "2px 0 2px 116px"})
+        self._impossible.on_click(self._on_claim)
         self.on_change(self._change)
-        super().__init__([*self._majorities, self._change] if len(game.changes) > 1 else self._majorities)
+        rows = [*self._majorities, self._change] if len(game.changes) > 1 else self._majorities
+        super().__init__(rows, self._impossible)
 
     @property
     def _lists(self) -> tuple[Lists, Lists]:
@@ -59,12 +67,17 @@ class MajorityChooser(Chooser):
 
     def on_change(self, row: Row) -> None:
         """Resets the majorities for another change, or records that they miss each other."""
+        self._has_claimed = False
         if row is self._change:
             for majority, lists in zip(self._majorities, self._lists):
                 majority.enabled = set("".join(lists))
                 majority.selected = {peer for voters in lists for peer in voters[: majority_size(voters)]}
         elif not self._shortfall() and not self._shared():
             self._found |= self._change.selected
+
+    def _on_claim(self, _button: Button) -> None:
+        self._has_claimed = True
+        self._draw()
 
     def picture(self) -> Picture:
         """Draws the two sets of peers, and says whether each of them could elect its own leader."""
@@ -79,14 +92,20 @@ class MajorityChooser(Chooser):
             outcome = Sentence(f"These majorities share {listed(shared)}, so only one can win a term.")
         else:
             outcome = Sentence("These majorities miss each other. Each can elect a leader!", "red", bold=True)
-        found = [change for change in self._game.changes if change in self._found]
-        is_solved = self._change.selected <= self._found
-        progress = (
-            f"✓ Two leaders: {'; '.join(found)}." if is_solved else "Can you make the majorities miss each other?"
-        )
         choice = " ".join(f"{name}. Chosen: {listed(sorted(members))}." for name, members in (first, second))
-        sentences = [outcome, Sentence(progress, "leader2", bold=True)]
+        sentences = [outcome, Sentence(self._progress(), "leader2", bold=True)]
         return with_sentences([*overlap_shapes(peers, first, second)], choice, sentences)
+
+    def _progress(self) -> str:
+        """Judges the claim or the selections on the screen. Otherwise, it lists the earlier finds as such."""
+        if self._has_claimed:
+            count = overlap_count(*self._lists)
+            return f"✓ It is impossible: {count}." if count else "✗ It is possible. Keep looking."
+        if not self._shortfall() and not self._shared():
+            return "✓ Two leaders."
+        if self._change.selected <= self._found:
+            return f"Found earlier: {'; '.join(change for change in self._game.changes if change in self._found)}."
+        return "Can you make the majorities miss each other?"
 
     def _shared(self) -> list[str]:
         first, second = self._majorities
@@ -107,6 +126,17 @@ def majority_size(voters: Collection[str]) -> int:
 
 def requirement(voters: str) -> str:
     return f"{majority_size(voters)} of {' '.join(voters)}"
+
+
+def overlap_count(first: Lists, second: Lists) -> str:
+    """Returns the count which proves that the two majorities overlap, or "" if no count does."""
+    for old, new in product(first, second):
+        peers = sorted({*old, *new})
+        if majority_size(old) + majority_size(new) > len(peers):
+            return (
+                f"{majority_size(old)} + {majority_size(new)} > {len(peers)}, the number of peers in {' '.join(peers)}"
+            )
+    return ""
 
 
 def disjoint_majorities(old: set[str], new: set[str]) -> tuple[list[str], list[str]] | None:

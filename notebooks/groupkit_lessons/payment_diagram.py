@@ -74,6 +74,7 @@ def _time_of_violation(run: Timeline) -> float:
 
 def _messages(run: Timeline) -> Iterator[Event]:
     crashes = run.faults().query("verb == 'kill'")
+    copies = {number for number, (fate, _) in run.recorder.fates.items() if fate == "duplicate"}
     for message in run.messages().to_dict("records"):
         sender, receivers, text = str(message["src"]), [str(message["dst"])], f"{message['kind']}({message['text']})"
         if message["fate"] in ("delivered", "duplicate"):
@@ -83,7 +84,8 @@ def _messages(run: Timeline) -> Iterator[Event]:
                 text += " – sent before the crash"
             yield Event(message["arrived"], ARRIVAL, Arrow(sender, receivers, text, "arrives"))
         elif message["fate"] == "on its way":
-            yield Event(message["sent"], LOSS, Arrow(sender, receivers, f"{text} – on its way", "on its way"))
+            label = "a copy, on its way" if message["number"] in copies else "on its way"
+            yield Event(message["sent"], LOSS, Arrow(sender, receivers, f"{text} – {label}", "on its way"))
         else:
             yield Event(message["sent"], LOSS, Arrow(sender, receivers, f"{text} – lost", "lost"))
 

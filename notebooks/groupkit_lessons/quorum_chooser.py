@@ -23,8 +23,8 @@ TASKS: Final = (
     "Task 1 of 3: make the read miss the write.",
     "Task 2 of 3: choose sizes that make this impossible.",
     "Task 3 of 3: find such sizes that still work after two crashes.",
-    "✓ You have solved all three tasks.",
 )
+ALL_SOLVED: Final = "✓ You have solved all three tasks."
 
 
 class QuorumChooser(Chooser):
@@ -35,7 +35,8 @@ class QuorumChooser(Chooser):
         self._read = Row("Read asks", SERVERS, "bc")
         self._crashed = Row("Crashed since", SERVERS)
         self._tried = {self._sizes}
-        self._solved = 0  # the number of tasks, which are solved in order
+        self._missed: set[tuple[int, int]] = set()  # the sizes with which the student has made a read miss the write
+        self._solved = 0  # how many of the tasks before the last one have been solved, in order
         super().__init__([self._write, self._read, self._crashed])
 
     @property
@@ -47,16 +48,25 @@ class QuorumChooser(Chooser):
         return len(SERVERS) - len(self._crashed.selected)
 
     def on_change(self, row: Row) -> None:
-        """Records the sizes, and each task that the selections solve."""
+        """Records the sizes, and a miss. Moves on to the next task if the selections solve the current one."""
         if not all(self._sizes):
             return
         self._tried.add(self._sizes)
-        misses = self._read.selected.isdisjoint(self._write.selected | self._crashed.selected)
-        is_safe = not can_miss(*self._sizes)
+        if self._misses:
+            self._missed.add(self._sizes)
+        if self._solved < len(TASKS) - 1 and self._solves(self._solved):
+            self._solved += 1
+
+    @property
+    def _misses(self) -> bool:
+        return self._read.selected.isdisjoint(self._write.selected | self._crashed.selected)
+
+    def _solves(self, task: int) -> bool:
+        """Whether the selections on the screen solve this task."""
+        can_finish = all(self._sizes) and self._read.selected.isdisjoint(self._crashed.selected)
+        is_safe = can_finish and not can_miss(*self._sizes)
         survives = is_safe and max(self._sizes) <= self._running <= len(SERVERS) - 2
-        for task, is_solved in enumerate([misses, is_safe, survives]):
-            if is_solved and task == self._solved:
-                self._solved += 1
+        return (self._misses, is_safe, survives)[task]
 
     def picture(self) -> Picture:
         """Draws the copies, the quorums and the grid, and says what follows for this read and for these sizes."""
@@ -69,20 +79,24 @@ class QuorumChooser(Chooser):
             sentences = [self._about_read(), self._about_sizes(), self._about_crashes()]
         else:
             sentences = [Sentence("Choose at least one server for each quorum."), Sentence(""), Sentence("")]
-        return with_sentences(shapes, choice, [*sentences, Sentence(TASKS[self._solved], "leader2", bold=True)])
+        is_done = self._solved == len(TASKS) - 1 and self._solves(self._solved)
+        task = Sentence(ALL_SOLVED if is_done else TASKS[self._solved], "leader2", bold=True)
+        return with_sentences(shapes, choice, [*sentences, task])
 
     def _about_read(self) -> Sentence:
         read = self._read.selected
         if down := sorted(read & self._crashed.selected):
             return Sentence(f"This read gets no reply from {listed(down)}, so it cannot finish.")
         if shared := sorted(read & self._write.selected):
-            luck = ", but only by luck" if can_miss(*self._sizes) else ""
+            luck = ", but only by luck" if self._sizes in self._missed else ""
             return Sentence(f"This read finds the 7 on {listed(shared)}{luck}.")
         return Sentence("This read returns 0. It has missed the write!", "red", bold=True)
 
     def _about_sizes(self) -> Sentence:
-        if can_miss(*self._sizes):
+        if self._sizes in self._missed:
             return Sentence("✗ Quorums of these sizes can miss each other.", "red")
+        if can_miss(*self._sizes):
+            return Sentence("Do quorums of these sizes always overlap? Try other servers.")
         return Sentence("✓ Quorums of these sizes always overlap.", "green")
 
     def _about_crashes(self) -> Sentence:
@@ -93,11 +107,11 @@ class QuorumChooser(Chooser):
             return Sentence(f"New writes stop, because they need W = {w} running servers.", "amber_text")
         if not self._crashed.selected:
             return Sentence("")
-        doubt = ", but may be wrong" if can_miss(r, w) else ""
+        doubt = ", but may be wrong" if (r, w) in self._missed else ""
         return Sentence(f"Other reads and writes can still finish{doubt}.")
 
     def _grid(self) -> Iterator[Shape]:
-        """Yields a cell for each pair of sizes, with a tick or a cross if the student has tried that pair."""
+        """Yields a cell for each pair of sizes, with a mark if the student has tried it. Only a miss earns a cross."""
         yield Label("R", GRID_LEFT + 2.5 * CELL, GRID_TOP - 20, "leader3", bold=True)
         yield Label("W", GRID_LEFT - 22, GRID_TOP + 2.5 * CELL, "leader1", bold=True)
         offsets = {size: (size - 0.5) * CELL for size in range(1, len(SERVERS) + 1)}
@@ -108,8 +122,10 @@ class QuorumChooser(Chooser):
                 x, y, half = GRID_LEFT + right, GRID_TOP + down, CELL / 2 - 1
                 colour = "accent" if (r, w) == self._sizes else "idle"
                 yield Area(rectangle(x - half, y - half, x + half, y + half), colour, 0.3)
-                if (r, w) in self._tried:
-                    yield Label("✗", x, y, "red") if can_miss(r, w) else Label("✓", x, y, "green", bold=True)
+                if (r, w) in self._missed:
+                    yield Label("✗", x, y, "red")
+                elif (r, w) in self._tried:
+                    yield Label("?", x, y, "quiet") if can_miss(r, w) else Label("✓", x, y, "green", bold=True)
 
 
 def can_miss(r: int, w: int) -> bool:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
+from functools import partial
 from typing import Final
 
 import pandas as pd
+from ipywidgets import FloatSlider
 
 from groupkit import (
     Cluster,
@@ -14,6 +17,8 @@ from groupkit import (
 )
 from groupkit_lessons.base import BaseLesson, Predict, list_attempts, listed, show_dashboard
 from groupkit_lessons.checks import async_verdict_of, show_verdict
+from groupkit_lessons.fork_picture import CRASH_TIME, FIRST_TIME, fork_picture, last_messages
+from groupkit_lessons.puzzle import Attempt, Puzzle
 
 __all__ = ["Lesson"]
 
@@ -28,6 +33,10 @@ class Lesson(BaseLesson):
     def __init__(self) -> None:
         super().__init__()
         self._attempts: dict[str, str] = {}  # each peer's wins, by the links that were cut
+        self.slider = FloatSlider(5.9, min=FIRST_TIME, max=CRASH_TIME - 0.005, step=0.005, continuous_update=False)
+        self.slider.description, self.slider.readout_format = "Fork at (s)", ".3f"
+        self.slider.style.description_width, self.slider.layout.width = "initial", "460px"
+        self._puzzle = Puzzle(self.slider)
         self.guess_partition = Predict(
             "Compared with the crash, how many of the client's writes are committed?",
             ["more", "about as many", "fewer"],
@@ -111,6 +120,10 @@ class Lesson(BaseLesson):
         measured = f"`{successor}` won {won.sum()} of the {len(won)} futures from {latest:g} s."
         self.guess_luck.reveal(how_many(won), measured=measured)
 
+    async def choose_fork_time(self, run: Timeline) -> None:
+        """Shows a slider for the time of the fork, and who wins the futures of this run from that time."""
+        await self._puzzle.show(partial(try_fork_time, run))
+
     def reveal_cut(self, trials: pd.DataFrame, successor: str) -> None:
         """Marks the prediction about the cut link. ``trials`` has the columns "cut" and "leader"."""
         won = trials["leader"] == successor
@@ -157,6 +170,25 @@ class Lesson(BaseLesson):
         else:
             verdict = f"Right: a wins all {FUTURES} futures. ✓"
         return f"{verdict}\n{list_attempts(self._attempts, name)}"
+
+
+async def try_fork_time(run: Timeline, time: float) -> Attempt:
+    """Counts each peer's wins in the futures from this time, and says whether the leader's last message has arrived."""
+    time = round(time, 3)  # The browser sends the slider's value with rounding errors.
+    wins: Counter[str] = Counter()
+    for seed in range(FUTURES):
+        async with fork(run, time, seed=seed) as future:
+            await future.clock.advance(11 - time)
+            wins[future.leader() or "nobody"] += 1
+    (winner, count), *others = wins.most_common()
+    result = f"{listed(sorted(wins))} can still win" if others else f"{winner} wins all {count} futures"
+    arrivals = last_messages(run)["arrived"]
+    still_to_come = sum(arrivals > time)
+    if still_to_come:
+        timers = f"The leader's last message has yet to reset the timers of {still_to_come} of its followers."
+    else:
+        timers = f"The leader's last message reset the last follower's timer at {arrivals.max():.3f} s."
+    return Attempt(f"From {time:.3f} s, {result}.\n{timers}", fork_picture(run, time, wins).svg)
 
 
 async def rigged(run: Timeline, links: Iterable[Iterable[str]], seed: int) -> Cluster:

@@ -1,8 +1,8 @@
 """Plays each lesson in JupyterLab as a student does: with Shift+Enter, on a laptop's screen, from the first visit.
 
-The student picks the first choice of each prediction, and either solves all tasks or leaves them unsolved. After each
-cell, there must be no error, each new widget must have its data, a verdict must be inside the window, and no
-control may have scrolled off its top.
+The student picks the first choice of each prediction, and solves all tasks, gets them wrong, or leaves them unsolved.
+After each cell, there must be no error, each new widget must have its data, and a verdict must be inside the window,
+together with its picture. No control may have scrolled off the top.
 
 The screen after each code cell is saved in ``.screens/lessons/``, for people to look at.
 """
@@ -18,7 +18,7 @@ from tests.browser.notebook import PANEL, SCREENS
 from tests.browser.shown_errors import ERRORS_IN_WIDGETS
 from tests.notebooks.definitions import cells_of
 from tests.notebooks.hurry import PATCH
-from tests.notebooks.lesson_cells import LESSONS, REVEAL, is_a, is_check, solution_of, with_separate_checks
+from tests.notebooks.lesson_cells import HERE, LESSONS, REVEAL, is_a, is_check, solution_of, with_separate_checks
 from tests.notebooks.student import says
 
 LAPTOP = {"width": 1366, "height": 768}
@@ -90,32 +90,48 @@ ARE_CONTROLS_IN_VIEW = f"""index => {{
   const boxes = [...notebook.widgets[index].node.querySelectorAll(css)].map(one => one.getBoundingClientRect());
   return boxes.every(box => !box.height || box.top >= view.top - 1);
 }}"""
+# Whether the last picture that a cell shows is inside the window.
+IS_PICTURE_IN_VIEW = f"""index => {{
+  const notebook = {PANEL}.content;
+  const view = notebook.outerNode.getBoundingClientRect();
+  const pictures = [...notebook.widgets[index].outputArea.node.querySelectorAll("img, .gk-chart")];
+  const box = pictures.filter(one => one.checkVisibility()).at(-1)?.getBoundingClientRect();
+  return !box || (box.top >= view.top - 1 && box.bottom <= view.bottom + 1);
+}}"""
+WITH_PICTURES = ("01", "03", "05", "09", "11", "12", "13", "14")  # The others may have pictures taller than the window.
 HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
 
 
-def with_solutions(cells):
-    """Replaces each task by its solution, and keeps the check at the end of its cell."""
-    for index, cell in enumerate(cells):
-        if is_a("task", cell):
-            task, *check = with_separate_checks([cell])
-            cell.source = "\n\n\n".join([solution_of(task, cells[index:]), *(one.source for one in check)])
+def fill_in(path, cells, is_wrong):
+    """Replaces each task by its solution, or by its second wrong answer, and keeps the check at the end of its cell."""
+    tasks = [(index, cell) for index, cell in enumerate(cells) if is_a("task", cell)]
+    for number, (index, cell) in enumerate(tasks):
+        task, *check = with_separate_checks([cell])
+        answer = solution_of(task, cells[index:])
+        if is_wrong:
+            paragraphs = (HERE / "wrong_answers" / f"{path.stem}.txt").read_text(encoding="utf-8").split("\n\n")
+            right, wrong, _ = paragraphs[number].splitlines()[1].replace("\\n", "\n").split("  =>  ")
+            answer = answer.replace(right, wrong)
+        cell.source = "\n\n\n".join([answer, *(one.source for one in check)])
 
 
 def cases():
     for path in LESSONS:
         tier = pytest.mark.further if path.stem.startswith(IN_CI) else pytest.mark.slow
-        yield pytest.param(path, True, id=f"{path.stem}-solved", marks=tier)
+        yield pytest.param(path, "solved", id=f"{path.stem}-solved", marks=tier)
         if any(is_a("task", cell) for cell in nbformat.read(path, as_version=4).cells):
-            yield pytest.param(path, False, id=f"{path.stem}-unsolved")
+            yield pytest.param(path, "unsolved", id=f"{path.stem}-unsolved")
+            if path.stem.startswith(WITH_PICTURES):
+                yield pytest.param(path, "wrong", id=f"{path.stem}-wrong")
 
 
 @pytest.mark.browser
 @pytest.mark.slow
-@pytest.mark.parametrize("path, is_solved", list(cases()))
-def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_path, path, is_solved):
+@pytest.mark.parametrize("path, tasks", list(cases()))
+def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_path, path, tasks):
     lesson = nbformat.read(path, as_version=4)
-    if is_solved:
-        with_solutions(lesson.cells)
+    if tasks != "unsolved":
+        fill_in(path, lesson.cells, is_wrong=tasks == "wrong")
     nbformat.write(lesson, tmp_path / path.name)
     nb = notebook(tmp_path / path.name)
     nb.lab.resize(LAPTOP)
@@ -129,7 +145,9 @@ def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_p
         if cell.cell_type != "code":
             continue
         problems += [f"cell {index}: {problem}" for problem in problems_after_running(nb, index, cell)]
-        name = f"{path.stem[:2]}-{'solved' if is_solved else 'unsolved'}-{index:02}.png"
+        if path.stem.startswith(WITH_PICTURES) and not nb.page.evaluate(IS_PICTURE_IN_VIEW, index):
+            problems.append(f"cell {index}: a picture is outside the window")
+        name = f"{path.stem[:2]}-{tasks}-{index:02}.png"
         nb.page.screenshot(path=SCREENS / "lessons" / name)
         make_predictions(nb, index)
     assert not problems, "\n".join(problems)

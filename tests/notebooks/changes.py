@@ -44,9 +44,6 @@ CHANGES = [
         r"failed elections took 0\.0 s",
         "first timer expires late",
     ),
-    Change(
-        5, "5.999", "5.91", ["some"], r"c won 1?\d of the 30 futures from 5\.91 s", "before the election is decided"
-    ),
     Change(5, "every=0.2", "every=0.1", ["fewer"], "20 writes .* and 40 with the crash", "cannot reach it"),
     Change(
         6,
@@ -78,8 +75,8 @@ CHANGES = [
     Change(11, "0.02, 0.04", "0.2, 0.4", ["one"], "Elections won: 1", "gets a head start"),
     Change(
         12,
-        'retry = ("ann", 1)',
-        'retry = ("ann", 25)',
+        'retry = Order("ann", 1)',
+        'retry = Order("ann", 25)',
         ["25 and 25"],
         r"25 saved responses, and . has 5\.",
         "Both peers recognise",

@@ -21,7 +21,7 @@ from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
-GUESS = "as reading a defaultdict does"
+GUESS = "A query or an invariant may have changed it"
 PADDING = "x" * 400
 SMALL = {"commands": names, "faults": [], "seconds": 5, "shrink": False}
 

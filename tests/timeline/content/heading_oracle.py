@@ -475,7 +475,8 @@ class Numbers(Checks):
         elif agreed and "agree" not in self.text:
             yield f"the agreement at {agreed:.1f} s is not reported"
         elif (
-            (match := re.search(f"agree again after ({LENGTH})", self.text)) and not fits(match[1], agreed - self.start)
+            (match := re.search(f"show equal values after ({LENGTH})", self.text))
+            and not fits(match[1], agreed - self.start)
         ) or ((match := re.search(r"From ([\d.]+) s on", self.text)) and abs(float(match[1]) - agreed) > 0.5):
             yield f"the peers agreed at {agreed:.1f} s"
 

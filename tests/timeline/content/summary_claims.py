@@ -88,7 +88,7 @@ class Reader:
             (rf"requests waited up to {TIME} (?:under faults|(?:during|with) (.*))", self.slowest_call),
             (r"([\d,]+) requests? failed", lambda count: int(count) == self.failed),
             (r"(?:, and )?(\d+) (?:requests? )?had an unknown outcome", lambda count: int(count) == self.unknown),
-            (r"It coincided with ([^.]*)", self.overlapped),
+            (r"(?:It coincided with|Faults during that time:) ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
             (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
             (rf"(?:The cluster has been out of|No) service for (at least )?{ELAPSED} so far", self.is_still_out),

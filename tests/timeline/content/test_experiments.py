@@ -314,7 +314,7 @@ async def test_summary_says_when_the_values_agree_again_only_if_the_protocol_has
     await cluster.clock.advance(3)
     cluster.heal()
     await cluster.clock.advance(9)
-    assert ("the running peers agree again" in summary_of(cluster.timeline).cause) == is_leaderless
+    assert ("the running peers show equal values" in summary_of(cluster.timeline).cause) == is_leaderless
 
 
 @pytest.mark.further(main=4)
@@ -344,9 +344,9 @@ async def test_headings_report_an_agreement_only_if_the_values_have_differed_sin
         await cluster.clock.advance(8)
 
         agree_again = have_differed and not values_differ()
-        assert ("agree again" in summary_of(cluster.timeline).cause) == (has_fault and agree_again)
+        assert ("show equal values" in summary_of(cluster.timeline).cause) == (has_fault and agree_again)
         if has_fault and not agree_again:
-            assert "agree again" not in " ".join(heading_lines(cluster))
+            assert "show equal values" not in " ".join(heading_lines(cluster))
 
 
 @virtual
@@ -357,14 +357,14 @@ async def test_agreement_is_not_reported_if_a_fault_follows_in_the_same_instant_
     await cluster.when().holds(lambda nodes: all(nodes[peer].bid == 7 for peer in "abcde"))
     cluster.isolate("a")
     await cluster.clock.advance(1)
-    assert "agree again" not in summary_of(cluster.timeline).cause
+    assert "show equal values" not in summary_of(cluster.timeline).cause
 
     await cluster["b"].request(8)
     cluster.heal()
     await cluster.clock.advance(20)
     cluster.kill("a")
     await cluster.clock.advance(2)
-    assert "agree again" in summary_of(cluster.timeline, 0, cluster.clock.now - 3).cause
+    assert "show equal values" in summary_of(cluster.timeline, 0, cluster.clock.now - 3).cause
 
 
 @virtual

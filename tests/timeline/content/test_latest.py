@@ -287,8 +287,8 @@ async def test_write_that_stopped_peers_is_not_quoted_if_it_may_have_been_anothe
 @pytest.mark.parametrize(
     ("script", "expected"),
     [
-        ("split ab | bid a 1; bid e 2 | heal", "Network healed: the running peers agree again after # *s"),
-        ("bid a 1", "Request “1.0” at a returned 1.0 / The running peers agree again after # *s."),
+        ("split ab | bid a 1; bid e 2 | heal", "Network healed: the running peers show equal values after # *s"),
+        ("bid a 1", "Request “1.0” at a returned 1.0 / The running peers show equal values after # *s."),
         ("split ab | bid a 1", "Request “1.0” at a returned 1.0 / Still in effect: *"),
         ("split ab | heal", "Network healed"),
         ("isolate a | bid a 1 | kill a", "Peer a killed / Still in effect: *"),

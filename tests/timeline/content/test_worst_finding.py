@@ -128,7 +128,7 @@ async def test_two_leaders_under_bonded_quorum_are_reported_as_a_split_brain_eve
         await cluster.clock.advance(2)
         headline = summary_of(cluster.timeline)
     assert re.fullmatch(r"Split brain: [ab] and [cd] were both leader for [23](\.\d)? s", headline.texts[0])
-    assert headline.cause.startswith("It coincided with a network split.")
+    assert headline.cause.startswith("Faults during that time: a network split.")
 
 
 @seeds(6)

@@ -103,7 +103,7 @@ async def test_ring_shows_each_peers_counter_or_commit_index_and_marks_a_lagging
     assert [name for name, value in live["values"].items() if value["look"] == "behind"] == [late]
     assert live["below"][-1] == (
         "counter: 10 in the other peers" if size > 9
-        else "in each peer: its counter (10 after 2 commits)" if machine is Counter
+        else "in each peer: its counter (10 at log index 2)" if machine is Counter
         else "#: commit index"
     )  # fmt: skip
     assert not any("=" in line["text"] for line in live["beside"][late])

@@ -13,6 +13,7 @@ from groupkit.exercises.exercise import Exercise, Section
 from groupkit.exercises.feedback import CaseFacts
 from groupkit.exercises.printed import forget_prints, printed_in_case
 from groupkit.exercises.small_cases import Bench, Case, SmallCases, facts_of_exception, raised
+from groupkit.internal.wording import listed
 from groupkit.nodes.node import Node
 
 
@@ -146,8 +147,8 @@ def _cause(past: Past, event: Event) -> str:
     return "Look at on_accept, which must store that pair, and at on_prepare, which must report it unchanged"
 
 
-def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[str, Any]]:
-    """Runs the events on a new acceptor. Returns its final state as a string, and its replies to the last event."""
+def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[Node, dict[str, Any]]:
+    """Runs the events on a new acceptor. Returns the acceptor, and its replies to the last event."""
     bench = Bench(solution, "a", "abcd")
     answers: dict[str, Any] = {}
     for kind, ballot, value, proposer in events:
@@ -159,7 +160,17 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
             answers = bench.deliver(proposer, kind, ballot=ballot)
         else:
             answers = bench.deliver(proposer, kind, ballot=ballot, value=value)
-    return repr(vars(bench.node)), answers
+    return bench.node, answers
+
+
+def _lost_in_restart(solution: type[Node], events: tuple[Event, ...]) -> str:
+    """Names the attributes that the last crash among these events has changed, or returns "" if there are none."""
+    crashes = [position for position, event in enumerate(events) if event.kind == "crash"]
+    if not crashes:
+        return ""
+    before, after = (vars(_play(solution, events[:end])[0]) for end in (crashes[-1], crashes[-1] + 1))
+    lost = [f"self.{name}" for name, value in before.items() if name[0] != "_" and repr(value) != repr(after.get(name))]
+    return listed(lost) if lost else ""
 
 
 def _facts(past: Past, event: Event, answers: dict[str, Any], mistake: str) -> CaseFacts:
@@ -193,7 +204,8 @@ def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: boo
                 continue  # only one value is proposed in each ballot
             events = (*before, event)
             try:
-                state, answers = _play(solution, events)
+                node, answers = _play(solution, events)
+                state = repr(vars(node))
                 mistake = _mistake(past, events, answers)
                 facts = _facts(past, event, answers, mistake) if mistake else None
             except Exception as error:
@@ -202,6 +214,8 @@ def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: boo
                 earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
                 history = [f"{'then' if number else 'after'} {one}" for number, one in enumerate(before)]
                 facts = facts._replace(state=tuple(history or ["a new acceptor"]), printed=printed_in_case())
+                if lost := _lost_in_restart(solution, before):
+                    facts = facts._replace(why=f"{facts.why} The restart lost {lost}: check durable.".strip())
                 case = Case("crashes" if crashes else "messages", f"{earlier} {event}: {mistake}.", facts=facts)
                 return case.with_hint(inputs.hint)
             later = past.after(event, answers)

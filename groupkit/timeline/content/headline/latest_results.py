@@ -362,8 +362,8 @@ class IncidentResults(Results):
         changes = [last_change(action, time) for action in self._actions]
         since = max([self._window.start, *changes, *(one.start for one in self._made if one.start <= time)])
         if time > since + SIMULTANEOUS:
-            text = f"the running peers agree again after {length_text(time - since)}"
-            yield self._total([text, "the peers agree again"], text)
+            text = f"the running peers show equal values after {length_text(time - since)}"
+            yield self._total([text, "the peers show equal values"], text)
 
     def _with_same_leader(self, phrases: Sequence[str]) -> list[str]:
         if self._leader and self._leader == self._old_leader and not results.last_elected(self._window):
