@@ -62,8 +62,8 @@ def fork_picture(run: Timeline, time: float, wins: Mapping[str, int]) -> Picture
     caption = f"last message, sent at {sent:.3f} s"
     shapes += [
         Label(caption, min(max(axis.pixel(sent), 110), BARS_LEFT - 106), TOP - 20, "leader1", bold=True),
-        Line([(fork_x, TOP - 12), (fork_x, bottom + 16)], "ink", 1.5, dashed=True),
-        Label("the fork: from here on, random numbers differ", min(max(fork_x, 140), WIDTH - 140), bottom + 25, "ink"),
+        Line([(fork_x, TOP - 12), (fork_x, bottom + 2)], "ink", 1.5, dashed=True),
+        Label("the fork: new random numbers from here on", min(max(fork_x, 140), WIDTH - 140), bottom + 25, "ink"),
     ]
     shapes += [Label(f"{tick:g} s", axis.pixel(tick), bottom + 9, "quiet", size=11) for tick in axis.ticks(70)]
     counts = ", ".join(f"{peer} {count}" for peer, count in sorted(wins.items()))

@@ -81,12 +81,16 @@ def halls_picture(cluster: Cluster) -> Picture:
 
 
 def _halls(cluster: Cluster) -> list[Hall]:
-    """A peer differs if groupkit has found that its state does, and it is not the one that others are compared with."""
-    differing = {found.peers[0] for found in cluster.violations if found.property == "Machines Equal"}
-    return [
-        Hall(peer.id, getattr(peer.node.machine, "sold", None), not peer.alive, peer.id in differing)
-        for peer in cluster
-    ]
+    """Once groupkit has found different states, a peer differs if no other with the same commands has its state."""
+    nodes = {peer.id: peer.node for peer in cluster}
+    has_violation = any(found.property == "Machines Equal" for found in cluster.violations)
+    halls = []
+    for peer in cluster:
+        node = nodes[peer.id]
+        others = [other for other in nodes.values() if other is not node and other.committed == node.committed]
+        differs = has_violation and bool(others) and all(vars(other.machine) != vars(node.machine) for other in others)
+        halls.append(Hall(peer.id, getattr(node.machine, "sold", None), not peer.alive, differs))
+    return halls
 
 
 def _buyers(cluster: Cluster) -> Buyers:

@@ -143,7 +143,7 @@ async def visit_shop(shop: Shop, case: Case) -> Visit:
         is_committed=Fate.COMMITTED in in_the_end.values(),
         began=began,
         run=trial.timeline,
-        picture=visit_picture(roles, case.peer, request, response_text(response), columns),
+        picture=visit_picture(roles, case.order, case.peer, request, response_text(response), columns),
     )
 
 
@@ -169,7 +169,7 @@ async def why_closed(shop: Shop) -> str:
     """Explains the test that closes a shop at a healthy follower. A visit to the leader tells the two apart."""
     if (await visit_shop(shop, AT_LEADER)).response == "closed":
         return "b is online, and is_online() says so. when().online() only waits, and returns None"
-    return "is_leader() is false at a follower, but one that is_online() forwards the order"
+    return "is_leader() is false at a follower. If is_online() is true, it can forward the order"
 
 
 def missing_response(visit: Visit, case: Case, careful: bool) -> str:
@@ -291,7 +291,7 @@ async def try_read(read_after: ReadAfter, case: ReadCase, trial: Cluster) -> str
     else:
         problem = f"the customer does not see the order.\n{why_not_seen(at_response[peer.id], has_waited)}"
     columns = {"at the request": at_request, "later" if result is WAITING else "at the response": at_response}
-    picture = visit_picture(roles, peer.id, "has added 3 to 40 tea", response_text(result), columns)
+    picture = visit_picture(roles, order, peer.id, "reads the orders", response_text(result), columns)
     return illustrated(f"Not yet: {case.text}, {problem}", picture)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import Final
 
-from groupkit import Cluster, Peer
+from groupkit import Cluster, KeyValue, Peer
 from groupkit.pictures.shapes import Area, Label, Line, Shape, disc, rectangle
 from groupkit_lessons.picture import Picture, arrow, shortened
 
@@ -58,6 +58,7 @@ def _trouble(cluster: Cluster, peer: Peer) -> str:
 
 def visit_picture(
     roles: Mapping[str, tuple[str, str]],
+    order: KeyValue.Append,
     asked: str,
     request: str,
     response: str,
@@ -67,7 +68,7 @@ def visit_picture(
 
     ``columns`` has the order's fates at two points in time, by their headings.
     """
-    shapes: list[Shape] = [Label("The order", sum(COLUMN_XS) / 2, 8, "ink", bold=True)]
+    shapes: list[Shape] = [Label(f"The order of {order.value} {order.key}", sum(COLUMN_XS) / 2, 8, "ink", bold=True)]
     shapes += [Label(heading, x, 24, "quiet", size=11) for heading, x in zip(columns, COLUMN_XS)]
     lines = [f"The customer {request} at {asked}, and gets {response}."]
     for row, (peer, (role, trouble)) in enumerate(roles.items()):

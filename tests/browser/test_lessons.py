@@ -253,6 +253,8 @@ def problems_after_running(nb, index, cell):
     page.evaluate(COME_TO_REST, index)
 
     yield from filter(None, page.locator(", ".join(ERRORS_IN_WIDGETS)).all_text_contents())
+    if page.locator(".gk-side .gk-badge:visible", has_text="the cluster was closed").count():
+        yield "the panel says that a cluster was closed"
     in_view = page.evaluate(VERDICTS_IN_VIEW, [index, VERDICT])
     if in_view and not in_view[-1]:
         yield "the verdict is outside the window"

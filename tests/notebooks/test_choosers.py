@@ -38,7 +38,7 @@ CAN_MISS = {(len(read), len(write)) for read, write in product(QUORUMS, repeat=2
 
 def buttons_of(chooser):
     """Returns each row's buttons by their option, as the page has them."""
-    rows = [row.children[1].children for row in chooser._box.children[1:]]
+    rows = [row.children[1].children for row in chooser._box.children[1 : 1 + len(chooser._rows)]]
     return [{button.description[2:]: button for button in row} for row in rows]
 
 
@@ -100,9 +100,11 @@ def test_chooser_is_saved_with_an_image_and_exported_without_its_buttons(chooser
 @pytest.mark.slow(ci=3)
 @pytest.mark.parametrize("crashed", subsets_of(SERVERS), ids=lambda crashed: "".join(sorted(crashed)))
 def test_quorums_are_drawn_and_described_truly_for_every_choice(crashed):
-    chooser, running = QuorumChooser(), set(SERVERS) - crashed
+    chooser, running, missed = QuorumChooser(), set(SERVERS) - crashed, set()
     for write, read in product(subsets_of(SERVERS), repeat=2):
-        picture = picture_with(chooser, write, read, crashed)
+        picture_with(chooser, write, read, crashed)
+        chooser.on_change(chooser._read)
+        picture = chooser.picture()
         copies = {name: 7 * (name in write) for name in SERVERS}
         assert drawn_sets(picture.shapes) == ([f"{name}: {copies[name]}" for name in SERVERS], write, read, crashed)
         assert_text_fits(picture)
@@ -114,8 +116,10 @@ def test_quorums_are_drawn_and_described_truly_for_every_choice(crashed):
             assert [words in text for words in ("returns 0", "finds the 7", "cannot finish")] == [
                 result == expected for expected in (0, 7, None)
             ]
-            can_miss = (len(read), len(write)) in CAN_MISS
-            assert ("can miss each other" in text) == can_miss != ("always overlap" in text)
+            missed |= {(len(read), len(write))} if result == 0 else set()
+            can_miss = (len(read), len(write)) in missed
+            assert ("can miss each other" in text) == can_miss
+            assert ("✓ Quorums" in text) == ((len(read), len(write)) not in CAN_MISS)
             assert ("only by luck" in text) == (can_miss and result == 7)
             assert ("may be wrong" in text) == (can_miss and "can still finish" in text)
 
@@ -138,18 +142,20 @@ async def test_real_servers_stop_reading_and_writing_after_as_many_crashes_as_th
 def test_buttons_and_grid_follow_any_series_of_clicks(seed):
     chooser, random = QuorumChooser(), Random(seed)
     rows, selections, tried = buttons_of(chooser), [{"a", "b"}, {"b", "c"}, set()], {(2, 2)}
+    missed = set()
     for _ in range(60):
         row, name = random.randrange(3), random.choice(SERVERS)
         rows[row][name].click()
         selections[row] ^= {name}
-        write, read, _ = selections
+        write, read, crashed = selections
+        missed |= {(len(read), len(write))} if read and write and not read & (write | crashed) else set()
         tried |= {(len(read), len(write))} if read and write else set()
 
         shapes = chooser.picture().shapes
         assert [*map(ticked, rows)] == selections == [*drawn_sets(shapes)[1:]]
-        marks = [label for label in labels_of(shapes) if label.text in ("✓", "✗")]
+        marks = [label for label in labels_of(shapes) if label.text in ("✓", "✗", "?")]
         grid = {((mark.x - GRID_LEFT) / CELL + 0.5, (mark.y - GRID_TOP) / CELL + 0.5): mark.text for mark in marks}
-        assert grid == {sizes: "✗" if sizes in CAN_MISS else "✓" for sizes in tried}
+        assert grid == {sizes: "✗" if sizes in missed else "?" if sizes in CAN_MISS else "✓" for sizes in tried}
         cells = [shape.points[0] for shape in shapes if isinstance(shape, Area) and shape.colour == "accent"]
         current = [(ceil((x - GRID_LEFT) / CELL), ceil((y - GRID_TOP) / CELL)) for x, y in cells]
         assert current == ([(len(read), len(write))] if read and write else [])
@@ -167,6 +173,8 @@ def test_tasks_are_solved_in_order_and_only_by_what_they_ask_for():
     assert "Task 3" in click_until(chooser, "ab", "abc", "e")
     assert "Task 3" in click_until(chooser, "abc")
     assert "solved all three" in click_until(chooser, "abc", "abc", "de")
+    assert "Task 3" in click_until(chooser, "abc", "abd", "de"), "this read cannot finish"
+    assert "miss each other" not in QuorumChooser().picture().text
 
 
 def test_only_two_majorities_solve_the_third_task():
@@ -220,8 +228,16 @@ def test_majorities_are_drawn_and_judged_truly_for_every_choice(game, change, ol
         misses = are_majorities and first.isdisjoint(second)
         has_missed |= misses
         assert ("Each can elect a leader" in picture.text) == misses
-        assert ("✓ Two leaders" in chooser.picture().text) == has_missed
+        assert ("✓ Two leaders" in picture.text) == misses
+        assert ("Found earlier" in chooser.picture().text) == (has_missed and not misses)
     assert has_missed == can_miss
+
+    chooser._box.children[-1].click()
+    assert_text_fits(chooser.picture())
+    assert ("✗ It is possible" in chooser.picture().text) == can_miss
+    if not can_miss:
+        count = re.search(r"✓ It is impossible: (\d) \+ (\d) > (\d)", chooser.picture().text).groups()
+        assert count == {"add d": ("2", "3", "4"), "1: old list to both": ("2", "2", "3")}.get(change, ("3", "3", "5"))
 
 
 def test_found_changes_stay_listed_and_a_click_on_a_peer_without_a_vote_is_ignored():
@@ -233,7 +249,8 @@ def test_found_changes_stay_listed_and_a_click_on_a_peer_without_a_vote_is_ignor
     assert "The new majority needs 2 of a b d, but has 1." in click_until(chooser, "ac", "b")
     click_until(chooser, "ac", "bd")
     changes["add d and e"].click()
-    assert click_until(chooser, "ab", "cde").endswith("✓ Two leaders: add d and e; replace c with d.")
+    assert click_until(chooser, "ab", "cde").endswith("✓ Two leaders.")
+    assert click_until(chooser, "abc", "cde").endswith("Found earlier: add d and e; replace c with d.")
     assert_text_fits(chooser.picture())
     changes["add d"].click()
     assert chooser.picture().text.endswith("Can you make the majorities miss each other?")

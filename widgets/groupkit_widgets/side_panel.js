@@ -188,6 +188,7 @@ export class Place {
 
   // Called when the cluster has ended. If it was closed by a call, the last picture goes back into its cell.
   ended() {
+    this.root.toggleAttribute("data-closed", this.closed);
     if (this.closed) setTimeout(() => this.panel.empty(this), AGAIN);
   }
 

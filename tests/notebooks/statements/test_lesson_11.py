@@ -183,26 +183,12 @@ def test_lesson_11_shows_no_report_for_a_class_that_inherits_the_answer(capsys):
 
 
 @pytest.mark.further
-@pytest.mark.parametrize(
-    "grants, plotted, verdict",
-    [
-        ("True", "a leader is elected", r"Not yet: grants_vote\(.*\)\n.*self.vote = .*\nreturned true; expected false"),
-        ("Raft.grants_vote(self, who, self.term, *last)", None, r"Not yet: grants_vote\('a', term=1, .*\n.*term = 2"),
-        ("...", None, "Not yet: the table above"),
-    ],
-)
-def test_lesson_11_check_plots_only_a_run_that_has_failed_and_ends_with_the_wrong_call(
-    grants, plotted, verdict, capsys
-):
-    says(11, "If your code fails in a run, the check plots that run")
-    names = dict(lesson(11))
-    method = f"def grants_vote(self, who, term, *last):\n        return {grants}"
-    exec(f"class MyVote(exercises.vote.Start):\n    {method}", names)
+def test_lesson_11_plots_the_failed_run_of_a_task_without_a_rule_and_explains_its_drift(capsys):
+    says(11, "the check draws the logs at that call")
     plt.close("all")
     with patch.object(checks, "display"):
-        names["lesson"].run_exercise(names["exercises"].vote, names["MyVote"])._ipython_display_()
-    *captions, last = capsys.readouterr().out.split("in this run:\n")
-    assert captions == ([f"Not yet: your class fails the test “{plotted}” "] if plotted else [])
-    assert re.match(verdict, last) and len(plt.get_fignums()) == len(captions)
-    assert not plotted or "Election Safety violated" in [text.get_text() for text in plt.gca().texts]
+        node = variant(exercises.disk.Start, durable=("term", "log"))
+        lesson(11)["lesson"].run_exercise(exercises.disk, node)._ipython_display_()
+    assert re.match(r"The test “a vote” fails.*\n“drift” marks .*\nNot yet: Election Safety", capsys.readouterr().out)
+    assert "Election Safety violated" in [text.get_text() for text in plt.gca().texts]
     plt.close("all")
