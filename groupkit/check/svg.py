@@ -13,7 +13,6 @@ WIDTH: Final = 520  # in pixels; the SVG is narrow enough to be readable in half
 TOP: Final = 6
 MAX_NAME_CHARS: Final = 15
 MIN_SHORTENED_CHARS: Final = 2
-MIN_FAILED_WIDTH: Final = 8  # A request that is answered immediately would otherwise be a hairline.
 OVERHANG: Final = 5  # A bar that begins before the time axis extends this far to the left of it, and is left open.
 
 
@@ -56,8 +55,6 @@ def _bar(drawn: Drawing, layout: Layout, bar: CallBar, label: Label | None) -> s
     colour, thick, tint = (RED, 2.5, 0.25) if bar.failed else ("currentColor", 1, 0.08)
     outline, thick = (RED, 2) if bar.conflicts else (colour, thick)
     style = "" if bar.returned else ' stroke-dasharray="4 3"'
-    if bar.failed and (missing := MIN_FAILED_WIDTH - (right - left)) > 0:
-        left, right = left - missing / 2, right + missing / 2
     if bar.start < drawn.start:
         left -= OVERHANG
         style += ' style="clip-path:inset(-1px -1px -1px 3px)"'

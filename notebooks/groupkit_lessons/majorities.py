@@ -54,7 +54,9 @@ class MajorityChooser(Chooser):
         self._majorities = [Row(caption, PEERS) for caption in game.names]
         self._found: set[str] = set()  # the changes for which the student has made the majorities miss each other
         self._has_claimed = False  # whether the latest click was on the button below
-        self._impossible = Button(description="It is impossible", layout={"width": "130px", "margin": "2px 0 2px 116px"})
+        self._impossible = Button(
+            description="It is impossible", layout={"width": "130px", "margin": "2px 0 2px 116px"}
+        )
         self._impossible.on_click(self._on_claim)
         self.on_change(self._change)
         rows = [*self._majorities, self._change] if len(game.changes) > 1 else self._majorities

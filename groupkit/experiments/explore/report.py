@@ -60,6 +60,8 @@ def as_html(result: Exploration) -> str:
     if result.verdict == "broken":
         diagram, steps, mask = result._masked()
         verdict, remarks = list(map(mask.text, verdict)), list(map(mask.text, remarks))
+        if wrong := result._facts.wrong_response:  # Its sentence is above the diagram, which need not repeat it.
+            diagram = diagram._replace(violation=mask.text(f"{wrong.invariant} does not hold"))
         figures.append(picture.as_html(diagram, steps))
     headline, *seen = map(escape, verdict)
     blocks = [f"<strong>{headline}</strong>", *seen, *figures, *map(escape, [*remarks, *_settings(result)])]

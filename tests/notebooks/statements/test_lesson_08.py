@@ -67,3 +67,19 @@ def test_lesson_08_repair_may_change_nothing_but_a_timestamp(change):
     bob = {"client": "bob", "call": 1, "ret": 5, "input": ("write", 2)} | change
     history = [Operation("ann", 0, 2, ("write", 1)), Operation(**bob), Operation("cleo", 6, 8, READ, 1)]
     assert judge_repair(history).startswith("Not yet: keep the three operations")
+
+
+@pytest.mark.further
+def test_lesson_08_wrong_response_without_a_duration_has_a_visible_bar():
+    history = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 9, 9, READ, 2)]
+    bars = re.findall(r'<rect [^>]* width="([\d.]+)"', linearizable(history, RegisterModel())._repr_html_())
+    assert len(bars) == 2 and min(map(float, bars)) >= 8
+
+
+@pytest.mark.further
+def test_lesson_08_counterexample_says_once_which_response_is_wrong():
+    names, calls = lesson(8), [("a", ("write", 7)), ("a", READ), ("b", READ)]
+    result = names["explore"](
+        names["Shared"], 2, requests=calls, invariants=[names["Linearizable"](names["OneServer"])]
+    )
+    assert result._repr_html_().count("(read) returned 0") == 1

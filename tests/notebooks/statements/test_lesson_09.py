@@ -16,7 +16,9 @@ from tests.notebooks.student import Student, lesson, says
 @virtual
 async def test_lesson_09_diagram_shows_that_only_peer_a_stores_the_write():
     says(9, "`a` stores the copy `(1, 7)`", "but `b` does not store it")
-    await Student(9).run("two_reads(Quorum)")
+    student = Student(9)
+    await student.run("two_reads(Quorum)")
+    await student.run("def draw")
     labels = [text.get_text() for text in plt.gca().texts]
     plt.close("all")
     assert [label for label in labels if label.startswith("copy")] == ["copy=(1, 7)"]

@@ -6,6 +6,7 @@ import pytest
 
 from groupkit import Cluster
 from groupkit.exercises import Grade, Part
+from groupkit_lessons.payment_diagram import payment_picture
 from tests.helpers import virtual
 from tests.notebooks.student import Student, lesson, says
 
@@ -117,3 +118,14 @@ async def test_lesson_16_workers_with_retries_keep_asking_a_coordinator_that_sta
     assert [(peer.node.vote, peer.node.decision) for peer in student.shown if peer.alive] == [("yes", None)] * 2
     later = student.shown.timeline.messages().query("sent > 1")
     assert set(later["kind"]) == {"ask"} and later["src"].value_counts()[["a", "b"]].min() >= 5
+
+
+@pytest.mark.further
+@virtual
+async def test_lesson_16_diagram_labels_a_copy_that_is_on_its_way():
+    cluster = Cluster({"boss": lesson(16)["MyCoordinator"], "a": lesson(16)["Worker"]}, latency=0.1)
+    cluster["boss"].request([])
+    await cluster.clock.advance(0.05)
+    cluster.duplicate_message(cluster.in_flight()[0], after=1)
+    text = payment_picture(cluster.timeline).text
+    assert text.count("– on its way") == text.count("– a copy, on its way") == 1

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from groupkit import Cluster, explore
+from groupkit import Cluster, exercises, explore
 from groupkit_lessons import checks
 from tests.helpers import virtual
 from tests.notebooks.reading import captured_output
@@ -181,3 +181,10 @@ def test_lesson_17_check_lays_out_the_wrong_case_of_its_section_just_above_the_v
     assert re.findall(r"with\w* crashes", table) == [part]
     assert re.search(r"(?s)<pre.*state .*\ncall .*\nreplied .*\nexpected .*</pre>", table)
     assert capsys.readouterr().out == "Not yet: the table above shows what went wrong\n"
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("durable, lost", [((), "self.promised"), (("promised",), "self.accepted")])
+def test_lesson_17_crash_check_names_what_the_restart_has_lost(durable, lost):
+    grade = exercises.acceptor.check(variant(lesson(17)["MyPaxos"], durable=durable))
+    assert f"The restart lost {lost}: check durable." in " ".join(str(grade.parts[1]).split())
