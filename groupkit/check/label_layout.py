@@ -23,7 +23,6 @@ FONT_SIZE: Final = 12
 ROW_HEIGHT: Final = 30
 BAR_HEIGHT: Final = 21
 LINE_HEIGHT: Final = 15
-MIN_FAILED_WIDTH: Final = 8  # A wrong response that came immediately would otherwise be a hairline.
 MIN_BAR_WIDTH: Final = 0.1  # A browser would not draw the outline of an empty rectangle.
 PADDING: Final = 4  # between a label and its bar or pointer
 CLEARANCE: Final = 10  # between a label and the next bar or label, so that the reader sees which bar it belongs to
@@ -89,11 +88,7 @@ class Layout:
     def span(self, bar: CallBar) -> Span:
         """Returns the x coordinates of the part of a bar that is on the time axis."""
         left = max(0.0, self.x(bar.start))
-        right = max(self.x(bar.end), left + MIN_BAR_WIDTH)
-        if bar.failed and right - left < MIN_FAILED_WIDTH:
-            left = max(0.0, right - MIN_FAILED_WIDTH)
-            right = left + MIN_FAILED_WIDTH
-        return left, right
+        return left, max(self.x(bar.end), left + MIN_BAR_WIDTH)
 
     def _add_row(self, bars: dict[int, CallBar]) -> None:
         taken = [self.span(bar) for bar in bars.values()]

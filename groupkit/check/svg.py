@@ -13,6 +13,7 @@ WIDTH: Final = 520  # in pixels; the SVG is narrow enough to be readable in half
 TOP: Final = 6
 MAX_NAME_CHARS: Final = 15
 MIN_SHORTENED_CHARS: Final = 2
+HALO_WIDTH: Final = 7  # Bars have their true length, so a short wrong response needs a halo to be seen.
 OVERHANG: Final = 5  # A bar that begins before the time axis extends this far to the left of it, and is left open.
 
 
@@ -65,6 +66,9 @@ def _bar(drawn: Drawing, layout: Layout, bar: CallBar, label: Label | None) -> s
         f'<rect x="{left:.1f}" y="{middle - BAR_HEIGHT / 2:g}" width="{right - left:.1f}" height="{BAR_HEIGHT}" rx="3" '
         f'fill="{colour}" fill-opacity="{tint}" stroke="{outline}" stroke-width="{thick}"{style}/>',
     ]
+    if bar.failed and right - left < HALO_WIDTH:
+        halo = f"M{(left + right) / 2:.1f} {middle - BAR_HEIGHT / 2:g}v{BAR_HEIGHT}"
+        parts.append(f'<path d="{halo}" stroke="{RED}" stroke-width="{HALO_WIDTH}" stroke-opacity=".55"/>')
     if bar.effect is not None:
         parts.append(f'<path d="M{layout.x(bar.effect):.1f} {middle + 6:g}l4 7h-8z"/>')
     if label is not None:

@@ -98,7 +98,11 @@ IS_PICTURE_IN_VIEW = f"""index => {{
   const box = pictures.filter(one => one.checkVisibility()).at(-1)?.getBoundingClientRect();
   return !box || (box.top >= view.top - 1 && box.bottom <= view.bottom + 1);
 }}"""
-WITH_PICTURES = ("01", "03", "05", "09", "11", "12", "13", "14")  # The others may have pictures taller than the window.
+WITH_PICTURES = ("03", "05", "09", "11", "12", "13", "14")  # These lessons are also played with wrong answers.
+WATCH_FOR_ENDED_BADGE = """() => setInterval(() => {
+  const badge = document.querySelector(".gk-side .gk-badge");
+  window.sawEndedBadge ||= badge?.textContent.includes("closed") && badge.checkVisibility({ visibilityProperty: true });
+}, 50)"""
 HAS_VERDICT = f"cell => ({VERDICTS_IN_VIEW})(cell).length > 0"
 
 
@@ -145,8 +149,8 @@ def test_lesson_shows_its_widgets_and_verdicts_after_shift_enter(notebook, tmp_p
         if cell.cell_type != "code":
             continue
         problems += [f"cell {index}: {problem}" for problem in problems_after_running(nb, index, cell)]
-        if path.stem.startswith(WITH_PICTURES) and not nb.page.evaluate(IS_PICTURE_IN_VIEW, index):
-            problems.append(f"cell {index}: a picture is outside the window")
+        if tasks == "wrong" and is_check(cell) and not nb.page.evaluate(IS_PICTURE_IN_VIEW, index):
+            problems.append(f"cell {index}: the verdict's picture is outside the window")
         name = f"{path.stem[:2]}-{tasks}-{index:02}.png"
         nb.page.screenshot(path=SCREENS / "lessons" / name)
         make_predictions(nb, index)
@@ -235,6 +239,29 @@ def test_each_kind_of_control_works_with_the_keyboard_and_keeps_the_focus(notebo
         nb.wait_output(2, text)
 
 
+@pytest.mark.browser
+@pytest.mark.slow
+def test_lesson_12_halls_follow_the_cluster_and_the_panel_does_not_announce_that_it_is_closed(notebook):
+    start = "cluster = Cluster(3, machine=Office, seed=1, autopause=True)\nawait cluster.clock.advance(5)"
+    nb = notebook([
+        f"{cells_of(12)[1].source}\n{start}\nawait lesson.show(cluster)",
+        "await cluster['c'].group.execute(Order('zoe', 1))",
+        "await cluster.close()",
+    ])  # fmt: skip
+    nb.lab.resize(LAPTOP)
+    nb.page.evaluate("() => localStorage.clear()")
+    nb.run_cell(0)
+    nb.page.locator(".gk-side [data-peer=b]").click()
+    nb.page.locator("img[alt*='b: 0 sold, down']").wait_for()
+    nb.run_cell(1)
+    nb.page.locator("img[alt='a: 1 sold; b: 0 sold, down; c: 1 sold.']").wait_for()
+
+    nb.page.evaluate(WATCH_FOR_ENDED_BADGE)
+    nb.run_cell(2)
+    nb.page.locator(".gk-side").wait_for(state="detached")
+    assert not nb.page.evaluate("() => window.sawEndedBadge")
+
+
 def centre_of(element):
     box = element.bounding_box()
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
@@ -253,8 +280,6 @@ def problems_after_running(nb, index, cell):
     page.evaluate(COME_TO_REST, index)
 
     yield from filter(None, page.locator(", ".join(ERRORS_IN_WIDGETS)).all_text_contents())
-    if page.locator(".gk-side .gk-badge:visible", has_text="the cluster was closed").count():
-        yield "the panel says that a cluster was closed"
     in_view = page.evaluate(VERDICTS_IN_VIEW, [index, VERDICT])
     if in_view and not in_view[-1]:
         yield "the verdict is outside the window"

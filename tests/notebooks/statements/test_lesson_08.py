@@ -71,9 +71,9 @@ def test_lesson_08_repair_may_change_nothing_but_a_timestamp(change):
 
 @pytest.mark.further
 def test_lesson_08_wrong_response_without_a_duration_has_a_visible_bar():
-    history = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 9, 9, READ, 2)]
-    bars = re.findall(r'<rect [^>]* width="([\d.]+)"', linearizable(history, RegisterModel())._repr_html_())
-    assert len(bars) == 2 and min(map(float, bars)) >= 8
+    for end, has_halo in (9, True), (12, False):
+        history = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 9, end, READ, 2)]
+        assert ('stroke-width="7"' in linearizable(history, RegisterModel())._repr_html_()) == has_halo
 
 
 @pytest.mark.further
