@@ -104,6 +104,11 @@ class RequestOperation:
         """
         return self.answered or bool(self.held) or not self.refused
 
+    @property
+    def is_open(self) -> bool:
+        """Whether the operation is unanswered, and may still take effect."""
+        return not self.answered and self.counts
+
 
 Operation = RequestOperation  # the name in pickles of earlier versions
 
@@ -191,6 +196,11 @@ class Requests:
         if operation.answered:
             self._keys_begin[operation.outside, client] = len(self.begun)
         return False
+
+    def is_waiting(self, client: str) -> bool:
+        """Whether the newest request of this ``client`` outside the simulation is open."""
+        operation = self._newest.get((True, client))
+        return operation is not None and operation.is_open
 
     def name_client(self, attempt: int, name: str) -> None:
         """Sets the client name that the history shows for an outside ``attempt``. Nodes do not see this name."""

@@ -80,13 +80,15 @@ class Retries:
         return False
 
 
-def without_retries(actions: Iterable[StormAction]) -> Iterator[StormAction]:
+def as_drawn(actions: Iterable[StormAction]) -> Iterator[StormAction]:
     """Yields the actions of a finished run as they were drawn, which is without retries, keys and clients."""
     newest_key = 0
     for action in actions:
         match action:
             case (time, "request", peer, value, key, *_):
-                if key > newest_key:
+                if key is None:
+                    yield StormAction((time, "request", peer, value))
+                elif key > newest_key:
                     newest_key = key
                     yield StormAction((time, "request", peer, value))
             case _:
