@@ -117,6 +117,7 @@ class Requests:
     """The requests of all clients of one cluster."""
 
     compares_values = True  # False for runs of 0.11.0 and earlier, where a known key always means a retry
+    keeps_all_owners = True  # False for runs of 2.4 and earlier, where a generated key belongs only to its last client
 
     def __init__(self) -> None:
         self.begun: list[RequestOperation] = []  # all operations, in the order of their first tries
@@ -131,7 +132,8 @@ class Requests:
         self.attempts: dict[int, Attempt] = {}  # the attempts that are waiting for a reply, by number
         self.operation_of_attempt: dict[int, RequestOperation] = {}
         self.tried = 0  # the number of the last attempt
-        self._default_keys: dict[int, str] = {}  # each generated key of an outside request, ascending, and its client
+        # each generated key of an outside request, ascending, and the clients that have received it
+        self._default_keys: dict[int, tuple[str, ...]] = {}
         self.answers = 0  # how many operations were answered
         self._last_call = self._last_answer = -1.0  # the history's latest start time and answer time
         self._change_sets: list[dict[RequestOperation, None]] = []  # one for each call of ``follow``
@@ -155,11 +157,12 @@ class Requests:
         Nodes tell requests apart by this pair, so a request without a key must get a pair that no other request uses.
         """
         if key is not None:
-            return f"{client} (own key)" if self._default_keys.get(key) == client else client, key
+            return f"{client} (own key)" if client in self._default_keys.get(key, ()) else client, key
         key = max(self.tried, next(reversed(self._default_keys), 0))
         while (True, client, key) in self.operations:
             key += 1
-        self._default_keys[key] = client
+        owners = self._default_keys.get(key, ()) if self.keeps_all_owners else ()
+        self._default_keys[key] = (*owners, client)
         return client, key
 
     def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:

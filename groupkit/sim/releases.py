@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 Release = tuple[int, ...]  # (0, 12) means 0.12.0, and later releases until one of them changes a rule
-CURRENT_RELEASE: Final[Release] = (2, 3)
+CURRENT_RELEASE: Final[Release] = (2, 5)
 EARLIEST_RELEASE: Final[Release] = (0, 10)  # this also covers all earlier releases
 # The rules for a fork that enables pipelining in a run recorded by 0.10.0. That release had no pipelining, and its way
 # of forwarding commands would multiply the forwarded messages if pipelining were on. Such a fork therefore uses the

@@ -1,6 +1,7 @@
 """Tests ``peer.request(client=...)``, including the run in format 14 that ``write_named_clients.py`` has stored.
 
-The expected values follow from the requests in that script's ``scenario``.
+The expected values follow from the requests in that script's ``scenario``. ``shared-key-2.4.0.jsonl`` is the run of
+``with_one_default_key_for_two_clients``, as version 2.4.0 saved it.
 """
 
 import json
@@ -33,6 +34,26 @@ async def test_explicit_key_is_not_a_retry_of_the_same_clients_generated_key():
     await cluster["a"].request("x", key=1, client="bob")
     assert cluster["a"].node.tries == {"ann/1": 1, "ann (own key)/1": 1, "bob/1": 1}
     assert [one.client for one in cluster.history()] == ["ann", "ann", "bob"]
+
+
+async def with_one_default_key_for_two_clients():
+    cluster = Cluster(1, node=Tally)
+    for client, key in [("ann", 3), ("ann", 4), ("ann", None), ("bob", None), ("ann", 5), ("bob", 5)]:
+        await cluster["a"].request("x", client=client, key=key)
+    return cluster
+
+
+@virtual
+async def test_generated_key_is_remembered_for_each_client_that_has_received_it():
+    cluster = await with_one_default_key_for_two_clients()
+    names = ["ann/3", "ann/4", "ann/5", "bob/5", "ann (own key)/5", "bob (own key)/5"]
+    assert cluster["a"].node.tries == dict.fromkeys(names, 1)
+
+
+@virtual
+async def test_run_of_2_4_replays_although_it_took_a_new_request_for_a_retry():
+    replayed = replay(Timeline.load(STORED.parents[1] / "shared-key-2.4.0.jsonl"), node=Tally)
+    assert replayed["a"].node.tries == {"ann/3": 1, "ann/4": 1, "ann/5": 2, "bob/5": 1, "bob (own key)/5": 1}
 
 
 @pytest.mark.parametrize(("client", "error"), [(1, TypeError), ("", ValueError)])
