@@ -119,6 +119,7 @@ def _run_on_thread[T](main: Callable[[], Coroutine[Any, Any, T]], context: Conte
             thread.start()
             while not thread.over(CHECK_EVERY):
                 interrupts.check()
+        interrupts.check()  # Otherwise, a series of short runs would lose most interrupts.
     except KeyboardInterrupt:
         thread.pass_on_interrupt()
         raise
