@@ -217,7 +217,7 @@ def is_intact(nodes):
 def test_shrunk_report_keeps_the_requests_that_the_violation_needs(node, shrink, kept):
     options = {"peers": 1, "seconds": 2, "faults": [], "invariants": [is_intact], "shrink": shrink}
     result = storm(1, node=node, requests=lambda random: "tea", **options)
-    assert " ".join(str(result).split()).count("client -> a request 'tea'") == kept and "omitted" in str(result)
+    assert len(re.findall(r"client( \d+)? +-> a +request 'tea'", str(result))) == kept and "omitted" in str(result)
 
 
 @pytest.mark.further

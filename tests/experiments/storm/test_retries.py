@@ -15,7 +15,7 @@ from benchmarks.known_mistakes.client_tables import BROKEN_TABLES, ComparesEqual
 from groupkit import Node, check, storm
 from groupkit.__main__ import main
 from groupkit.experiments.storm.play import play
-from groupkit.experiments.storm.retries import without_retries
+from groupkit.experiments.storm.retries import as_drawn
 from tests.experiments.storm.generated_cells import in_a_cell
 from tests.seeds import seeds
 
@@ -130,7 +130,7 @@ def test_writes_are_retried_in_the_documented_order_and_reads_are_not():
 @pytest.mark.parametrize("seed", seeds(3))
 def test_retries_change_neither_the_drawn_actions_nor_the_counts(seed):
     plain, retried = (one_server(seed, Once, retries=retries) for retries in (False, True))
-    assert tuple(without_retries(retried.plan.actions)) == plain.plan.actions != retried.plan.actions
+    assert tuple(as_drawn(retried.plan.actions)) == plain.plan.actions != retried.plan.actions
 
     calm = [
         storm(seed, node=Once, peers=1, requests=appends, invariants=[], faults=[], retries=r) for r in (False, True)
@@ -197,6 +197,11 @@ def test_pass_says_in_one_line_what_was_not_tried(options, line):
     result = storm(0, **{"node": Once, "requests": appends, "invariants": [], "seconds": 2, **options})
     for report in (str(result), str(pickle.loads(pickle.dumps(result)))):
         assert re.findall(r"^Not tried: (.*)\.$", report, re.M) == ([line] if line else [])
+
+
+def test_passing_races_do_not_suggest_the_options_that_they_refuse():
+    result = storm(0, node=Once, requests=appends, invariants=[], races=True)
+    assert re.findall(r"^Not tried: (.*)\.$", str(result), re.M) == ["five peers"]
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ def test_failure_in_the_calm_run_is_shrunk_and_names_the_original_call(deep: boo
     found = storm(0, node=WrongLater, **given)
     assert found.harm.startswith("Linearizable violated") and found.shrunk().harm
     assert ", seconds=3, " in found.replay_line and len(found.smallest.actions) == 1
-    last_kinds = [action.call[-1][0] for action in found.plan.requests[-6:]]
+    last_kinds = [action.sent_values[0][0] for action in found.plan.requests[-6:]]
     assert deep or sorted(last_kinds) == ["get"] * 3 + ["put"] * 3  # one of each kind for each peer
 
 
@@ -133,7 +133,7 @@ def test_calm_run_sends_each_request_once() -> None:
     found = storm(
         0, node=WrongLater, requests=lambda random: ("get", random.random()), invariants=invariants, seconds=3
     )
-    sent = [action.call[-1] for action in found.plan.requests]
+    sent = [action.sent_values[0] for action in found.plan.requests]
     assert not found and len(set(sent)) == len(sent)
 
 
