@@ -48,6 +48,11 @@ def report(stage: str, share: float) -> None:
         _current.listener(stage, min(share, 1.0))
 
 
+def current_listener() -> Listener | None:
+    """Returns the listener to which ``report`` sends its reports, if there is one."""
+    return _current.listener
+
+
 def counted[Item](items: Sequence[Item], stage: str) -> Iterable[Item]:
     """Wraps ``items`` in a single-use iterable that reports progress as it is consumed."""
     if _current.listener is None:

@@ -11,13 +11,15 @@ from functools import cache
 from io import StringIO
 from itertools import product
 from random import Random
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
 from groupkit import Node, storm
 from groupkit.experiments.storm import shrink
 from groupkit.experiments.storm.apps import WrongSetup
+from groupkit.experiments.storm.deep.director import Director
+from groupkit.experiments.storm.deep.rounds import Round
 from groupkit.experiments.storm.members import NEW_PEERS
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import UserCodeFailure
@@ -243,3 +245,41 @@ def test_only_slow_shrinking_shows_a_progress_bar_which_starts_on_a_new_line_und
     shrunk(failed(requests(5)), lambda plan: False)
     assert make_bar.call_count == slow and not capsys.readouterr().out
     assert terminal.getvalue() == ("\n" if slow and under_pytest else "")
+
+
+def shrunk_deep(actions, calls):
+    """Shrinks a deep storm whose failure needs its last request, and which no simpler rounds repeat.
+
+    Returns the number of actions that are left, and the number of tries with simpler rounds.
+    """
+    first, directed = failed(requests(actions)), []
+    director = Mock(Director, seed=0, played=[Round(1), Round(2)], learned=None)
+
+    def play_it(plan, until):
+        if plan.director is not None:
+            directed.append(plan)
+            return fake_result(plan, 0, calls)
+        return fake_result(plan, END if first.plan.actions[-1] in plan.actions else 0)
+
+    def changed(value, **changes):
+        return Mock(Director) if value is director else replace(value, **changes)
+
+    with patch.object(shrink, "replace", changed):
+        best, _ = shrink.smallest_run(first, play_it, director)
+    return len(best.plan.actions), len(directed)
+
+
+def test_short_deep_plan_gets_one_unsuccessful_try_of_simpler_rounds_for_each_action():
+    assert shrunk_deep(actions=12, calls=0) == (1, 12)
+
+
+@pytest.mark.parametrize(("actions", "budget"), [(20, shrink.SHORT_ROUNDS_WORK), (21, shrink.ROUNDS_WORK)])
+def test_only_a_long_deep_plan_gets_the_whole_budget_for_simpler_rounds(actions, budget):
+    assert shrunk_deep(actions, calls=500) == (1, math.ceil(budget / shrink._work_of(real_run(500))))
+
+
+def test_later_reductions_are_tried_even_if_the_simpler_rounds_have_reached_the_limit(monkeypatch):
+    monkeypatch.setattr(shrink, "MIN_WORK", 100_000)
+    monkeypatch.setattr(shrink, "WORK_IN_RUNS", 1)
+    left, tries = shrunk_deep(actions=18, calls=500)
+    assert left == 1 and tries < 6
