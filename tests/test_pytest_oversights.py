@@ -106,6 +106,7 @@ WRONG = {
     "\n    await cluster.clock.sleep(1)": "has left the group",
     "await with_broken_restore()": "if restore() is meant to fail, await a command on a while it is down, inside",
     "assert not stormed(False)\nstormed(False)": "assert not storm(...) if it is meant to fail",
+    "hunt(node=Idle, invariants=[lambda nodes: len(nodes) > 3], shrink=False)": "write assert hunt(...)",
     "assert [stormed(False) for _ in range(2)]": "write assert storm(...)",
     "for holds in False, True:\n    result = stormed(holds)\nassert result": "write assert storm(...)",
     "assert not (await violated()).timeline.between(0, 0.5).violations": "even violated",
@@ -117,6 +118,7 @@ WRONG = {
     "await violated()\nwith subtests.test():\n    pytest.skip()": "even violated",
 }
 RIGHT = [
+    "assert not hunt(node=Idle, invariants=[lambda nodes: len(nodes) > 3], shrink=False)",
     *(f"{IN_CLUSTER}asyncio.create_task({name}(cluster)); await cluster.clock.sleep(5)" for name in WORKERS),
     *(
         f"{IN_CLUSTER}asyncio.gather({name}(cluster)); await cluster.clock.sleep(5)\nawait Cluster(1).clock.advance(1)"

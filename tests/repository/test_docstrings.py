@@ -19,6 +19,7 @@ SHOWN_AT = {
     "CursorWatcher": "When",
     "Exploration": "explore",
     "GroupId": "Group",
+    "Hunt": "hunt",
     "Peer": "Cluster",
     "PeerId": "Bonds",
     "QueryResult": "Group",

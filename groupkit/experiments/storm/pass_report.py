@@ -59,11 +59,16 @@ def _settings(plan: Plan | NodePlan) -> str:
 def _counts(storm: Storm, activity: Activity | None) -> list[tuple[str, str]]:
     if activity is None:
         return []
+    return count_rows(names_of_checks(storm), activity.reached, elects=activity.elects)
+
+
+def names_of_checks(storm: Storm) -> list[str]:
+    """Returns the names of the invariants and of the other checks of a storm."""
     plan = storm.plan
     checks = [*map(name_of, plan.invariants), *filter(None, [storm.check])]
     if isinstance(plan, Plan) and plan.quorum == "members":
         checks.append("Raft's safety properties")
-    return count_rows(checks, activity.reached, elects=activity.elects)
+    return checks
 
 
 def _next_steps(storm: Storm, activity: Activity | None) -> Iterator[str]:
