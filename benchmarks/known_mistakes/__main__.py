@@ -37,16 +37,20 @@ def requests(random: Random) -> tuple[Any, ...]:
     return ("put", key, random.randrange(10**9)) if random.random() < 0.5 else ("get", key)
 
 
-def storm_over(node: type, seed: int, **more: Any) -> Storm:
-    """Returns one storm over one of the classes, with as many peers as that needs. ``more`` is passed to ``storm``."""
-    options: dict[str, Any] = {"shrink": False, **more}
+def arguments_for(node: type) -> dict[str, Any]:
+    """Returns the arguments that test one of the classes. ``peers`` is None if three are enough."""
     if issubclass(node, Broker):
-        return storm(seed, **storm_arguments(node), **options)
-    options |= {"node": node, "requests": appends if issubclass(node, Sessions) else requests}
+        return storm_arguments(node)
+    arguments = {"node": node, "requests": appends if issubclass(node, Sessions) else requests}
     if issubclass(node, Gossip):
-        return storm(seed, invariants=[], settled=converged, **options)
-    peers = 5 if issubclass(node, AcceptKeepsPromise | Leases) else 4 if issubclass(node, Chain) else 3
-    return storm(seed, peers=peers, invariants=[check.Linearizable(check.KeyValueModel)], **options)
+        return {**arguments, "invariants": [], "settled": converged}
+    peers = 5 if issubclass(node, AcceptKeepsPromise | Leases) else 4 if issubclass(node, Chain) else None
+    return {**arguments, "peers": peers, "invariants": [check.Linearizable(check.KeyValueModel)]}
+
+
+def storm_over(node: type, seed: int, **more: Any) -> Storm:
+    """Returns one storm over one of the classes. ``more`` is passed to ``storm``."""
+    return storm(seed, **arguments_for(node), **{"shrink": False, **more})
 
 
 def failing_seeds(node: type, kind: str, seeds: range, **more: Any) -> Iterator[int]:
