@@ -33,7 +33,7 @@ def gradescope_results(result: FileResult, points: float, visibility: str = "vis
 
 def _hidden_outcome(result: FileResult) -> str:
     if result.grade["score"] is None:
-        return "Not graded: it could not be checked automatically, so ask your lecturer."
+        return "Not graded: if it contains several solutions, submit only one. Otherwise, ask your lecturer."
     return f"Your lecturer decides when you see the results for {result.grade['file']}."
 
 

@@ -127,3 +127,20 @@ def test_steps_leave_out_a_worker_that_plays_no_part_in_the_bug():
     exercise = only("two_phase_commit", "the coordinator fails", runs.all_orders)
     text = exercise.check(TrustsOneVote, Worker).parts[0].text
     assert "boss -> b: prepare" in text and "boss -> a" not in text
+
+
+@pytest.mark.parametrize("deadline", [600, 86_400])
+def test_worker_that_polls_the_clock_for_a_distant_deadline_fails_although_the_search_has_no_clock(deadline):
+    class PollsForADeadline(Worker):
+        def on_prepare(self, sender, no):
+            super().on_prepare(sender, no)
+            self.poll(self.now + deadline)
+
+        def poll(self, end):
+            if self.decision is None and self.now > end:
+                self.decision = "abort"
+            elif self.decision is None:
+                self.after(1, self.poll, end)
+
+    exercise = only("two_phase_commit", "a worker fails", runs.cut_off_worker)
+    assert "decided to abort" in exercise.check(Coordinator, PollsForADeadline).parts[0].text

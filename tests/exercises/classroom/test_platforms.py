@@ -53,7 +53,7 @@ def test_reruns_keep_each_edited_table_exactly_once_and_say_where(seed, tmp_path
             printed = capsys.readouterr().out
             assert bool(printed) == is_edited
             if is_edited:
-                kept = Path(printed.split("kept as ")[1].split(". Copy")[0])
+                kept = Path(printed.split("kept as ")[1].split(". Marks")[0])
                 assert kept.read_text(encoding="utf-8") == edits[-1]
     others = set(tmp_path.glob("*.csv")) - set(paths)
     assert sorted(path.read_text(encoding="utf-8") for path in others) == sorted(edits)
