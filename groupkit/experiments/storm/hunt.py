@@ -179,7 +179,9 @@ def checked_call(arguments: dict[str, Any]) -> StormCall:
         if name in ("seed", "deep", "races"):
             raise TypeError(f"hunt chooses {name} itself: omit {name}=, or call storm to run a single storm")
         if name not in defaults:
-            hint, _ = suggestion(name, [*defaults, "budget", "most_storms"], ["node", "requests", "invariants"])
+            hint, _ = suggestion(
+                name, [*defaults, "budget", "most_storms"], ["node", "requests", "invariants", "budget"]
+            )
             raise TypeError(f"hunt() got an unexpected keyword argument {name!r}. {hint}")
     defaults["seed"] = 0
     return StormCall(**defaults | arguments).checked()

@@ -25,6 +25,10 @@ from groupkit_widgets.dashboard.notebook_names import free_name, name_of
 
 MAX_CALLS: Final = 500  # A run is too long to write out if it needs more lines with calls, or more characters.
 MAX_CHARACTERS: Final = 100_000
+UPCOMING_COMMENT: Final = (
+    "# The original is a fork, which has yet to repeat these calls.\n"
+    "# From the first of them on, the copy can differ in the order of events."
+)
 
 
 def cell_of(network: Network) -> str:
@@ -32,7 +36,10 @@ def cell_of(network: Network) -> str:
     run = Snapshot(network)
     script = script_of(run)
     script.stop_at_end(run)
-    for call in upcoming_lines(script, run):
+    upcoming = upcoming_lines(script, run)
+    if upcoming:
+        script.add(Code(UPCOMING_COMMENT), is_for_later=True)
+    for call in upcoming:
         delay, *_ = exact_durations(script.end.time, max(script.end.time, call.point.time))
         script.add(_scheduled(script, call, delay), is_for_later=True)
     return script.as_cell(network)
@@ -96,8 +103,12 @@ def _create(script: Script, run: Snapshot) -> None:
 
 
 def _scheduled(script: Script, call: CallLine, delay: float) -> Code:
-    """Returns the code that makes a call after ``delay``. Unlike a scheduled fault, a function is not an event."""
-    return call.code._replace(text=f"{script.variable}.at({delay!r}, lambda: {call.expression})")
+    """Returns the code that makes a call after ``delay``. Unlike a scheduled fault, a function is not an event.
+
+    The function receives its cluster from ``at``, because another cell may assign the variable before the call is due.
+    """
+    name = script.variable
+    return call.code._replace(text=f"{name}.at({delay!r}, lambda {name}: {call.expression})")
 
 
 # -- cells that need the original
