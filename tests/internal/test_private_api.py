@@ -40,7 +40,8 @@ def get_code(loader, module, usual=SourceFileLoader.get_code):
 
 SourceFileLoader.get_code = get_code
 """
-PUBLIC = {"_getframe", "_fields", "_replace", "_asdict", "_make", "_field_defaults", "_exit"}  # Python documents these
+# Python documents these names.
+PUBLIC = {"_getframe", "_current_frames", "_fields", "_replace", "_asdict", "_make", "_field_defaults", "_exit"}
 IN_OLD_PICKLES = {"_expected"}  # groupkit's own names, which it no longer defines
 
 
