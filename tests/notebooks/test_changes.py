@@ -15,9 +15,8 @@ from tests.notebooks.student import cells
 
 def test_each_lesson_invites_one_change_and_has_a_test_for_it():
     numbers = range(1, len(LESSONS) + 1)
-    assert [sum(cell.source.count("**Change it:**") for cell in cells(number)) for number in numbers] == [1] * len(
-        numbers
-    )
+    invitations = {number: sum(cell.source.count("**Change it:**") for cell in cells(number)) for number in numbers}
+    assert invitations == dict.fromkeys(numbers, 1) | {5: 0}  # Lesson 5 has a slider instead; see test_sliders.py.
     assert {change.lesson for change in CHANGES} == set(numbers)
 
 

@@ -52,10 +52,10 @@ PeerId PostMortem QueryResult Quorum Recorder Status Term Timeline Violation Vot
 LIVE_WIDGETS = "CommitPlot Controls Dashboard Feed Leadership LivePlot Logs TimelinePlot Topology"
 # Users create these, or get them from something other than a cluster, or only inside an event.
 NOT_HANDED_OUT = """
-Adapter Answer Context Counter CounterModel Exercise Exploration Failure Grade GroupKey Hint KeyValue KeyValueModel
-Linearizable LinearizabilityResult MemoryLog Model Node NodePlan NoOp OneEntryAtATime Part PeerRandom Plan Played
-Predict Raft Register RegisterModel Replay Request Rules Schedule Section Situation Snapshot SqliteLog StateMachine
-Stepper Stepping Storm StormAction Trial VirtualTime
+Adapter Answer Context Counter CounterModel Exercise Exploration Failure Grade GroupKey Hint Hunt KeyValue
+KeyValueModel Linearizable LinearizabilityResult MemoryLog Model Node NodePlan NoOp OneEntryAtATime Part PeerRandom Plan
+Played Predict Raft Register RegisterModel Replay Request Rules Schedule Section Situation Snapshot SqliteLog
+StateMachine Stepper Stepping Storm StormAction Trial VirtualTime
 """
 
 

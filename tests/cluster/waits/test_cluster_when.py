@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, textbook
-from groupkit.cluster.waits.when import _converged
+from groupkit.cluster.waits.convergence import Convergence
 from tests.helpers import INC, led, others, virtual
 
 
@@ -128,7 +126,7 @@ async def test_cluster_wait_is_never_pending_while_its_condition_holds_under_ran
     cluster.client(every=0.7)
     cluster.random_faults(seed)
     changes = cluster._changes
-    conditions = {"converged": partial(_converged, changes), "leader_elected": lambda: changes.leader() is not None}
+    conditions = {"converged": Convergence(changes).check, "leader_elected": lambda: changes.leader() is not None}
     waits = {}
     while cluster.clock.now < 60:
         for name, holds in conditions.items():

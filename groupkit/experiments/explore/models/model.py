@@ -26,6 +26,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
+from groupkit.internal.bases import GroupkitError
 from groupkit.plain import attributes, short_repr
 
 if TYPE_CHECKING:
@@ -86,7 +87,7 @@ def with_event(history: NumberedHistory, calls: Iterable[tuple[int, int]], exact
     return history
 
 
-class CannotSearch(TypeError):
+class CannotSearch(TypeError, GroupkitError):
     """The user's protocol does something that a search cannot follow, such as storing a generator."""
 
 
