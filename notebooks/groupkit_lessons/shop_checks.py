@@ -15,6 +15,7 @@ from groupkit_lessons.visit_picture import Fate, fates_of, roles_of, visit_pictu
 WAITING: Final = object()  # stands for the response of a shop that has not responded
 STOCK: Final = {"tea": 40}  # earlier orders, so that finding tea does not prove that an order has taken effect
 USE_FEED: Final = "Use feed in this first shop"
+REAL_TIME: Final = "A timeout of asyncio would use real time"
 
 Shop = Callable[[Group, Any], Awaitable[Any]]
 ReadAfter = Callable[[Group, int], Awaitable[Any]]
@@ -128,7 +129,8 @@ async def visit_shop(shop: Shop, case: Case) -> Visit:
         still_waiting = WAITING, trial.clock.now, fates_of(trial, case.order)
         response, responded, at_response = still_waiting if task.cancel() else task.result()
         trial.heal()
-        trial.restart("b")  # With only b, which needs the vote of a, an order that only a has survives.
+        if not trial["b"].alive:  # With only b, which needs the vote of a, an order that only a has survives.
+            trial.restart("b")
         await trial["b"].group.query(KeyValue.Items())
         trial.recover()
         await trial.clock.advance(2)
@@ -178,7 +180,7 @@ def missing_response(visit: Visit, case: Case, careful: bool) -> str:
         return "your shop returns nothing"
     if visit.response is WAITING:
         problem = "the customer waits for more than 3 seconds"
-        advice = "Pass execute a timeout= of less than 3 seconds. A timeout of asyncio would use real time"
+        advice = f"Pass execute a timeout= of less than 3 seconds. {REAL_TIME}"
     elif isinstance(visit.response, CommandError):
         problem, advice = f"the customer gets {type(visit.response).__name__}", "Catch CommandError"
     else:
@@ -186,7 +188,8 @@ def missing_response(visit: Visit, case: Case, careful: bool) -> str:
     if case.faults is None:
         return f"{problem}, although nothing has failed"
     if not visit.was_online:
-        return f"{problem}.\nCall is_online() first"
+        is_late = careful and visit.response is WAITING  # A careful shop may wait for a moment until it is online.
+        return f"{problem}.\nCall is_online() first{f', or limit each wait. {REAL_TIME}' if is_late else ''}"
     return f"{problem}.\n{advice if careful else USE_FEED}"
 
 
@@ -235,8 +238,10 @@ class ReadCase(NamedTuple):
 
     text: str
     latency: float = 0.01  # from the leader to that follower
+    earlier_orders: int = 0  # of other customers, which are still on their way to that follower
     later_orders: int = 0  # of other customers, before the read
     at_leader: bool = False
+    election_timeout: float = ConsensusConfig().election_timeout
 
 
 READ_CASES: Final = (
@@ -244,13 +249,16 @@ READ_CASES: Final = (
     ReadCase("immediately after the write"),
     ReadCase("a second after the write", later_orders=2),
     ReadCase("at the leader", at_leader=True),
+    # The followers are patient here, because a strong query fails at a peer that has given up on its leader.
+    ReadCase("with a very slow link and many orders", latency=70, earlier_orders=40, election_timeout=300),
 )
 ORDERS: Final = (KeyValue.Append("tea", 40), KeyValue.Append("rice", 0), KeyValue.Append("tea", 3))  # ours is the last
 
 
 async def judge_read(read_after: ReadAfter) -> str:
     for case in READ_CASES:
-        async with new_trial(3, machine=KeyValue, seed=7) as trial:
+        config = ConsensusConfig(election_timeout=case.election_timeout)
+        async with new_trial(3, machine=KeyValue, config=config, seed=7) as trial:
             if verdict := await try_read(read_after, case, trial):
                 return verdict
     return "Right: the customer always sees the order"
@@ -260,18 +268,22 @@ async def try_read(read_after: ReadAfter, case: ReadCase, trial: Cluster) -> str
     """Returns a verdict if the customer does not get the orders that the solution would return, or else ""."""
 
     async def customer() -> tuple[Any, dict[str, Fate], bool]:
-        before = peer.group.status()
+        began = trial.clock.now
         result = await read_after(peer.group, index)
-        return result, fates_of(trial, order), peer.group.status() != before
+        return result, fates_of(trial, order), trial.clock.now > began
 
     await trial.when().converged()
     leader = trial[await trial.when().leader_elected()]
     follower = next(peer for peer in trial if peer is not leader)
     trial.link(leader, follower).latency = case.latency
+    right = {"tea": 43, "rice": 0}
+    for _ in range(case.earlier_orders):
+        await leader.group.execute(KeyValue.Append("bread", 1))
+        await trial.clock.advance(0.5)
+        right["bread"] = right.get("bread", 0) + 1
     for order in ORDERS:
         await trial.clock.advance(0.5)
         index = await leader.group.execute(order)
-    right = {"tea": 43, "rice": 0}
     for _ in range(case.later_orders):
         await leader.group.execute(KeyValue.Append("milk", 1))
         await trial.clock.advance(0.5)

@@ -14,9 +14,13 @@ RETRIES_IF_LOST = """from groupkit import CommandLost
             await group.execute(order, timeout=1.4)
         except CommandLost:
             await group.execute(order, timeout=1.4)"""
+WAITS_UNTIL_ONLINE = """try:
+        await group.when().online(timeout=1)
+    except TimeoutError:"""
 STYLES = [
     (0, "group.is_online()", "group.status().online"),
     (1, "not group.is_online()", "False"),
+    (1, "if not group.is_online():", WAITS_UNTIL_ONLINE),
     (1, "timeout=1", "timeout=3"),
     (1, "timeout=1", "timeout=2"),
     (1, "timeout=1", "timeout=0.5"),
