@@ -181,8 +181,11 @@ def with_rule(situation: Situation, vote: Vote) -> Situation:
             return early.get((self.id, self.term), super().election_timeout())
 
         def grants_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> bool:
-            # A request for a vote contains only the length and the last term of the candidate's log.
-            mine, theirs = [entry[0] for entry in self.log], [last_term] * last_index
+            # A request for a vote contains only the length and the last term of the candidate's log. The rule
+            # was checked only with logs that can both exist, so the two must agree before that term's first entry.
+            mine = [entry[0] for entry in self.log]
+            common = mine[: mine.index(last_term)] if last_term in mine else []
+            theirs = common + [last_term] * (last_index - len(common))
             return term == self.term and self.vote in (None, candidate) and vote(mine, theirs)
 
     return Situation(str(situation), node=Voter)

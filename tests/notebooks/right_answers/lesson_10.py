@@ -6,6 +6,7 @@ STYLES = [
     (0, "theirs[-1] > mine[-1]", "int(theirs.pop() > mine.pop())"),
     # Two logs with the same last term agree before its first entry, so it is enough to count that term's entries.
     (0, "len(theirs) >= len(mine)", "theirs.count(theirs[-1]) >= mine.count(mine[-1])"),
+    (0, "len(theirs) >= len(mine)", "theirs >= mine"),  # One of the two logs is a prefix of the other.
     (2, '"a b d"', '"D, A, B"'),
     (2, '"a b d"', '"a, b and d"'),
     (2, '"a b d"', '"abd"'),

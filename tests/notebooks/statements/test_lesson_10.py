@@ -104,6 +104,21 @@ def test_lesson_10_vote_solution_agrees_with_the_quiz_on_who_votes_for_whom_give
 
 
 @pytest.mark.further
+@pytest.mark.parametrize(
+    "same_last_term",
+    [lambda mine, theirs: theirs >= mine, lambda mine, theirs: theirs.count(theirs[-1]) >= mine.count(mine[-1])],
+    ids=["comparing", "counting"],
+)
+def test_lesson_10_peers_vote_as_in_the_quiz_with_any_rule_that_passes_the_check(same_last_term):
+    def rule(mine, theirs):
+        return same_last_term(mine, theirs) if mine[-1] == theirs[-1] else theirs[-1] > mine[-1]
+
+    assert read_the_logs.Lesson().your_vote(rule) is rule
+    given = Situation(["1 3", "1 3 3", "1 3 3 3", "1", "1 2"])
+    assert [*read_the_logs.with_rule(given, rule).elections()["votes"]] == [*given.elections()["votes"]]
+
+
+@pytest.mark.further
 def test_lesson_10_entry_that_reached_a_majority_in_its_own_term_is_safe():
     says(10, "`1 2`, `1 2`, `1 2`, `1` and `1`", "It is safe. Every majority includes at least one")
     given = Situation(["1 2", "1 2", "1 2", "1", "1"])
