@@ -14,6 +14,7 @@ import pytest
 import groupkit.experiments.storm.hunt as hunt_module
 from groupkit import Hunt, Node, StateMachine, Storm, StormWarning, check, hunt, storm
 from groupkit.experiments.storm import flood
+from groupkit.experiments.storm.schedule import Kind, with_advice_on_peers
 from groupkit.internal import progress
 from groupkit.internal.wording import counted
 from tests.experiments.storm.client_tables import LINEARIZABLE, Forgetful, LatestKey, OneRowForAll, appends, checked
@@ -206,6 +207,11 @@ def test_failure_that_shrinks_from_five_peers_to_three_does_not_blame_the_five()
         patch.setattr(hunt_module, "run_storm", lambda call: failed if call.peers == 5 else passed)
         result = hunt(**ECHO)
     assert result.smallest.peers == 3 and ADVICE not in unwrapped(str(result))
+
+
+def test_storm_that_passes_with_five_peers_gets_no_advice():
+    passed = storm(0, **ECHO, peers=5, seconds=1)
+    assert with_advice_on_peers(passed, Kind({"peers": 5}), ADVICE) is passed
 
 
 def test_exception_from_the_users_check_names_its_storm():

@@ -32,6 +32,10 @@ class StartsSlowly(LatestKey):
             return self.refuse(request)
         super().on_client_request(request, value)
 
+class Silent(LatestKey):
+    def on_client_request(self, request, value):
+        pass
+
 gives_up = check.Linearizable(check.KeyValueModel, budget=1)
 
 def three_nodes(nodes):
@@ -90,6 +94,12 @@ def test_hunt_has_no_verdict_if_no_history_of_one_kind_could_be_checked(file, ca
     assert main(["storm", f"{file}:OneRowForAll", *options]) == 2
     printed, errors = capsys.readouterr()
     assert "checked too little to pass" in printed and "too hard to check" in printed and "Not known whether" in errors
+
+
+@pytest.mark.usefixtures("no_worker_processes")
+def test_hunt_does_not_pass_if_no_request_is_answered(file, capsys):
+    assert main(["storm", f"{file}:Silent", "--budget", "1e-9", "--peers", "3"]) == 2
+    assert "checked too little to pass" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
