@@ -17,6 +17,7 @@ from groupkit.pictures.figure.layout import Layout
 from groupkit.pictures.figure.rows import MAX_ROWS
 from groupkit.pictures.shapes import Scale
 from groupkit.pictures.svg import text_width
+from groupkit.sim.world import MAX_CLIENT_LEAD
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.times import duration_text
@@ -61,7 +62,7 @@ def generated(seed):
                     some = [c.leader() or "a", *luck.sample(names, 1)]
                     match luck.choice(["kill", "kill", "restart", "split", "freeze", "slow"]):
                         case "kill":
-                            c.kill(*set(some))
+                            c.kill(*sorted(set(some)))
                         case "restart":
                             c.restart(luck.choice([peer.id for peer in c if not peer.alive] or names))
                         case "split":
@@ -85,6 +86,11 @@ def bars_of(timeline, *styles):
     return sorted(
         (bar for bar in content_of(timeline, 0, timeline.end).bars() if bar.style in styles), key=lambda b: b[1:]
     )
+
+
+def is_same_time(one, other):
+    """The tables have the time at which a request was due, and the bars the slightly earlier one when it was sent."""
+    return abs(one - other) <= MAX_CLIENT_LEAD
 
 
 def laid_out(timeline, width, end=None):
@@ -120,12 +126,13 @@ def test_client_that_is_stuck_while_the_group_works_gets_a_bar_for_its_whole_wai
     stuck, clients = bars_of(timeline, "stuck"), list(timeline.outages(clients=True).itertuples())
     unserved = [(0, timeline.leadership()["start"].min()), *timeline.outages()[["start", "end"]].to_numpy()]
     for bar in stuck:  # For requests without a client, the bar ends at the last error.
-        assert any(row.start == bar.start and (row.end == bar.end or not row.client) for row in clients)
+        rows = [row for row in clients if is_same_time(row.start, bar.start)]
+        assert any(is_same_time(row.end, bar.end) or not row.client for row in rows)
         assert not any(start <= bar.start and bar.end <= end for start, end in unserved)
     for row in clients:
         middle = (row.start + row.end) / 2
         if row.duration > ELECTION and not any(start - ELECTION <= middle <= end + ELECTION for start, end in unserved):
-            assert any(bar.start == row.start for bar in stuck)
+            assert any(is_same_time(bar.start, row.start) for bar in stuck)
 
 
 @pytest.mark.further

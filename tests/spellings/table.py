@@ -26,7 +26,7 @@ def lazily(statement, refusals={}, **gaps):  # noqa: B006
 
 FOR_TYPE_CHECKERS = "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from groupkit import Context"
 TYPING = "from typing import Annotated, ClassVar, Generic, TypeVar\nfrom decimal import Decimal\n"
-MUTATES_SHARED_LIST = {"explore": "TypeError", "deep storm": (False, False)}
+MUTATES_SHARED_LIST = {"explore": "CannotSearch", "deep storm": (False, False)}
 CANNOT_FAIL = {"explore": ["gave up", "broken"]}
 
 ROWS = {
