@@ -83,7 +83,7 @@ def test_slow_motion_slows_a_write_from_a_cell_without_changing_the_clock_pace(n
     assert nb.locator("[data-do=pace]").input_value() == "1"
     nb.wait_output(1, "1.0")
     nb.click_on(SWITCH)
-    nb.wait_text(".gk-shared", r"its counter \(3 after 1 commit\)")
+    nb.wait_text(".gk-shared", r"its counter \(3 at log index 1\)")
 
 
 def test_slow_motion_captions_are_visible_while_the_pointer_rests_on_the_killed_leader(notebook):
