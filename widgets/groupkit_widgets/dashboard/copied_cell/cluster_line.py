@@ -28,7 +28,8 @@ def cluster_call(run: Snapshot) -> Code:
     """
     meta, peers = run.meta, first_peers(run)
     has_class_for_each_peer = isinstance(run.machine, Mapping)
-    first = run.machine if has_class_for_each_peer else len(peers) if peers == peer_names(len(peers)) else peers
+    count_or_names = len(peers) if peers == peer_names(len(peers)) else peers
+    first = run.machine if has_class_for_each_peer else count_or_names
 
     named: dict[str, Any] = {}
     if "protocol" not in meta:
